@@ -37,7 +37,7 @@ import {
 
 export interface EnvironmentCheck {
   readonly name: string;
-  /** needed: `kvtest run` does not work without it. useful: only some features need it. */
+  /** `kvtest run` does not work without what is "needed". Only some features use the "useful". */
   readonly kind: "needed" | "useful";
   readonly status: "ok" | "missing" | "broken";
   /** What was measured, or the error. */
@@ -53,6 +53,7 @@ type Found = Omit<EnvironmentCheck, "name" | "kind">;
 const PORTS = 100;
 const TRY_MS = 10_000;
 const FSYNCS = 20;
+const FREE_GB_MIN = 0.2;
 
 /** Features that exist on Linux only, and what does not work without them. */
 const LINUX_ONLY = {
@@ -66,12 +67,13 @@ const LINUX_ONLY = {
     "RUN lines of a Dockerfile have no network, unless podman or Docker builds it",
 } as const;
 
-/** `db`: the built-in database that will be tested; null: the reference store. */
+/** `db` is the built-in database that will be tested, or null for the reference store. */
 export async function checkEnvironment(db: string | null): Promise<readonly EnvironmentCheck[]> {
   const network = db === null ? undefined : DATABASES.get(db)?.().network;
   const isRoot = process.getuid?.() === 0;
   const install = installHere;
   const obstacle = await findObstacle();
+
   const checks: readonly (readonly [
     name: string,
     kind: EnvironmentCheck["kind"],
@@ -114,6 +116,7 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ),
     ["Chromium", "useful", () => chromium(install("chromium"))],
   ];
+
   // One after another, because some checks measure times.
   const findings: EnvironmentCheck[] = [];
   for (const [name, kind, check] of checks) {
@@ -179,8 +182,8 @@ async function program(words: readonly string[], what: string, install: string):
 }
 
 /**
- * `noNamespaces`: why network namespaces, which most databases need, are unavailable; null if they
- * work.
+ * `noNamespaces` says why network namespaces, which most databases need, are unavailable. It is
+ * null if they work.
  */
 async function checkDatabase(database: KnownDatabase, noNamespaces: string | null): Promise<Found> {
   const found = await findPrograms(database);
@@ -199,14 +202,13 @@ async function findPrograms(database: KnownDatabase): Promise<Found> {
   const { programs = [], packages, version: [command = "", ...args] = [], name } = definition;
   const missingPrograms = findMissingPrograms(programs);
   const missing = [...missingPrograms.map((one) => one.command), ...findMissingPackages(packages)];
+
+  const wanted = missingPrograms.length === 0 ? programs : missingPrograms;
   const install = [
-    ...new Set(
-      (missingPrograms.length === 0 ? programs : missingPrograms).map((one) =>
-        installHere(one.package),
-      ),
-    ),
+    ...new Set(wanted.map((one) => installHere(one.package))),
     ...findMissingPackages(packages).map((one) => `npm install ${one}`),
   ].join(" && ");
+
   if (missing.length === 0) {
     return program([findProgram(command) ?? command, ...args], `test of ${name}`, install);
   }
@@ -224,9 +226,8 @@ async function ports(): Promise<Found> {
     for (let i = 0; i < PORTS; i++) servers.push(await listening());
     const range = "/proc/sys/net/ipv4/ip_local_port_range";
     const [from, to] = existsSync(range) ? readFileSync(range, "utf8").trim().split(/\s+/) : [];
-    return available(
-      `${PORTS} at once on 127.0.0.1${from === undefined ? "" : `, of ${from} to ${to}`}`,
-    );
+    const ofRange = from === undefined ? "" : `, of ${from} to ${to}`;
+    return available(`${PORTS} at once on 127.0.0.1${ofRange}`);
   } catch (error) {
     const why = errorMessage(error);
     const detail = `${servers.length} of ${PORTS} on 127.0.0.1, then: ${why}`;
@@ -265,10 +266,13 @@ function disk(): Found {
     }
     closeSync(file);
     took.sort((a, b) => a - b);
+
     const { bavail, bsize } = statfsSync(process.cwd());
     const freeGb = (bavail * bsize) / 1e9;
-    const detail = `${freeGb.toFixed(1)} GB free here; a sync takes ${(took[FSYNCS / 2] ?? 0).toFixed(2)} ms, at most ${(took.at(-1) ?? 0).toFixed(2)} ms`;
-    if (freeGb >= 0.2) return available(detail);
+    const median = took[FSYNCS / 2]!.toFixed(2);
+    const slowest = took.at(-1)!.toFixed(2);
+    const detail = `${freeGb.toFixed(1)} GB free here; a sync takes ${median} ms, at most ${slowest} ms`;
+    if (freeGb >= FREE_GB_MIN) return available(detail);
     return {
       status: "broken",
       detail,
@@ -347,6 +351,7 @@ async function diskFaults(install: string): Promise<Found> {
     return { status: "missing", detail, impact, install };
   }
   if (detail !== null) return { status: "broken", detail, impact, install: null };
+
   const dir = mkdtempSync(join(tmpdir(), "kvtest-doctor-"));
   writeFileSync(join(dir, "file"), "");
   const writer = startProgram({
@@ -354,10 +359,11 @@ async function diskFaults(install: string): Promise<Found> {
     cwd: dir,
     stdout: "pipe",
     stderr: "pipe",
-    // Some systems allow ptrace only there.
+    // Some systems allow ptrace only inside of a sandbox.
     sandbox: (await explainNoSandbox()) === null ? { hostName: "n1" } : undefined,
   });
   const slow = createFaultyDisk(dir, async () => (await (await writer.members)?.list()) ?? []);
+
   try {
     await slow.setDisk({ kind: "slow", on: "write", delayMs: 1 });
     const delayed = await poll(TRY_MS, async () => {
@@ -403,6 +409,7 @@ async function containerImages(install: string): Promise<Found> {
         : `${broken.engine}: ${broken.out}`;
     return { status: broken === undefined ? "missing" : "broken", detail, impact, install };
   }
+
   const { status, out } = await runProgram(["unshare", "--map-root-user", "--mount", "true"]);
   if (status === "ok") return available(`with ${working.engine}`);
   return { status: "broken", detail: `no user namespaces: ${out}`, impact, install: null };

@@ -25,6 +25,7 @@ async function checkHost(
     return `Node.js ${host?.version}, ${describeClock(host!)}`;
   });
   if (host === undefined) return [connection];
+
   const { agent, address } = host;
   try {
     return [
@@ -47,7 +48,7 @@ async function checkHost(
   }
 }
 
-/** `test`: resolves to what was found. */
+/** Makes a check of `test`, which resolves to what was found or throws. */
 async function attempt(
   name: string,
   kind: EnvironmentCheck["kind"],

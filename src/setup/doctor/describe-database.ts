@@ -9,8 +9,8 @@ import { readMeta } from "../../option.js";
 import { WORKLOADS } from "../../workload/presets.js";
 
 /**
- * Its version on this machine, its workloads, its promises, its settings, and options that find a
- * violation.
+ * Describes a database: its version on this machine, its workloads, its promises, its settings, and
+ * options that find a violation.
  */
 export async function describeDatabase(name: string, database: KnownDatabase): Promise<string> {
   const definition = database();
@@ -19,6 +19,7 @@ export async function describeDatabase(name: string, database: KnownDatabase): P
     found === null ? [] : [`${flags}  ${found}`],
   );
   const valid = database.results.flatMap(({ flags, found }) => (found === null ? [flags] : []));
+
   return [
     `${name}  ${await describeVersion(definition)}`,
     ...formatRows("workloads", [describeWorkloads(definition)]),
@@ -37,7 +38,7 @@ async function describeVersion(definition: DatabaseDefinition): Promise<string> 
   return (version === undefined ? null : await readVersion(version)) ?? "installed";
 }
 
-/** `name=a|b  what it changes`, the default first. */
+/** Lists the settings as `name=a|b  what it changes`, with the default value first. */
 export const listSettings = ({ options }: KnownDatabase): readonly string[] =>
   Object.entries(options).map(
     ([name, schema]) =>
@@ -56,6 +57,7 @@ function describeWorkloads(definition: DatabaseDefinition): string {
   const basic = [...WORKLOADS]
     .filter(([, preset]) => preset().methods === undefined && preset().scans !== true)
     .map(([name]) => name);
+
   if (!basic.every((name) => workloads.includes(name))) return workloads.join(", ");
   return [
     "all of registers and transactions",
@@ -70,15 +72,17 @@ function describePromises({ promises = {}, ...definition }: DatabaseDefinition):
     underFaults = true,
   } = promises;
   const workloads = listSupported(definition);
-  const models = [
-    ...(workloads.includes("register") ? [`registers: ${registers ?? "nothing"}`] : []),
-    ...(workloads.includes("list-append") ? [`transactions: ${transactions ?? "nothing"}`] : []),
-    ...(["watch", "lock", "jobs", "log"] as const).filter(
-      (name) => workloads.includes(name) && promises[name] !== false,
-    ),
-    ...(definition.run?.["workload"] === "total-queue" ? ["messages: at-least-once"] : []),
-  ];
-  return `${models.join(", ")}${underFaults ? "" : "; nothing after faults, when acknowledged writes may be lost"}`;
+
+  const models: string[] = [];
+  if (workloads.includes("register")) models.push(`registers: ${registers ?? "nothing"}`);
+  if (workloads.includes("list-append")) models.push(`transactions: ${transactions ?? "nothing"}`);
+  for (const name of ["watch", "lock", "jobs", "log"] as const) {
+    if (workloads.includes(name) && promises[name] !== false) models.push(name);
+  }
+  if (definition.run?.["workload"] === "total-queue") models.push("messages: at-least-once");
+
+  const limit = underFaults ? "" : "; nothing after faults, when acknowledged writes may be lost";
+  return models.join(", ") + limit;
 }
 
 const formatRows = (title: string, rows: readonly string[]): readonly string[] =>

@@ -26,8 +26,8 @@ export interface TriedCluster {
 }
 
 /**
- * No process is left when the promise settles. If it rejects, the logs of the nodes stay in a
- * temporary directory.
+ * Starts the cluster, calls `work`, and stops the cluster. No process is left when the promise
+ * settles. If it rejects, the logs of the nodes stay in a temporary directory.
  * @throws UsageError if the cluster does not start, or the signal is aborted
  */
 export async function tryDatabase<T>(
@@ -45,6 +45,7 @@ export async function tryDatabase<T>(
     needs: NO_NEEDS,
     recordMessages: false,
   };
+
   let count = 0;
   try {
     const started = await database.start({
@@ -55,6 +56,7 @@ export async function tryDatabase<T>(
     // The cluster of a definition has endpoints.
     const cluster = started.cluster as ReachableCluster;
     const { cwd } = (database as DefinedDatabase).chosen;
+
     const preflight: TriedCluster["preflight"] = async (definition) => {
       const result = await inspectCluster(cluster, {
         definition,
@@ -64,6 +66,7 @@ export async function tryDatabase<T>(
       });
       const exit = result.exits.find(({ allowed }) => allowed === null);
       if (exit === undefined) return result;
+
       if (result.mistake !== null) throw new DefinitionError(database.info.name, result.mistake);
       const hint = cluster.explainFiles?.("") ?? [];
       throw new UsageError(
@@ -71,6 +74,7 @@ export async function tryDatabase<T>(
         exit.log.concat(hint),
       );
     };
+
     let result: T;
     try {
       result = await work({ cluster, preflight });
@@ -85,11 +89,9 @@ export async function tryDatabase<T>(
     rmSync(signal.aborted ? dir : join(dir, "data"), { recursive: true, force: true });
     if (signal.aborted) throw new UsageError("interrupted", []);
     if (error instanceof UsageError) error.message += `\n  logs of the nodes: ${join(dir, "logs")}`;
-    throw error instanceof NodeStartError
-      ? Object.assign(new UsageError(`${database.info.name} does not start:`, [error.message]), {
-          cause: error,
-        })
-      : error;
+    if (!(error instanceof NodeStartError)) throw error;
+    const refusal = new UsageError(`${database.info.name} does not start:`, [error.message]);
+    throw Object.assign(refusal, { cause: error });
   }
 }
 

@@ -1,4 +1,4 @@
-/** Asks each node for a write and a read, and tells its role from a defect. */
+/** Asks each node for a write and a read, and distinguishes its role from a defect. */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, formatTable } from "../../../checker/base/text.js";
@@ -21,8 +21,9 @@ import { lacksValue } from "../../database/templates/template-client.js";
 import { FOLLOWER } from "../../database/templates/template.js";
 
 /**
- * refused: the node says that this is not its job. failed: a server error, or silence. behind: it
- * answers a read, but without the value.
+ * - refused: the node says that this is not its job.
+ * - failed: it answers with a server error, or not at all.
+ * - behind: it answers a read, but without the value.
  */
 interface Answer {
   readonly kind: "ok" | "refused" | "failed" | "behind";
@@ -33,11 +34,11 @@ export type NodeAnswers = { readonly node: string } & Record<"write" | "read", A
 export type ServingNodes = Pick<DatabaseDefinition, "clientNodes" | "writeNodes">;
 
 const TIMEOUT_MS = 10_000;
-/** A failure may come from an election, and a value may be on its way. */
+/** How long to retry, because a failure may come from an election and a value may be on its way. */
 const RETRY_FOR_MS = 2000;
 const TEXT_LENGTH = 60;
 
-/** `cwd`: of a client program. */
+/** `cwd` is the working directory of a client program. */
 export async function askNodes(
   cluster: ReachableCluster,
   definition: DatabaseDefinition,
@@ -56,6 +57,7 @@ export async function askNodes(
     });
     const exchanges: Exchange[] = [];
     const signal = AbortSignal.timeout(TIMEOUT_MS);
+
     try {
       await client.connect?.();
       const value = await operate(
@@ -80,6 +82,7 @@ export async function askNodes(
       client.close?.();
     }
   };
+
   const prefix = `${OWN_PREFIX}ask${Date.now().toString(36)}`;
   const keyOf = (node: string): string =>
     `${prefix}n${cluster.nodes.findIndex(({ name }) => name === node)}`;
@@ -87,14 +90,17 @@ export async function askNodes(
     f: "read" | "write",
     operate: Parameters<typeof ask>[2],
   ): Promise<readonly Answer[]> => {
-    for (const untilMs = performance.now() + RETRY_FOR_MS; ; await sleep(RETRY_FOR_MS / 4)) {
+    const untilMs = performance.now() + RETRY_FOR_MS;
+    for (;;) {
       const answers = await Promise.all(cluster.nodes.map(({ name }) => ask(name, f, operate)));
       const kinds = answers.map(({ kind }) => kind);
       const isSettled =
         kinds.includes("ok") && !kinds.includes("failed") && !kinds.includes("behind");
       if (isSettled || performance.now() > untilMs) return answers;
+      await sleep(RETRY_FOR_MS / 4);
     }
   };
+
   const writes = await askAll("write", (client, options, node) =>
     client.write!(keyOf(node), 1, options),
   );
@@ -104,6 +110,7 @@ export async function askNodes(
   const { clientNodes, writeNodes } = definition;
   // A node that clients never write to need not pass its writes on.
   const [writer] = keepNodes(accepting, typeof writeNodes === "object" ? writeNodes : clientNodes);
+
   const key = keyOf(writer?.node ?? cluster.nodes[0]!.name);
   const reads = await askAll("read", (client, options) => client.read!(key, options));
   return cluster.nodes.map(({ name }, i) => ({ node: name, write: writes[i]!, read: reads[i]! }));
@@ -115,15 +122,15 @@ const listWith = (
   ...kinds: readonly Answer["kind"][]
 ) => answers.flatMap((one) => (kinds.includes(one[f].kind) ? one.node : []));
 
-/** `nodes`: absent if all. */
+/** Keeps the answers of these nodes. Unless `nodes` is a list, it keeps all. */
 const keepNodes = <T extends { readonly node: string }>(
   answers: readonly T[],
   nodes: ServingNodes["clientNodes"],
 ): readonly T[] => answers.filter(({ node }) => typeof nodes !== "object" || nodes.includes(node));
 
 /**
- * Leaves out the nodes that refuse, and keeps those that fail, so that runs judge them. What is
- * `chosen` stays.
+ * Chooses the nodes for reads and writes. It leaves out the nodes that refuse, and keeps those that
+ * fail, so that runs judge them. A field that is `chosen` already stays.
  */
 export function chooseNodes(answers: readonly NodeAnswers[], chosen: ServingNodes): ServingNodes {
   const asked = keepNodes(answers, chosen.clientNodes);
@@ -132,6 +139,7 @@ export function chooseNodes(answers: readonly NodeAnswers[], chosen: ServingNode
   const isAll = readers.length === asked.length || readers.length === 0;
   const someNodes = isLeader ? "leader" : readers;
   const { clientNodes = isAll ? undefined : someNodes } = chosen;
+
   const clients = keepNodes(answers, clientNodes);
   const hasFailed = clientNodes !== "leader" && listWith(clients, "write", "failed").length > 0;
   const hasFollowers = clientNodes === "leader" || listWith(clients, "write", "refused").length > 0;
@@ -142,8 +150,8 @@ export function chooseNodes(answers: readonly NodeAnswers[], chosen: ServingNode
 }
 
 /**
- * Only the user knows whether nodes that fail are meant to serve clients. Null: none fails, or the
- * user has `chosen`.
+ * Finds nodes that fail, because only the user knows whether they are meant to serve clients.
+ * Returns null if none fails, or if the user has `chosen` the nodes.
  */
 export function findOpenRole(
   answers: readonly NodeAnswers[],
@@ -184,20 +192,23 @@ export function describeAnswers(
         : listWith(keepNodes(answers, f === "read" ? clientNodes : writeNodes), f, kind);
     return nodes.length === 0 ? [] : `FINDING: ${text} ${nodes.join(", ")}`;
   });
+
   const format = (nodes: ServingNodes["clientNodes"]): string => {
     if (nodes === undefined) return "every node";
     return nodes === "leader" ? "the current leader" : nodes.join(", ");
   };
+
   const isPartial =
     clientNodes === "leader" || keepNodes(answers, clientNodes).length < answers.length;
-  return [
+  const lines = [
     ...formatTable([["node", "write", "read"], ...rows]),
     ...findings,
     `clients will read at ${format(clientNodes)}, and write at ${format(writeNodes)}`,
-    ...(isPartial
-      ? [
-          "not every node gets reads, so runs may not check that the replicas agree (converges); a dump in the definition allows that",
-        ]
-      : []),
   ];
+  if (isPartial) {
+    lines.push(
+      "not every node gets reads, so runs may not check that the replicas agree (converges); a dump in the definition allows that",
+    );
+  }
+  return lines;
 }

@@ -21,11 +21,13 @@ import {
 
 export interface PastedTemplates {
   readonly templates: TemplateFields;
-  /** That of the write; null: it names none. */
+  /** The port of the write, or null if it names none. */
   readonly port: number | null;
 }
 
-/** By the program that sends the request. Any other is run for each operation. */
+/**
+ * The readers, by the program that sends the request. Any other program runs for each operation.
+ */
 const READERS: readonly (readonly [RegExp, (lines: Pasted<string>) => PastedTemplates])[] = [
   [/^curl(?:\.exe)?$/, readCurl],
   [/^grpcurl$/, readGrpcurl],
@@ -34,8 +36,9 @@ const READERS: readonly (readonly [RegExp, (lines: Pasted<string>) => PastedTemp
 ];
 
 /**
- * The lines are examples with the same key, or contain {key}, {value}, {from} and {to}.
- * @throws UsageError
+ * Reads the pasted commands. They are examples with the same key, or contain {key}, {value}, {from}
+ * and {to}.
+ * @throws UsageError if a line is not understood, or the lines use different programs
  */
 export function readCommands(lines: Pasted<string>): PastedTemplates {
   const readers = mapPasted(lines, (line, f) => {
@@ -45,6 +48,7 @@ export function readCommands(lines: Pasted<string>): PastedTemplates {
       : words[0];
     return READERS.find(([name]) => name.test(basename(program ?? "")))?.[1] ?? readShell;
   });
+
   mapPasted(readers, (reader, f) => {
     if (reader !== readers.write) {
       throw refuse(f, lines[f]!, "expected the same kind of command as for --write");
@@ -87,6 +91,7 @@ function parseGrpcurl(f: Operation, line: string) {
     allowPositionals: true,
   });
   const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
+
   const [address = "", symbol = ""] = positionals;
   const method = /^([\w.]+)[./](\w+)$/.exec(symbol)?.slice(1).join("/");
   const body = all("d").at(-1) ?? "{}";
@@ -100,6 +105,7 @@ function parseGrpcurl(f: Operation, line: string) {
   if (all("protoset").length > 0) {
     throw refuse(f, line, "expected -proto or reflection instead of -protoset");
   }
+
   const headers = Object.fromEntries([...all("H"), ...all("rpc-header")].map(parseHeader));
   return { method, port: Number(/:(\d+)$/.exec(address)?.[1] ?? 0), path: "", headers, body, all };
 }
@@ -111,6 +117,7 @@ function readGrpcurl(lines: Pasted<string>): PastedTemplates {
   ];
   const proto = collect("proto");
   const importPaths = collect("import-path");
+
   const requests = markRequests(lines, parseGrpcurl);
   const grpc = {
     ...(proto.length > 0 && { proto }),
@@ -140,6 +147,7 @@ function readRedisCli(lines: Pasted<string>): PastedTemplates {
         );
       }
     }
+
     if (words.length === 0) {
       throw refuse(f, line, "expected a command, such as redis-cli -p 6379 GET foo");
     }
@@ -148,6 +156,7 @@ function readRedisCli(lines: Pasted<string>): PastedTemplates {
       text: words.map((word) => (/^[\w{}:.-]+$/.test(word) ? word : quote(word))).join(" "),
     };
   });
+
   const texts = markWords(
     lines,
     mapPasted(parsed, ({ text }) => text),
@@ -169,10 +178,12 @@ function parseNetcat(f: Operation, line: string): CurlRequest {
     .replaceAll("\\r", "\r")
     .replaceAll("\\n", "\n")
     .replace(/(?<!\r)\n$/, "");
+
   const receiver = /\|\s*\S*(?:nc|ncat|netcat|telnet)\s([^|]*)/.exec(line)?.[1];
   if (receiver === undefined || body === "" || /(?:^|\s)-\w*[uU]/.test(receiver)) {
     throw refuse(f, line, 'expected a line over TCP, such as echo "GET foo" | nc localhost 7000');
   }
+
   const port = Number(/(?:^|\s)(\d{2,5})(?:\s+-.*)?\s*$/.exec(receiver)?.[1] ?? 0);
   const needsReturn = /(?:^|\s)-C\b/.test(receiver) && !body.endsWith("\n");
   return { method: "", port, path: "", headers: {}, body: needsReturn ? `${body}\r\n` : body };
@@ -205,6 +216,7 @@ function markAddresses(line: string): string {
     .replaceAll(/\{host\}:\{port\}(?:,\{host\}:\{port\})+/g, "{nodes}")
     .replaceAll(/\{host\}:\{port\}(?: +\{host\}:\{port\})+/g, "{nodes...}");
   if (line.includes("{port}") || marked.split("{port}").length <= 2) return marked;
+
   const counts = { host: 0, port: 0 };
   return marked.replaceAll(
     /\{(host|port)\}/g,
@@ -219,16 +231,16 @@ function readShell(lines: Pasted<string>): PastedTemplates {
 }
 
 /**
- * What may be a key or a value: no flag, name of a parameter, placeholder or length of the next
- * word. `hasPhrases`: words in quotes count as one.
+ * Finds the words that may be a key or a value: not a flag, the name of a parameter, a placeholder,
+ * or the length of the next word. With `hasPhrases`, words in quotes count as one.
  */
 function findWords(text: string, hasPhrases: boolean) {
   const phrase = hasPhrases ? `${PHRASE.source}|` : "";
-  return [
-    ...text.matchAll(
-      new RegExp(String.raw`\{[\w.-]+\}|\\\w|(?<=\s)--?[\w-]+|[\w.-]+=|${phrase}[\w.-]+`, "g"),
-    ),
-  ]
+  const token = new RegExp(
+    String.raw`\{[\w.-]+\}|\\\w|(?<=\s)--?[\w-]+|[\w.-]+=|${phrase}[\w.-]+`,
+    "g",
+  );
+  return [...text.matchAll(token)]
     .map(({ 0: word, index }) => ({ word, index }))
     .filter(({ word }) => !/^[-\\]|=$|^\{(?!(?:key|value|from|to)\})/.test(word))
     .filter(({ word }, i, all) => word !== String(all[i + 1]?.word.length));
@@ -245,6 +257,7 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
   const listWords = (text: string) => findWords(text, hasPhrases);
   const inRead = new Set(listWords(texts.read).map(({ word }) => word));
   const inWrite = listWords(texts.write).map(({ word }) => word);
+
   // The first word that differs is the name of the operation, unless that is a flag and only the
   // value differs.
   const start = inWrite.slice(0, -1).findIndex((word) => !inRead.has(word));
@@ -253,6 +266,7 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
   );
   const key = inWrite[at - 1];
   const value = inWrite[at];
+
   return mapPasted(texts, (given, f) => {
     let text = given;
     const mark = (
@@ -264,9 +278,14 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
         listWords(text).filter(({ index }) => name === "key" || index > text.indexOf("{key}")),
       );
       if (found === undefined) throw new UnclearRequest(f, lines[f]!, name);
+
+      // A number before the word that equals its length becomes a placeholder too.
       const length = new RegExp(String.raw`\b${found.word.length}(?=[\s:]+$)`);
-      text = `${text.slice(0, found.index).replace(length, `{${name}Length}`)}{${name}}${text.slice(found.index + found.word.length)}`;
+      const before = text.slice(0, found.index).replace(length, `{${name}Length}`);
+      const after = text.slice(found.index + found.word.length);
+      text = `${before}{${name}}${after}`;
     };
+
     mark("key", (words) => words.findLast(({ word }) => word === key));
     if (f === "write") mark("value", (words) => words.find(({ word }) => word === value));
     if (f === "cas") {

@@ -18,7 +18,9 @@ const VALUE_NAME = /^(?:x-)?(?:value|val|v|data|content)$/i;
 const FROM_NAME = /^(?:x-)?(?:from$|old|prev|expect|current)/i;
 const TO_NAME = /^(?:x-)?(?:to$|new|next)/i;
 
-/** The names under which APIs take the numbers that tell a new request from a repeated one. */
+/**
+ * The names under which APIs take the numbers that distinguish a new request from a repeated one.
+ */
 const ID_NAMES = {
   requestId: /^(?:x-)?(?:(?:req|request|op|operation|cmd|command)[-_]?id|idempotency[-_]?key)$/i,
   clientId: /^(?:x-)?client[-_]?id$/i,
@@ -69,7 +71,7 @@ const CURL_OPTIONS = {
   get: { type: "boolean", short: "G" },
 } as const;
 
-/** Of `Name: value`. */
+/** Splits `Name: value` into the name and the value. */
 export const parseHeader = (header: string) =>
   /^([^:]*):?\s*(.*)$/.exec(header)!.slice(1) as [string, string];
 
@@ -83,16 +85,19 @@ function parseCurl(f: Operation, line: string): CurlRequest {
     allowPositionals: true,
   });
   const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
+
   const url = /^(?:http:\/\/)?[^/?:]+(?::(\d+|\{port\}))?([/?].*)?$/.exec(
     [...all("url"), ...positionals][0] ?? "",
   );
   if (!/^curl(?:\.exe)?$/.test(words[0] ?? "") || url === null) {
     throw refuse(f, line, `expected a request over plain HTTP, such as ${EXAMPLES[f]}`);
   }
+
   const data = DATA.flatMap(all).join("&");
   if (data.startsWith("@") || all("form").length > 0) {
     throw refuse(f, line, "expected the body as text after -d");
   }
+
   const headers = [
     ...all("header").map(parseHeader),
     ...all("user").map(
@@ -101,6 +106,7 @@ function parseCurl(f: Operation, line: string): CurlRequest {
   ].filter(
     ([name, value]) => !/^content-(?:length:|type:application\/json$)/i.test(`${name}:${value}`),
   );
+
   const path = (url[2] ?? "/").replace(/^\?/, "/?");
   const isQuery = values["get"] === true && data !== "";
   return {
@@ -130,12 +136,13 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
     );
   const mapJson = (json: Json, name: string): string => {
     if (Array.isArray(json)) return `[${json.map((item: Json) => mapJson(item, name)).join()}]`;
-    if (
+    // An object under the name of the value is the value itself, unless it has a value inside.
+    const isContainer =
       isObject(json) &&
       (name === "" ||
         !VALUE_NAME.test(name) ||
-        Object.keys(json).some((one) => VALUE_NAME.test(one)))
-    ) {
+        Object.keys(json).some((one) => VALUE_NAME.test(one)));
+    if (isContainer) {
       const members = Object.entries(json).map(
         ([one, value]) => `${JSON.stringify(at("name", "", one))}:${mapJson(value, one)}`,
       );
@@ -144,6 +151,7 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
     if (typeof json === "string") return JSON.stringify(at("member", name, json));
     return at("member", name, JSON.stringify(json));
   };
+
   const [segments = "", query] = request.path.split(/\?(.*)/);
   const path =
     segments.replace(/[^/]+/g, (text) => at("segment", "", text)) +
@@ -151,7 +159,7 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
   const headers = Object.entries(request.headers).map(
     ([name, text]) => [name, at("header", name, text)] as const,
   );
-  // The result of JSON.parse.
+  // The cast is safe, because `JSON.parse` gives only JSON values.
   const json = parseJson(request.body) as Json | undefined;
   const mapText = (text: string): string =>
     /^[\w.-]+=/.test(text) ? mapParameters(text) : text && at("body", "", text);
@@ -180,14 +188,16 @@ function fillSlot(request: CurlRequest, index: number, placeholder: string): Cur
 const has = ({ path, headers, body }: CurlRequest, placeholder: string): boolean =>
   JSON.stringify([path, headers, body]).includes(placeholder);
 
-/** The last slot that passes the first test that any does; -1: none. */
+/**
+ * Takes the first test that any slot passes, and returns the index of the last such slot, or -1.
+ */
 const findSlot = (
   slots: readonly Slot[],
   tests: readonly ((slot: Slot, index: number) => boolean)[],
 ): number => tests.map((test) => slots.findLastIndex(test)).find((index) => index >= 0) ?? -1;
 
 const isNamedKey = ({ name }: Slot): boolean => /^(?:x-)?key$/i.test(name);
-/** One whose text could be a key. */
+/** Whether the slot is a member or a parameter whose text could be a key. */
 const isField = ({ place, text }: Slot): boolean =>
   (place === "member" || place === "parameter") && !/^(?:null|true|false|)$/.test(text);
 const isSegment = ({ place }: Slot): boolean => place === "segment";
@@ -228,8 +238,8 @@ export class UnclearRequest extends UsageError {
 }
 
 /**
- * The lines are examples with some key and value, or contain {key}, {value}, {from} and {to}.
- * `port`: that of the write.
+ * Makes templates of curl lines, and returns them with the port of the write. The lines are
+ * examples with some key and value, or contain {key}, {value}, {from} and {to}.
  * @throws UsageError if a line is no HTTP request, or its key or value cannot be found
  */
 export function readCurlLines(
@@ -309,71 +319,17 @@ export function markRequests(
     onExample?.(name, listSlots(request)[index]!.text);
     return fillSlot(request, index, `{${name}}`);
   };
+
   const readSlots = listSlots(read);
   const writeSlots = listSlots(write);
-  const findInWrite = ({ text }: Slot): readonly Slot[] =>
-    writeSlots.filter((slot) => slot.text === text);
-  const readKey = findSlot(readSlots, [
-    isNamedKey,
-    // An option has the same name in both requests. So a text that they have under different names
-    // is the key.
-    (slot) =>
-      isField(slot) &&
-      findInWrite(slot).length > 0 &&
-      findInWrite(slot).every(({ name }) => name !== slot.name),
-    ({ name }) => KEY_NAME.test(name),
-    ({ place }) => place === "body",
-    (slot) =>
-      slot === readSlots.findLast(isSegment) &&
-      findInWrite(slot).length > 0 &&
-      read.method === "GET",
-    (slot) =>
-      isField(slot) &&
-      findInWrite(slot).length > 0 &&
-      readSlots
-        .filter((one) => isField(one) && findInWrite(one).length > 0)
-        .every((one) => one === slot),
-    isSegment,
-  ]);
+  const readKey = findKeyOfRead(read, readSlots, writeSlots);
   const example = readSlots[readKey]?.text;
-  // The write names its key, and the read has neither that nor a place for another one. So it
-  // returns all keys.
-  const named = writeSlots.find(isNamedKey)?.text;
-  const hasPlace =
-    !readSlots.every(isSegment) ||
-    (readSlots.length > 1 && findInWrite(readSlots.at(-1)!).length === 0);
-  const readsAll =
-    read.path !== "" &&
-    named !== undefined &&
-    !hasPlace &&
-    readSlots.every(({ text }) => text !== named);
-  if (!readsAll) read = mark("read", read, readKey, "key");
-  const writeKey = findSlot(writeSlots, [
-    isNamedKey,
-    ({ text, name }) => text === example && !VALUE_NAME.test(name),
-    ({ name }) => KEY_NAME.test(name),
-    ({ place, text }) =>
-      place === "name" &&
-      !VALUE_NAME.test(text) &&
-      writeSlots.filter((slot) => slot.place === "name").length === 1,
-    isSegment,
-  ]);
+  if (!readsAllKeys(read, readSlots, writeSlots)) read = mark("read", read, readKey, "key");
+
+  const writeKey = findKeyOfWrite(writeSlots, example);
   write = mark("write", write, writeKey, "key");
-  const slots = listSlots(write);
-  const isFree = ({ text }: Slot): boolean => !text.includes("{key}");
-  const inBody = slots.filter(
-    (slot) => isFree(slot) && (slot.place === "member" || slot.place === "body"),
-  );
-  const onlyInWrite = inBody.filter(({ name }) => readSlots.every((slot) => slot.name !== name));
-  const value = findSlot(slots, [
-    (slot) => isFree(slot) && /^val(?:ue)?$/i.test(slot.name),
-    (slot) => isFree(slot) && VALUE_NAME.test(slot.name),
-    (slot) => inBody.length === 1 && slot === inBody[0],
-    (slot) => onlyInWrite.length === 1 && slot === onlyInWrite[0],
-    (slot, index) =>
-      write.body === "" && isFree(slot) && index === writeKey + 1 && slot.place !== "header",
-  ]);
-  write = mark("write", write, value, "value");
+  write = mark("write", write, findValueOfWrite(write, writeKey, readSlots), "value");
+
   const readOther = (f: "delete" | "cas", line: string): CurlRequest => {
     const tests = {
       key: [
@@ -396,10 +352,92 @@ export function markRequests(
     let next = 0;
     return mapSlots(request, () => new Map(names).get(next++) ?? null);
   };
+
   return mapPasted(lines, (line, f) => {
     if (f === "read") return markIds(read);
     return markIds(f === "write" ? write : readOther(f, line));
   });
+}
+
+const listSameText = (slots: readonly Slot[], { text }: Slot): readonly Slot[] =>
+  slots.filter((slot) => slot.text === text);
+
+/** The index of the slot with the key in a read, or -1. The strongest evidence is tried first. */
+function findKeyOfRead(
+  read: CurlRequest,
+  readSlots: readonly Slot[],
+  writeSlots: readonly Slot[],
+): number {
+  const isInWrite = (slot: Slot): boolean => listSameText(writeSlots, slot).length > 0;
+  const isSharedField = (slot: Slot): boolean => isField(slot) && isInWrite(slot);
+  return findSlot(readSlots, [
+    isNamedKey,
+    // An option has the same name in both requests. So a text that they have under different names
+    // is the key.
+    (slot) =>
+      isSharedField(slot) && listSameText(writeSlots, slot).every(({ name }) => name !== slot.name),
+    ({ name }) => KEY_NAME.test(name),
+    ({ place }) => place === "body",
+    (slot) => slot === readSlots.findLast(isSegment) && isInWrite(slot) && read.method === "GET",
+    (slot) => isSharedField(slot) && readSlots.filter(isSharedField).every((one) => one === slot),
+    isSegment,
+  ]);
+}
+
+/**
+ * Whether the read returns all keys. It does if the write names its key, and the read has neither
+ * that key nor a place for another one.
+ */
+function readsAllKeys(
+  read: CurlRequest,
+  readSlots: readonly Slot[],
+  writeSlots: readonly Slot[],
+): boolean {
+  const named = writeSlots.find(isNamedKey)?.text;
+  const hasPlace =
+    !readSlots.every(isSegment) ||
+    (readSlots.length > 1 && listSameText(writeSlots, readSlots.at(-1)!).length === 0);
+  return (
+    read.path !== "" &&
+    named !== undefined &&
+    !hasPlace &&
+    readSlots.every(({ text }) => text !== named)
+  );
+}
+
+/** The index of the slot with the key in a write, or -1. `example` is the key of the read. */
+const findKeyOfWrite = (slots: readonly Slot[], example: string | undefined): number =>
+  findSlot(slots, [
+    isNamedKey,
+    ({ text, name }) => text === example && !VALUE_NAME.test(name),
+    ({ name }) => KEY_NAME.test(name),
+    ({ place, text }) =>
+      place === "name" &&
+      !VALUE_NAME.test(text) &&
+      slots.filter((slot) => slot.place === "name").length === 1,
+    isSegment,
+  ]);
+
+/** The index of the slot with the value in a write whose key is marked already, or -1. */
+function findValueOfWrite(
+  write: CurlRequest,
+  keyIndex: number,
+  readSlots: readonly Slot[],
+): number {
+  const slots = listSlots(write);
+  const isFree = ({ text }: Slot): boolean => !text.includes("{key}");
+  const inBody = slots.filter(
+    (slot) => isFree(slot) && (slot.place === "member" || slot.place === "body"),
+  );
+  const onlyInWrite = inBody.filter(({ name }) => readSlots.every((slot) => slot.name !== name));
+  return findSlot(slots, [
+    (slot) => isFree(slot) && /^val(?:ue)?$/i.test(slot.name),
+    (slot) => isFree(slot) && VALUE_NAME.test(slot.name),
+    (slot) => inBody.length === 1 && slot === inBody[0],
+    (slot) => onlyInWrite.length === 1 && slot === onlyInWrite[0],
+    (slot, index) =>
+      write.body === "" && isFree(slot) && index === keyIndex + 1 && slot.place !== "header",
+  ]);
 }
 
 const toTemplate = (

@@ -35,7 +35,7 @@ export type Answers = {
     "writable" | "shared"
   >;
 
-/** The common ones. */
+/** The common expectations, each with its meaning. */
 export const EXPECTATIONS = {
   linearizable: "every read sees the latest acknowledged write",
   sequential: "all clients see one order of the writes, perhaps late",
@@ -49,7 +49,10 @@ export const usesPeers = (command: string): boolean =>
 const refuse = (flag: string, value: string, why: string): UsageError =>
   new UsageError("invalid options:", [invalidValue(flag, value, why)]);
 
-/** `port`: that of the pasted write, if there is one. @throws UsageError */
+/**
+ * Drafts a definition from the answers. `port` is that of the pasted write, if there is one.
+ * @throws UsageError if an answer is invalid
+ */
 export function draftDefinition(
   name: string,
   dir: string,
@@ -69,6 +72,7 @@ export function draftDefinition(
     problems,
   );
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
+
   return {
     name: name || "my-store",
     ...(compose === undefined
@@ -104,15 +108,15 @@ function draftCommands(
 ): Partial<DatabaseDefinition> {
   const fixedPorts = fixed?.split(",").map(Number) ?? [];
   const nodes = count ?? String(fixedPorts.length || 3);
-  if (
-    fixed !== undefined &&
-    (!/^\d+(?:,\d+)*$/.test(fixed) || String(fixedPorts.length) !== nodes)
-  ) {
+  const arePortsValid =
+    fixed === undefined || (/^\d+(?:,\d+)*$/.test(fixed) && String(fixedPorts.length) === nodes);
+  if (!arePortsValid) {
     throw refuse("--ports", fixed, "expected a port for each node, such as 5001,5002,5003");
   }
   if (!/^[1-9]\d*$/.test(nodes) || Number(nodes) > NODES_MAX) {
     throw refuse("--nodes", nodes, `expected an integer from 1 to ${NODES_MAX}`);
   }
+
   const all = [start, first, router, afterStart, peer].join(" ");
   if (peer !== undefined && !usesPeers(all)) {
     throw refuse("--peer", peer, "the command has no {peers} or {nodes}");
@@ -120,23 +124,23 @@ function draftCommands(
   const ports = [...new Set([...all.matchAll(/\bports\.([\w-]+)\}/g)].map(([, one]) => one!))];
   // As separate arguments, "--peer {host}" is two of them.
   const peerWords = peer !== undefined && all.includes("...}") ? splitWords("--peer", peer) : [];
+
   const names = nameNodes(Number(nodes));
   const describe = (index: number): NodeDefinition => ({
     ...(fixed !== undefined && { port: fixedPorts[index]! }),
     ...(first !== undefined &&
       (index === 0 ? { start: parseCommand("--first", first) } : { after: ["n1"] })),
   });
-  const routers: Record<string, NodeDefinition> =
-    router === undefined
-      ? {}
-      : {
-          router: {
-            role: "router",
-            soonAfter: names,
-            start: parseCommand("--router", router),
-            ...(port !== null && !router.includes("{port}") && { port }),
-          },
-        };
+  const routers: Record<string, NodeDefinition> = {};
+  if (router !== undefined) {
+    routers["router"] = {
+      role: "router",
+      soonAfter: names,
+      start: parseCommand("--router", router),
+      ...(port !== null && !router.includes("{port}") && { port }),
+    };
+  }
+
   return {
     start: {
       ...parseCommand("--start", start),
@@ -152,8 +156,9 @@ function draftCommands(
 }
 
 /**
- * The draft with the ports that its nodes were seen to listen on; null: they explain nothing. Of
- * several ports, a node gets the one at the position that `pasted` has among those of its own node.
+ * Returns the draft with the ports that its nodes were seen to listen on, or null if that changes
+ * nothing. Of several ports, a node gets the one at the position that `pasted` has among those of
+ * its own node.
  */
 export function adoptPorts(
   draft: DatabaseDefinition,

@@ -65,7 +65,7 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
     "If `expect` is among them, it replaces all that is said about `promises`.",
 };
 
-/** On one line, also if a text has several. */
+/** Formats a value as YAML on one line, even if a text in it has several. */
 function formatFlow(value: unknown): string {
   const document = new Document(value, { aliasDuplicateObjects: false });
   visit(document, {
@@ -88,7 +88,7 @@ type Comment = (...path: readonly string[]) => string;
 const formatComment = (text: string): readonly string[] =>
   text === "" ? [] : text.split("\n").map((line) => `# ${line}`);
 
-/** Requests and nodes get a line each. */
+/** Formats a field of the definition. Requests and nodes get a line each. */
 function formatField(field: string, value: unknown, comment: Comment): readonly string[] {
   const isLong = isObject(value) && ["start", "nodes", ...PROTOCOL_NAMES].includes(field);
   if (!isLong) return [`${field}: ${formatFlow(value)}`];
@@ -115,9 +115,9 @@ export const describeOpen = ({
     .map((line) => escapeInvisible(hideSecrets(line)));
 
 interface SuiteFacts {
-  /** Null if the definition names them. */
+  /** The number of nodes, or null if the definition names them. */
   readonly nodes: number | null;
-  /** Of the operations of the preflight. */
+  /** The duration of the slowest operation of the preflight. */
   readonly slowestMs: number;
   /** What only the user can decide. Default: nothing. */
   readonly open?: Mistake | null;
@@ -133,23 +133,24 @@ export function formatOwnSuite(
     open?.field.slice(0, 2).join() || (learned.compose === undefined ? "start" : "compose");
   const mark: Comment = (...path) =>
     open !== null && path.join() === openPath ? `${OPEN}: ${describeOpen(open).join("\n")}` : "";
+
   const definition = {
     ...learned,
     // No value would be right for every user, so this one stops a run.
     ...((openPath === "clientNodes" || openPath === "writeNodes") && { [openPath]: OPEN }),
-
     run: chooseRunDefaults(learned, slowestMs),
   };
+
   const lines = Object.entries(COMMENTS).flatMap(([field, comment]) => {
     const value: unknown = Reflect.get(definition, field);
-    return value === undefined
-      ? []
-      : [
-          ...formatComment(comment),
-          ...formatComment(mark(field)),
-          ...formatField(field, value, mark),
-        ];
+    if (value === undefined) return [];
+    return [
+      ...formatComment(comment),
+      ...formatComment(mark(field)),
+      ...formatField(field, value, mark),
+    ];
   });
+
   return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs all trials. After a change: \`npx kvtest doctor\`.
 # All fields: node_modules/kvtest/src/docs/reference/fields.md
 database:
@@ -159,7 +160,8 @@ ${ABOUT_TRIALS}`;
 }
 
 /**
- * Under load, and with a larger quorum, operations take longer than the slowest of the preflight.
+ * Chooses the rate and the timeout of runs. The timeout has a margin, because under load and with a
+ * larger quorum, operations take longer than the slowest of the preflight.
  */
 export const chooseRunDefaults = (learned: DatabaseDefinition, slowestMs: number) => ({
   ...learned.run,
@@ -191,7 +193,7 @@ export function listSteps({ programs = [], packages = [] }: DatabaseDefinition):
   return { install, packages: ["kvtest", ...packages] };
 }
 
-/** `suite`: name of the suite file. */
+/** The workflow for GitHub Actions. `suite` is the name of the suite file. */
 export const formatWorkflow = (
   suite: string,
   { install, packages }: WorkflowSteps,

@@ -14,11 +14,11 @@ export type Learned = Pick<DatabaseDefinition, "clientNodes" | "writeNodes"> & T
 
 export interface Lesson {
   readonly learned: Learned;
-  /** That of the last preflight. */
+  /** The result of the last preflight. */
   readonly result: PreflightResult;
   /** What each node answered, and what follows from that. */
   readonly facts: readonly string[];
-  /** What only the user can decide. Null: the definition is complete. */
+  /** What only the user can decide, or null if the definition is complete. */
   readonly open: Mistake | null;
 }
 
@@ -38,82 +38,92 @@ export async function learnReplies(
 ): Promise<Lesson> {
   let learned = first;
   const reasons: string[] = [];
-  const ask = () => askNodes(cluster, { ...definition, ...learned }, cwd);
+  const current = (): DatabaseDefinition => ({ ...definition, ...learned });
+  const ask = () => askNodes(cluster, current(), cwd);
+
+  const correct = async (mistake: Mistake, count: number): Promise<void> => {
+    const field = (["clientNodes", "writeNodes"] as const).find((one) => one === mistake.field[0]);
+    const isUsersChoice = field !== undefined && first[field] !== undefined;
+    if (mistake.correction === undefined || count >= CORRECTIONS_MAX || isUsersChoice) {
+      throw new DefinitionError(definition.name, mistake);
+    }
+
+    // For a list of nodes, the preflight's correction would also leave out the nodes that fail, and
+    // take an elected leader for a fixed one. So the nodes are asked.
+    const isOpen = field !== undefined && current()[field] === undefined;
+    const chosen = isOpen ? chooseNodes(await ask(), current())[field] : undefined;
+    const correction = chosen ?? mistake.correction;
+
+    if (field !== undefined) {
+      reasons.push(`${mistake.problem}, so the definition has ${field}`);
+    } else if (mistake.advice !== undefined) {
+      // The user may know better, and must see what the correction rests on.
+      const details = [...(mistake.evidence ?? []), mistake.advice].map((line) => `  ${line}`);
+      reasons.push(`${mistake.field.join(".")} was added: ${mistake.problem}`, ...details);
+    }
+    // The casts are safe, because a correction has the type of its field.
+    learned = setField(learned as unknown as Json, mistake.field, correction) as unknown as Learned;
+  };
+
   for (let count = 0; ; count++) {
-    const result = await preflight({ ...definition, ...learned });
+    const result = await preflight(current());
     const mistake = (count < CORRECTIONS_MAX ? result.improvement : null) ?? result.mistake;
     if (mistake !== null && mistake.correction === undefined && result.hasWorked) {
       return { learned, result, facts: reasons, open: mistake };
     }
     if (mistake !== null) {
-      const field = (["clientNodes", "writeNodes"] as const).find(
-        (one) => one === mistake.field[0],
-      );
-      if (
-        mistake.correction === undefined ||
-        count >= CORRECTIONS_MAX ||
-        (field && first[field] !== undefined)
-      ) {
-        throw new DefinitionError(definition.name, mistake);
-      }
-      // Its correction would also leave out the nodes that fail, and take an elected leader for a
-      // fixed one.
-      const isOpen = field !== undefined && { ...definition, ...learned }[field] === undefined;
-      const correction =
-        (isOpen ? chooseNodes(await ask(), { ...definition, ...learned })[field] : undefined) ??
-        mistake.correction;
-      if (field !== undefined) reasons.push(`${mistake.problem}, so the definition has ${field}`);
-      else if (mistake.advice !== undefined) {
-        // The user may know better, and must see what the correction rests on.
-        const details = [...(mistake.evidence ?? []), mistake.advice].map((line) => `  ${line}`);
-        reasons.push(`${mistake.field.join(".")} was added: ${mistake.problem}`, ...details);
-      }
-      // A correction has the type of its field.
-      learned = setField(
-        learned as unknown as Json,
-        mistake.field,
-        correction,
-      ) as unknown as Learned;
+      await correct(mistake, count);
       continue;
     }
     if (result.writers.length === 0) {
       throw new UsageError(`${definition.name} acknowledges no write:`, result.warnings);
     }
+
+    // The preflight passes. If the answers of the nodes change `clientNodes`, it must pass again.
     const answers = await ask();
-    const nodes = chooseNodes(answers, { ...definition, ...learned });
-    if (!sameJson(nodes.clientNodes ?? null, { ...definition, ...learned }.clientNodes ?? null)) {
+    const nodes = chooseNodes(answers, current());
+    if (!sameJson(nodes.clientNodes ?? null, current().clientNodes ?? null)) {
       learned = { ...learned, ...nodes };
       continue;
     }
+
     const facts = [...describeAnswers(answers, { ...definition, ...nodes }), ...reasons];
     const role = findOpenRole(answers, nodes, first);
     const hint = role && cluster.explainFiles?.(result.warnings.join("\n"));
     const open = role && { ...role, ...(hint && { hint }) };
-    const { http } = learned;
-    // The preflight has asked for `ok` in other protocols, and where it has seen a refusal. Other
-    // stores may refuse with the status of a success only under faults.
-    const isUnlisted = http !== undefined && http.write.ok === undefined;
-    const ok =
-      isUnlisted && result.acknowledgement !== null
-        ? describeSuccess(result.acknowledgement)
-        : null;
-    const complete: Learned = {
-      ...learned,
-      ...nodes,
-      ...(http && ok !== null && { http: { ...http, write: { ...http.write, ok: [ok] } } }),
-    };
-    if (ok === null) return { learned: complete, result, facts, open };
-    // Other nodes may acknowledge with other words.
-    const strict = await preflight({ ...definition, ...complete });
-    const fits =
-      strict.mistake === null &&
-      sameJson(strict.writers, result.writers) &&
-      strict.warnings.length <= result.warnings.length;
-    return { learned: fits ? complete : { ...complete, http }, result, facts, open };
+    const complete = await addAcknowledgement({ ...learned, ...nodes }, result, (stricter) =>
+      preflight({ ...definition, ...stricter }),
+    );
+    return { learned: complete, result, facts, open };
   }
 }
 
-/** "" removes the field. */
+/**
+ * Adds `ok` to the write of an HTTP store, if the preflight still passes with it. The preflight has
+ * asked for `ok` in other protocols, and where it has seen a refusal. Other stores may refuse with
+ * the status of a success only under faults.
+ */
+async function addAcknowledgement(
+  learned: Learned,
+  result: PreflightResult,
+  preflight: (stricter: Learned) => Promise<PreflightResult>,
+): Promise<Learned> {
+  const { http } = learned;
+  if (http === undefined || http.write.ok !== undefined) return learned;
+  const ok = result.acknowledgement && describeSuccess(result.acknowledgement);
+  if (ok === null) return learned;
+
+  // Other nodes may acknowledge with other words.
+  const stricter = { ...learned, http: { ...http, write: { ...http.write, ok: [ok] } } };
+  const strict = await preflight(stricter);
+  const fits =
+    strict.mistake === null &&
+    sameJson(strict.writers, result.writers) &&
+    strict.warnings.length <= result.warnings.length;
+  return fits ? stricter : learned;
+}
+
+/** Sets the field at a path. The value "" removes the field. */
 function setField(json: Json | undefined, [name, ...rest]: readonly string[], value: Json): Json {
   if (name === undefined) return value;
   const members = isObject(json) ? json : {};

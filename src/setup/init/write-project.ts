@@ -16,7 +16,8 @@ export const SUITE = "kvtest.config.yaml";
 export const WORKFLOW = ".github/workflows/kvtest.yml";
 
 /**
- * `workflow`: null for none. Returns what was done, a line for each file, and what is left to do.
+ * Writes the suite, and the workflow unless it is null. Returns what was done, with a line for each
+ * file, and what is left to do.
  */
 export function writeProject(dir: string, suite: string, workflow: string | null) {
   const done: string[] = [];
@@ -64,24 +65,24 @@ export function writeProject(dir: string, suite: string, workflow: string | null
       }
     }
   }
-  if (workflow !== null && (source === null || (path !== null && !isArchive && isOutside))) {
+
+  const isUnavailable = source === null || (path !== null && !isArchive && isOutside);
+  if (workflow !== null && isUnavailable) {
     next.push(
       "for the workflow: copy the archive of `npm pack` here, and npm install --prefix . --save-dev ./kvtest-VERSION.tgz",
     );
   } else if (workflow !== null) {
-    next.push(
-      `git add ${[".gitignore", ".github", SUITE, "package.json", "package-lock.json", archive ?? []].flat().join(" ")}`,
-    );
+    const files = [".gitignore", ".github", SUITE, "package.json", "package-lock.json"];
+    if (archive !== null) files.push(archive);
+    next.push(`git add ${files.join(" ")}`);
   }
 
   const ignored = read(".gitignore") ?? "";
   const present = ignored.split("\n").map((line) => line.trim().replaceAll(/^\/|\/$/g, ""));
-  // The usual file for Node.js has *.tgz.
-  const wanted = [
-    "runs/",
-    ...(source === null ? [] : ["node_modules/"]),
-    ...(archive === null || workflow === null ? [] : [`!/${archive}`]),
-  ];
+  const wanted = ["runs/"];
+  if (source !== null) wanted.push("node_modules/");
+  // The usual .gitignore for Node.js has *.tgz, so the archive needs an exception.
+  if (archive !== null && workflow !== null) wanted.push(`!/${archive}`);
   const missing = wanted.filter((line) => !present.includes(line.replace(/\/$/, "")));
   if (missing.length > 0) {
     write(".gitignore", `${ignored.replace(/[^\n]$/, "$&\n")}${missing.join("\n")}\n`);
@@ -89,12 +90,10 @@ export function writeProject(dir: string, suite: string, workflow: string | null
   return { done, next };
 }
 
-/** Where package.json takes kvtest from; null: it does not. */
+/** Where package.json takes kvtest from, or null if it does not list it. */
 function findSource(manifest: string | null): string | null {
   const json = parseJson(manifest ?? "");
   const lists = isObject(json) ? [json["devDependencies"], json["dependencies"]] : [];
-  return (
-    lists.map((list) => isObject(list) && list["kvtest"]).find((one) => typeof one === "string") ??
-    null
-  );
+  const sources = lists.map((list) => isObject(list) && list["kvtest"]);
+  return sources.find((one) => typeof one === "string") ?? null;
 }
