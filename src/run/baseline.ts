@@ -26,27 +26,25 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   const { prober } = run;
   const unknown = { services: [], failed: [], failAbsent: [], rate: null };
   if (prober === null) return { ...unknown, leader: await findLeader(run) };
+
   const { services, failed } = await measureServices(run, prober);
-  if (!services.some(({ kind }) => kind === "write")) {
-    return { ...unknown, leader: await findLeader(run) };
-  }
+  const acceptsWrites = services.some(({ kind }) => kind === "write");
+  if (!acceptsWrites) return { ...unknown, leader: await findLeader(run) };
+
+  // Some databases answer the read of a key that was never written with an error.
   const readers = services.flatMap(({ node, kind }) =>
     kind === "read" && node !== null ? node : [],
   );
-  const absent = await Promise.all(
-    readers.map((node) =>
-      prober.send(
-        "read",
-        node === UNKNOWN_NODE ? run.clients.homes[0]! : node,
-        "routed",
-        `${PROBE_PREFIX}Absent`,
-      ),
-    ),
-  );
+  const readAbsentKey = (node: string) => {
+    const home = node === UNKNOWN_NODE ? run.clients.homes[0]! : node;
+    return prober.send("read", home, "routed", `${PROBE_PREFIX}Absent`);
+  };
+  const absentReads = await Promise.all(readers.map(readAbsentKey));
+
   return {
     services,
     failed,
-    failAbsent: readers.filter((_, i) => absent[i]!.type !== "ok"),
+    failAbsent: readers.filter((_, i) => absentReads[i]!.type !== "ok"),
     rate: await measureRate(run, prober),
     leader: await measureLeader(run),
   };
@@ -55,7 +53,10 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
 /** The plan depends on whether there is a leader, so an attempt that has failed is repeated. */
 async function measureLeader(run: ConnectedRun): Promise<string | null> {
   let leader: string | null | undefined;
-  const isMeasured = async () => (leader = await lookForLeader(run)) !== undefined;
+  const isMeasured = async (): Promise<boolean> => {
+    leader = await lookForLeader(run);
+    return leader !== undefined;
+  };
 
   const { isDone } = await waitFor(run, {
     what: "a measurement of which node leads",
@@ -72,7 +73,7 @@ async function measureLeader(run: ConnectedRun): Promise<string | null> {
   return leader ?? null;
 }
 
-/** Writes through each home, and reads there what was written. */
+/** Writes through the home node of each client, and reads there what was written. */
 async function measureServices(
   run: ConnectedRun,
   prober: Prober,
@@ -82,10 +83,13 @@ async function measureServices(
   let failed: FailedService[] = [];
   const servedHomes = { read: new Set<string>(), write: new Set<string>() };
   let writtenKey: string | undefined;
+
+  // Sends one probe through each home that has not served this kind yet.
   const tryEach = async (kind: "read" | "write"): Promise<void> => {
-    const open = clients.homes.filter((home) => !servedHomes[kind].has(home));
+    const unserved = clients.homes.filter((home) => !servedHomes[kind].has(home));
     const key = kind === "read" ? writtenKey : undefined;
-    const answers = await prober.sendToEach(kind, open, "routed", key);
+    const answers = await prober.sendToEach(kind, unserved, "routed", key);
+
     // A request may have been routed to another node than its home, and then says nothing about the
     // home.
     for (const [i, { type, node, error = "" }] of answers.entries()) {
@@ -93,13 +97,14 @@ async function measureServices(
         failed.push({ node, kind, error });
         continue;
       }
-      servedHomes[kind].add(open[i]!);
+      servedHomes[kind].add(unserved[i]!);
       if (!services.some((one) => one.node === node && one.kind === kind)) {
         services.push({ node, kind });
       }
-      if (kind === "write") writtenKey ??= prober.keyOf(open[i]!);
+      if (kind === "write") writtenKey ??= prober.keyOf(unserved[i]!);
     }
   };
+
   const isMeasured = async (): Promise<boolean> => {
     failed = [];
     await tryEach("write");
@@ -109,6 +114,7 @@ async function measureServices(
     await tryEach("read");
     return serving.every((node) => services.some((one) => one.node === node));
   };
+
   await waitFor(run, {
     what: "the nodes to serve the first probes",
     describe: () => ({
@@ -121,6 +127,7 @@ async function measureServices(
     pauseMs: () => RETRY_MS,
   });
 
+  // Compare-and-set and delete are tried once, at the homes that accept writes.
   for (const kind of prober.kinds.filter(isConditional)) {
     const answers = await prober.sendToEach(kind, [...servedHomes.write], "routed");
     const nodes = answers.filter(({ type }) => type === "ok").map(({ node }) => node);
@@ -129,14 +136,17 @@ async function measureServices(
   return { services, failed };
 }
 
+/** No round of `measureRate` begins after this time, and each round stops sending after it. */
 const ROUND_MS = 1000;
+/** In a round, each client sends at most this many writes, each followed by a read. */
 const WRITES_PER_CLIENT = 3;
 
 /**
  * Lets as many clients as the test has write and read without a pause. The measurement ends as soon
  * as the database has shown that it is fast enough for the test, so the result is a lower bound.
- * Null: it is not, but only because each request takes long. More load then makes the clients wait,
- * and does not overload the database.
+ *
+ * Resolves with requests per second, or with null if the database is too slow only because each
+ * request takes long. More load then makes the clients wait, and does not overload the database.
  */
 async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | null> {
   const { test, clients, signal, time } = run;
@@ -145,6 +155,7 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
   );
   const isEnough = ({ rate }: Round): boolean =>
     LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
+
   try {
     const startMs = time.nowMs();
     let best = await runRound(run, probes);
@@ -154,10 +165,13 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
       if (next.rate > best.rate) best = next;
     }
     if (isEnough(best)) return Math.max(1, Math.floor(best.rate));
+
     // Requests that have timed out may still be in a queue, where they would hold up the single
     // client too.
-    const hasCaughtUp = async () =>
-      !isErrorOf(["timeout"], (await probes[0]!.write(`${PROBE_PREFIX}B0`)).error ?? "");
+    const hasCaughtUp = async (): Promise<boolean> => {
+      const { error = "" } = await probes[0]!.write(`${PROBE_PREFIX}B0`);
+      return !isErrorOf(["timeout"], error);
+    };
     if (best.hasFailures) {
       await waitFor(run, {
         what: "the database to work off the probes that timed out",
@@ -166,11 +180,11 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
         look: hasCaughtUp,
       });
     }
+
     // Where requests queue up, those of many clients take longer than those of one.
     const alone = await runRound(run, probes.slice(0, 1));
-    const hasQueue =
-      best.hasFailures ||
-      best.latencyMs > Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs;
+    const queuedLatencyMs = Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs;
+    const hasQueue = best.hasFailures || best.latencyMs > queuedLatencyMs;
     return hasQueue ? Math.max(1, Math.floor(best.rate), Math.floor(alone.rate)) : null;
   } finally {
     for (const probe of probes) probe.close();
@@ -183,9 +197,11 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
  */
 const QUEUED_SHARE = 1 / 3;
 
-/** The requests per second that were answered, and the mean time of all requests. */
+/** What one round of probes at full speed has measured. */
 interface Round {
+  /** The requests per second that were answered. */
   readonly rate: number;
+  /** The mean time of all requests, answered or not. */
   readonly latencyMs: number;
   readonly hasFailures: boolean;
 }
@@ -195,6 +211,7 @@ async function runRound({ time }: ConnectedRun, probes: readonly ProbeClient[]):
   let sent = 0;
   let served = 0;
   let busyMs = 0;
+
   const work = async (probe: ProbeClient, thread: number): Promise<void> => {
     for (let n = 0; n < WRITES_PER_CLIENT && time.nowMs() - startMs < ROUND_MS; n++) {
       for (const kind of ["write", "read"] as const) {
@@ -206,6 +223,7 @@ async function runRound({ time }: ConnectedRun, probes: readonly ProbeClient[]):
     busyMs += time.nowMs() - startMs;
   };
   await Promise.all(probes.map(work));
+
   return {
     rate: (1000 * served) / Math.max(1, time.nowMs() - startMs),
     latencyMs: busyMs / sent,

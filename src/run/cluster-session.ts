@@ -28,7 +28,7 @@ export class ClusterSession {
   #started: StartedDatabase | null = null;
   /** The nodes that have exited between two runs. They count for the second. */
   readonly #exits: NodeExit[] = [];
-  /** That of the latest run. */
+  /** The log of the latest run. */
   #log: Log | undefined;
 
   constructor(dir: string, test: TestSpec, needs: FaultNeeds) {
@@ -66,7 +66,9 @@ export class ClusterSession {
     this.#started = await (this.#started === null
       ? database.start(context)
       : this.#started.reconnect!(context));
-    return { ...this.#started, exits: [...this.#exits.splice(0), ...(this.#started.exits ?? [])] };
+
+    const exitsBetweenRuns = this.#exits.splice(0);
+    return { ...this.#started, exits: [...exitsBetweenRuns, ...(this.#started.exits ?? [])] };
   }
 
   /** Leaves the cluster running, and gives the run in `runDir` a copy of the logs so far. */
@@ -76,7 +78,7 @@ export class ClusterSession {
     hideSecretsInLogs(runDir);
   }
 
-  /** Afterwards only files are left. */
+  /** Stops the nodes and closes the undo journal. The files of the cluster stay. */
   async stop(): Promise<void> {
     try {
       await this.#started?.cluster.stop();
@@ -89,8 +91,8 @@ export class ClusterSession {
 }
 
 /**
- * No run deletes its data. An older cluster could fill its disk or its quota, and be accused of the
- * outage.
+ * A cluster is replaced at this age. No run deletes its data, so an older one could fill its disk
+ * or its quota, and be accused of the outage.
  */
 const AGE_MAX_MS = 5 * 60_000;
 
@@ -116,12 +118,11 @@ export class ClusterKeeper {
     const needs = mergeNeeds(earlier?.needs ?? { ...NO_NEEDS, kinds }, needed);
     const isYoung = earlier !== null && performance.now() - earlier.startedMs < AGE_MAX_MS;
     if (isYoung && isDeepStrictEqual(needs, earlier.needs)) return earlier;
+
     await this.release();
-    return (this.#session = new ClusterSession(
-      join(out, createDirectory(out, "cluster")),
-      test,
-      needs,
-    ));
+    const dir = join(out, createDirectory(out, "cluster"));
+    this.#session = new ClusterSession(dir, test, needs);
+    return this.#session;
   }
 
   /**
@@ -132,6 +133,7 @@ export class ClusterKeeper {
     const session = this.#session;
     this.#session = null;
     if (session === null) return;
+
     await session.stop();
     const data = join(session.dir, "data");
     if (runDir !== undefined && existsSync(data)) renameSync(data, join(runDir, "data"));

@@ -29,6 +29,9 @@ const PATIENCES_MAX = 6;
  * Replicas that have not changed for this long get the repair, and then a probe at this interval.
  */
 const REST_MS = 500;
+/** The pause between two looks begins at this length, and grows by a factor up to `REST_MS`. */
+const FIRST_PAUSE_MS = 30;
+const PAUSE_GROWTH = 1.6;
 /** A pause may be this share of the wait so far, which bounds the error of the measured time. */
 const PAUSE_SHARE = 0.02;
 /**
@@ -39,11 +42,15 @@ const LOST_AFTER_MS = 3000;
 const PROBES_READ = 10;
 /** The process of the first replica's dumps. No client ever gets such a high number. */
 const DUMP_PROCESS = 1e9;
+/** A shortfall names at most this many keys as examples. */
+const EXAMPLE_KEYS = 10;
 
 /**
- * `repair` is called once if the replicas rest without agreeing. Resolves with whether they came to
- * rest, equal or not. It is false too if kvtest gave up early, which it does when the verdict does
- * not depend on the result.
+ * Waits until the replicas agree on `keys`, and records the outcome. `repair` is called once if the
+ * replicas rest without agreeing.
+ *
+ * Resolves with whether the replicas came to rest, equal or not. The result is also false if kvtest
+ * gave up early, which it does when the verdict does not depend on their agreement.
  */
 export async function compareReplicas(
   run: Run,
@@ -53,25 +60,27 @@ export async function compareReplicas(
 ): Promise<boolean> {
   const { time, history, tracker, signal, workload } = run;
   const comparison = new Comparison(run, replicas, keys);
+
   // A loss is waited for in any case, because it would otherwise be counted for the next trial.
   const isWorthWaiting = (): boolean =>
     (replicas.isLast || replicas.isRequired || comparison.lacksWrites()) && !tracker.hasFailed;
+
   const listLostServices = (): readonly FailedService[] => {
     const service = { node: null, kind: "write" };
     const { hasProbed, probeError: error } = comparison;
     const hasWritten = run.baseline.services.length > 0 && tracker.sinceReverted.serves(service);
     return !hasProbed && error !== null && hasWritten ? [{ ...service, error }] : [];
   };
+
   const choosePatience = (): number => {
-    if (comparison.isReplicating && comparison.differing.length === 0) {
-      return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
-    }
+    if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
     if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
     if (comparison.isReplicating) return chooseProgressPatience(run);
 
     const mayDiverge = comparison.hasProbed && replicas.isRequired;
     return chooseRecoveryPatience(run, mayDiverge || listLostServices().length > 0);
   };
+
   const startMs = time.nowMs();
   let actedMs = startMs;
   let isRepaired = false;
@@ -79,27 +88,37 @@ export async function compareReplicas(
   const look = async () => {
     const hasChanged = await comparison.read();
     if (comparison.isAgreed()) return true;
+
     const limitMs = isWorthWaiting()
       ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run)
       : 0;
     isEndless = hasChanged && time.nowMs() - startMs > limitMs + PATIENCES_MAX * SHORT_PATIENCE_MS;
-    if (hasChanged) actedMs = time.nowMs();
-    if (hasChanged || time.nowMs() - actedMs < REST_MS) {
-      return isEndless || (hasChanged && "progress");
+    if (hasChanged) {
+      actedMs = time.nowMs();
+      return isEndless || "progress";
     }
-    const wasRepaired = isRepaired;
+    if (time.nowMs() - actedMs < REST_MS) return false;
+
+    // The replicas rest without agreeing. They get the repair once, and probes from then on.
+    if (isRepaired) {
+      await comparison.writeProbes();
+      actedMs = time.nowMs();
+      return false;
+    }
     isRepaired = true;
-    await (wasRepaired ? comparison.writeProbes() : repair());
-    actedMs = wasRepaired ? time.nowMs() : time.nowMs() - REST_MS;
-    return !wasRepaired && "progress";
+    await repair();
+    // If the repair has changed nothing, the next look writes probes at once.
+    actedMs = time.nowMs() - REST_MS;
+    return "progress";
   };
 
   // Every look is recorded, so they become rarer in a wait of minutes.
-  let pauseMs = 30;
+  let pauseMs = FIRST_PAUSE_MS;
   const choosePause = (): number => {
-    pauseMs = Math.min(REST_MS, 1.6 * pauseMs);
+    pauseMs = Math.min(REST_MS, PAUSE_GROWTH * pauseMs);
     return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
   };
+
   const stopAnnouncing = announceWait(run, () => "the replicas do not agree yet");
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the replicas to agree",
@@ -109,15 +128,14 @@ export async function compareReplicas(
     pauseMs: choosePause,
   }).finally(stopAnnouncing);
   if (signal.aborted) return false;
-  const isLoss = comparison.isReplicating && comparison.differing.length === 0;
-  let givenUp: "abandoned" | "stalled" | "not-replicating" = "not-replicating";
-  if (!isWorthWaiting() && !isLoss) givenUp = "abandoned";
-  else if (comparison.hasProbed) givenUp = "stalled";
 
-  let outcome: "abandoned" | "stalled" | "not-replicating" | "changing" | "agreed" = givenUp;
-  if (isEndless) outcome = "changing";
-  else if (isDone) outcome = "agreed";
-
+  const findOutcome = (): ReplicaWait["outcome"] => {
+    if (isEndless) return "changing";
+    if (isDone) return "agreed";
+    if (!isWorthWaiting() && !comparison.isLoss) return "abandoned";
+    return comparison.hasProbed ? "stalled" : "not-replicating";
+  };
+  const outcome = findOutcome();
   if (outcome !== "agreed") checkDisk(run);
   const shortfall = comparison.takeShortfall(outcome);
   history.record("replicas", {
@@ -130,7 +148,7 @@ export async function compareReplicas(
     source: replicas.source,
     ...(replicas.addsClaim === true && { addsClaim: true }),
     ...((!replicas.isLast || keys.length < tracker.keys.size) && { keys }),
-    // The lost writes of registers are found in the history, which tells what each node had seen.
+    // The lost writes of registers are found in the history, which shows what each node had seen.
     ...((workload.writesOf ?? workload.mapping) !== undefined &&
       shortfall !== null && { shortfall }),
   });
@@ -162,6 +180,11 @@ class Comparison {
     this.#holders = run.clients.replicas ?? replicas.readers.length;
   }
 
+  /** Whether new writes arrive and the replicas are equal, so that what they lack is lost. */
+  get isLoss(): boolean {
+    return this.isReplicating && this.differing.length === 0;
+  }
+
   get hasProbed(): boolean {
     return this.#probes.length > 0;
   }
@@ -173,6 +196,8 @@ class Comparison {
   async read(): Promise<boolean> {
     const { readers, isLast } = this.#replicas;
     const probes = this.isReplicating ? [] : this.#probes.slice(-PROBES_READ).flat();
+
+    // The workers share one iterator, so each replica is read once.
     const changes: boolean[] = [];
     const pending = readers.entries();
     const work = async (): Promise<void> => {
@@ -180,9 +205,9 @@ class Comparison {
         changes.push(await reader.read(this.#keys, probes, DUMP_PROCESS + i, isLast));
       }
     };
-    await Promise.all(
-      readers.slice(0, Math.max(1, this.#run.requestsAtOnce / CLIENTS_PER_NODE)).map(work),
-    );
+    const replicasAtOnce = Math.max(1, this.#run.requestsAtOnce / CLIENTS_PER_NODE);
+    await Promise.all(readers.slice(0, replicasAtOnce).map(work));
+
     this.#isRead = readers.every(({ state }) => state !== null);
     const held = new Set(readers.flatMap(({ state }) => [...(state?.keys() ?? [])]));
     this.differing = this.#isRead
@@ -191,6 +216,7 @@ class Comparison {
     if (this.#isRead) {
       for (const reader of readers) reader.forget([...this.differing, ...this.#listIncomplete()]);
     }
+
     const hasResumed =
       !this.isReplicating &&
       this.#probes.some((keys) => keys.every((key) => this.#hasArrived(key)));
@@ -255,14 +281,15 @@ class Comparison {
   }
 
   /**
-   * Counts the writes that no replica has, and does not expect them any more. Null: a replica may
-   * still have or get them.
+   * Counts the writes that no replica has, and does not expect them any more. Returns null if a
+   * replica may still have or get them.
    */
   takeShortfall(outcome: ReplicaWait["outcome"]): NonNullable<ReplicaWait["shortfall"]> | null {
     const { ledger } = this.#run.tracker;
     const isAtRest =
       outcome === "stalled" || (outcome !== "changing" && this.differing.length === 0);
     if (!this.#isRead || !isAtRest) return null;
+
     const found = this.#listIncomplete().map((key) => ({
       key,
       ...ledger.compare(key, this.#listValues(key))!,
@@ -271,7 +298,7 @@ class Comparison {
     return {
       lost: found.reduce((sum, { lost }) => sum + lost, 0),
       older: found.filter(({ isOlder }) => isOlder).length,
-      keys: found.slice(0, 10).map(({ key }) => key),
+      keys: found.slice(0, EXAMPLE_KEYS).map(({ key }) => key),
     };
   }
 
@@ -285,7 +312,8 @@ class Comparison {
   /** The values that any replica holds, with null if too few hold one. */
   #listValues(key: string): readonly Json[] {
     const held = this.#listHeld(key);
-    return [...held.flat(), ...(held.length < this.#holders ? [null] : [])];
+    const values = held.flat();
+    return held.length < this.#holders ? [...values, null] : values;
   }
 
   #listHeld(key: string): readonly (readonly Json[])[] {

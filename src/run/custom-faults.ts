@@ -5,16 +5,18 @@ import type { CustomFault, System } from "../../nemesis/index.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { hideSecrets } from "../core/secrets.js";
 
-/** The system of the cluster, with these faults in addition. */
+/** Returns the system of the cluster, with the user's own faults added. */
 export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFault[]): System {
   const { system } = cluster;
   if (faults.length === 0) return system;
+
   const addressOf = (node: string) => {
     if (cluster.directAddressOf === undefined) {
       throw new Error("the nodes of this cluster have no addresses");
     }
     return cluster.directAddressOf(node);
   };
+
   const entries = faults.map((fault): [string, NonNullable<System["custom"]>[string]] => [
     fault.name,
     async (nodes) => {
@@ -23,6 +25,7 @@ export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFau
         effective: Object.is(effective, true),
         evidence: hideSecrets(evidence ?? "") || `as reported by ${fault.name}`,
       };
+
       let failure: string | null = "its undo did not return";
       return {
         async undo() {

@@ -7,11 +7,14 @@ import type { Prober } from "./prober.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
 
-/** Null: no node leads now, or kvtest cannot tell which. */
+/** Resolves with the current leader, or with null if no node leads or kvtest cannot find it. */
 export const findLeader = async (run: ConnectedRun): Promise<string | null> =>
   (await lookForLeader(run)) ?? null;
 
-/** Like `findLeader`. Undefined: a write failed, as in an election, so nothing was measured. */
+/**
+ * Like `findLeader`, but resolves with undefined if nothing was measured because a write failed, as
+ * it does during an election.
+ */
 export async function lookForLeader(run: ConnectedRun): Promise<string | null | undefined> {
   const { system, test, prober, database, plan } = run;
   if (system.leader !== undefined) {
@@ -19,19 +22,21 @@ export async function lookForLeader(run: ConnectedRun): Promise<string | null | 
     return test.nodes.find((node) => node === leader) ?? null;
   }
   if (prober === null || test.nodes.length < 2 || plan.needs.kinds.length === 0) return null;
-  // All requests go to a hub, so every node seems to accept them.
+
+  // A node that alone accepts writes is the leader. With a hub, every node seems to accept them.
   const writers =
     database.support.hub === undefined ? await prober.listWriters(test.nodes, "direct") : [];
   return writers.length === 1 ? writers[0]! : findByTraffic(run, prober);
 }
 
 /**
- * Whether the database can be asked all the time. Finding the leader by writing would add
- * operations that the history does not have.
+ * Whether the database can be asked for its leader at any time. Finding the leader by writing would
+ * add operations that the history does not have.
  */
 export const reportsLeader = ({ system, database }: Run): boolean =>
   system.leader !== undefined && database.support.findsLeaderByWrites !== true;
 
+/** Remembers the leader, and records it if the history would not show it otherwise. */
 export function noteLeader(run: Run, leader: string | null): void {
   const { tracker, history, clients } = run;
   tracker.leader = leader;
@@ -74,11 +79,12 @@ const sumBytes = (links: readonly LinkCounters[], nodes: readonly string[]): num
     .filter(({ from, to }) => nodes.includes(from) && nodes.includes(to))
     .reduce((bytes, { passedBytes }) => bytes + passedBytes, 0);
 
-const WRITES = 12;
+/** The number of writes whose traffic `findByTraffic` measures. */
+const TRAFFIC_WRITES = 12;
 
 /**
- * Followers that pass writes on accept them too. But they exchange messages only with the leader,
- * and not with each other.
+ * Finds the leader by the bytes that some writes cause on the links. Followers that pass writes on
+ * accept them too, but they exchange messages only with the leader, and not with each other.
  */
 async function findByTraffic(
   run: ConnectedRun,
@@ -87,11 +93,12 @@ async function findByTraffic(
   const { test, clients } = run;
   const before = test.nodes.length < 3 ? [] : await readCounters(run);
   if (before.length === 0) return null;
-  for (let n = 0; n < WRITES; n++) {
-    if ((await prober.send("write", homeOfThread(clients.homes, n), "routed")).type !== "ok") {
-      return undefined;
-    }
+
+  for (let n = 0; n < TRAFFIC_WRITES; n++) {
+    const { type } = await prober.send("write", homeOfThread(clients.homes, n), "routed");
+    if (type !== "ok") return undefined;
   }
+
   const after = await readCounters(run);
   return findCentre(test.nodes, (...pair) => sumBytes(after, pair) - sumBytes(before, pair));
 }
@@ -101,7 +108,7 @@ const TRAFFIC_RATIO = 4;
 
 /**
  * The node that exchanges far more bytes with each other node than any two of those do with each
- * other. Null: there is none.
+ * other, or null if there is none.
  */
 export function findCentre(
   nodes: readonly string[],

@@ -32,13 +32,15 @@ export interface InterpretOptions {
  */
 export class ClientThreads {
   readonly #open: OpenClient;
+  /** The current process of each thread. */
   readonly processes: number[];
+  /** The client of each thread, or null if it is not open. */
   readonly clients: (Client | null)[];
-  /** The number of clients. Thread t is a stand-in of client t % count if it is not below this. */
+  /** The number of clients. A thread t from this number on is a stand-in of client t % count. */
   readonly count: number;
   /**
-   * How long a thread waits for the reply to its next operation, ms. Null or undefined: as in the
-   * test.
+   * Chooses how long a thread waits for the reply to its next operation, in ms. If it is null or
+   * returns undefined, the timeout of the test applies.
    */
   chooseTimeout: ((thread: number) => number | undefined) | null = null;
 
@@ -50,6 +52,7 @@ export class ClientThreads {
     this.clients = this.processes.map(() => null);
   }
 
+  /** Returns the client of a thread, and opens it if necessary. */
   client(thread: number): Client {
     const existing = this.clients[thread];
     if (existing !== null && existing !== undefined) return existing;
@@ -102,6 +105,7 @@ class Interpreter {
   #settled = false;
   #scheduled = false;
   readonly #time: Time;
+  /** Cancels the timer that waits for the time of the next operation. */
   #cancel: (() => void) | null = null;
   readonly #onAbort = (): void => {
     this.#exhausted = true;
@@ -140,24 +144,30 @@ class Interpreter {
   #invokeNext(): void {
     this.#cancel?.();
     this.#cancel = null;
+
     const { threads, hasStandIns, openMax: given = Infinity } = this.#options;
     const openMax = Math.min(given, hasStandIns === true ? this.#busy.length : threads.count);
     while (!this.#exhausted && this.#openCount < openMax) {
       const context = this.#context();
       const step = this.#generator.next(context);
-      if (step.kind === "done") this.#exhausted = true;
-      else if (step.kind === "pending") {
+      if (step.kind === "done") {
+        this.#exhausted = true;
+        break;
+      }
+      if (step.kind === "pending") {
         if (step.next !== undefined) this.#generator = step.next;
         if (step.until !== null) this.#wake(step.until - context.time);
         break;
-      } else if (step.op.time > context.time) {
+      }
+      if (step.op.time > context.time) {
         this.#wake(step.op.time - context.time);
         break;
-      } else {
-        this.#generator = step.next;
-        this.#start(step.op);
       }
+
+      this.#generator = step.next;
+      this.#start(step.op);
     }
+
     if (this.#exhausted && this.#openCount === 0) this.#settle(this.#resolve);
   }
 
@@ -179,11 +189,13 @@ class Interpreter {
     if (thread < 0 || this.#busy[thread] === true) {
       throw new Error(`invalid operation from the generator: process ${op.process} is not free`);
     }
+
     const client = threads.client(thread);
     this.#busy[thread] = true;
     this.#openCount++;
     const event = history.invoke(op, client.nodeFor(op));
     this.#generator = this.#generator.update(event);
+
     const timeoutMs = threads.chooseTimeout?.(thread % threads.count);
     client.invoke(timeoutMs === undefined ? op : { ...op, timeoutMs }, event.index).then(
       (completion) => this.#finish(thread, op, completion),
@@ -201,6 +213,7 @@ class Interpreter {
       this.#settle(() => this.#reject(error));
       return;
     }
+
     this.#busy[thread] = false;
     this.#openCount--;
     this.schedule();

@@ -16,8 +16,8 @@ import {
 export const journalFolder = (): string => join(tmpdir(), `kvtest-nemesis-${findUserId()}`);
 
 /**
- * The number outside of the user namespace, if there is one: with `unshare -Ur`, every user is
- * called root.
+ * Returns the id that the user has outside of the user namespace, if there is one. Inside of
+ * `unshare -Ur`, every user is root.
  */
 function findUserId(): number {
   const map = existsSync("/proc/self/uid_map") ? readFileSync("/proc/self/uid_map", "utf8") : "";
@@ -51,10 +51,11 @@ export interface JournalFile {
   readonly close: () => void;
 }
 
+/** The number of journals that this process has created, which makes their names unique. */
 let created = 0;
 
 /**
- * `run`: the directory of the run whose faults are recorded.
+ * Creates the journal for the faults of the run in the directory `run`.
  * @throws if the directory is not private
  */
 export async function createJournal(run: string): Promise<JournalFile> {
@@ -65,6 +66,7 @@ export async function createJournal(run: string): Promise<JournalFile> {
       `${folder} can be changed by other users, so nothing is written there; remove it`,
     );
   }
+
   const file = join(folder, `${process.pid}-${Date.now()}-${++created}.jsonl`);
   const journal = await openUndoJournal(file, { run: resolve(run) });
   return {

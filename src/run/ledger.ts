@@ -24,13 +24,13 @@ export interface Shortfall {
 }
 
 /**
- * The writes of one key. `values`: those that the replicas hold for it, or [null] if they hold
- * none.
+ * The writes of one key. The `values` that its methods take are those that the replicas hold for
+ * the key, or [null] if they hold none.
  */
 interface Account {
-  /** Returns the function that gets the completion. */
+  /** Adds a write that was invoked at this event. Returns the function that gets its completion. */
   add(step: MicroOp, invoked: number): (completion: OpEvent) => void;
-  /** Null: the values show every acknowledged write. */
+  /** Returns null if the values show every acknowledged write. */
   compare(values: readonly Json[]): Shortfall | null;
   /** Takes these values for correct, so that a loss is reported once. */
   accept(values: readonly Json[]): void;
@@ -38,9 +38,14 @@ interface Account {
   isPresent(): boolean;
 }
 
+/**
+ * A register forgets overwritten writes when the number of its candidates is a multiple of this.
+ */
+const PRUNE_EVERY = 32;
+
 /** A key whose writes replace its value. */
 class RegisterAccount implements Account {
-  /** The latest invocation of an acknowledged write; -1: there is none. */
+  /** The event that invoked the latest acknowledged write, or -1 if there is none. */
   #acknowledged = -1;
   /** The writes that may be the last. Each can take effect until the event `end`. */
   #candidates: { readonly value: Json; end: number }[] = [];
@@ -52,18 +57,15 @@ class RegisterAccount implements Account {
       if (type === "info") return;
       write.end = type === "ok" ? index : -1;
       if (type === "ok") this.#acknowledged = Math.max(this.#acknowledged, invoked);
-      if (this.#candidates.length % 32 === 0) this.#candidates = this.#listLatest();
+      if (this.#candidates.length % PRUNE_EVERY === 0) this.#candidates = this.#listLatest();
     };
   }
 
   compare(values: readonly Json[]): Shortfall | null {
+    if (this.#acknowledged < 0) return null;
+
     const held = new Set(values.map(canonical));
-    if (
-      this.#acknowledged < 0 ||
-      this.#listLatest().some(({ value }) => held.has(canonical(value)))
-    ) {
-      return null;
-    }
+    if (this.#listLatest().some(({ value }) => held.has(canonical(value)))) return null;
     return values.every((value) => value === null) ? { lost: 1 } : { lost: 0, isOlder: true };
   }
 
@@ -75,6 +77,7 @@ class RegisterAccount implements Account {
     return this.#acknowledged >= 0 && this.#listLatest().every(({ value }) => value !== null);
   }
 
+  /** The writes that no acknowledged write has certainly overwritten. */
   #listLatest() {
     return this.#candidates.filter(({ end }) => end > this.#acknowledged);
   }
@@ -91,7 +94,9 @@ class CollectionAccount implements Account {
     return ({ type, value }: OpEvent): void => {
       if (step[0] !== "pop") {
         if (type === "ok") this.#added.add(canonical(step[2] ?? null));
-      } else if (type === "ok") this.#removed.add(canonical(value));
+        return;
+      }
+      if (type === "ok") this.#removed.add(canonical(value));
       else if (type === "info") this.#unknownRemovals++;
     };
   }
@@ -119,11 +124,13 @@ class CollectionAccount implements Account {
 
 /** A number to which writes add. */
 class SumAccount implements Account {
-  /** The bounds of the sum. They differ by the additions with unknown outcomes. */
+  /** The least that the sum can be, whatever became of the additions with unknown outcomes. */
   #least = 0;
+  /** The most that the sum can be. */
   #most = 0;
-  /** The largest acknowledged addition and subtraction, as positive numbers. */
+  /** The largest acknowledged addition. */
   #added = 0;
+  /** The largest acknowledged subtraction, as a positive number. */
   #subtracted = 0;
 
   add(step: MicroOp) {
@@ -167,6 +174,7 @@ class SumAccount implements Account {
   }
 }
 
+/** The kind of account for each kind of write. */
 const ACCOUNTS: { readonly [step: string]: new () => Account } = {
   w: RegisterAccount,
   delete: RegisterAccount,
@@ -177,22 +185,23 @@ const ACCOUNTS: { readonly [step: string]: new () => Account } = {
 };
 
 export class Ledger {
-  /** The keys that have been found without an acknowledged write. */
+  /** The keys that were found to lack an acknowledged write. */
   readonly damaged = new Set<string>();
   readonly #workload: Workload;
-  /** Null: the key gets writes of several kinds, so nothing is known about it. */
+  /** The account of each key. It is null if the key gets writes of several kinds. */
   readonly #accounts = new Map<string, Account | null>();
-  /** By process: what to do with the completion of its open operation. */
+  /** For each process, the functions that get the completion of its open operation. */
   readonly #open = new Map<number, readonly ((completion: OpEvent) => void)[]>();
 
   constructor(workload: Workload) {
     this.#workload = workload;
   }
 
-  /** Returns the keys that the operation writes. */
+  /** Enters the writes of an operation in the accounts, and returns their keys. */
   invoke(invocation: OpEvent): readonly string[] {
     const writes = this.#listSteps(invocation).filter(isWrite);
     if (writes.length === 0) return [];
+
     this.#open.set(
       invocation.process,
       writes.flatMap((step) => this.#findAccount(step)?.add(step, invocation.index) ?? []),
@@ -223,6 +232,7 @@ export class Ledger {
     const { f, key, value } = invocation;
     if (writesOf !== undefined) return writesOf(invocation);
     if (mapping !== undefined) return mapping.steps(f, value);
+
     if (key === null || operations !== undefined) return [];
     if (f === "write") return [["w", key, value]];
     return f === "cas" && isArray(value) ? [["w", key, value[1] ?? null]] : [];

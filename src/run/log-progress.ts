@@ -32,7 +32,10 @@ export const logObserver = (observer: RunObserver, log: Log): RunObserver => ({
   },
 });
 
-/** Null: the event is about single operations, or a phase says the same. */
+/**
+ * The line that the log gets for each event of a run. It is null if the event is about single
+ * operations, or if a phase says the same.
+ */
 const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   start: "the history begins",
   baseline: "measured the cluster without faults",
@@ -71,7 +74,7 @@ const TROUBLES: ReadonlySet<string> = new Set<keyof RunEventValues>([
   "no-result",
 ]);
 
-/** `seconds` is the time in the history, which the report shows too. */
+/** Logs an event of the run or of a fault, with its time in the history as the report shows it. */
 export function logEvent(event: HistoryEvent, log: Log): void {
   if (isOpEvent(event)) return;
 
@@ -88,7 +91,7 @@ export function logEvent(event: HistoryEvent, log: Log): void {
   else log(message, facts, errors === undefined ? "info" : "warn");
 }
 
-/** The verdict, after the reason of each check that did not pass. */
+/** Logs the reason of each check that did not pass, and then the verdict. */
 export function logVerdict({ status, because, verdicts }: RunVerdict, log: Log): void {
   for (const check of verdicts.filter((one) => one.status !== "valid")) {
     log(`the check "${check.checker}" is ${check.status}`, { because: check.because }, "warn");

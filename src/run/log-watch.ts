@@ -5,8 +5,9 @@ import type { LoggedFailure } from "../../checker/run/run-record.js";
 import { hideSecrets } from "../core/secrets.js";
 import { listLogs, readLogFrom, reportsFailure } from "../directory/node-logs.js";
 
-/** Of each node, so many forbidden lines are recorded, and as many others. */
+/** For each node, at most this many forbidden lines are recorded, and as many other failures. */
 const LINES_MAX = 20;
+/** A recorded line is cut after this many characters. */
 const LENGTH_MAX = 500;
 
 export interface LogWatchOptions {

@@ -11,6 +11,9 @@ import type { Links } from "../../nemesis/index.js";
 import type { LinkMessage } from "../../nemesis/network/message-log.js";
 import type { RecordedMessage } from "../core/message.js";
 
+/** How often the clock of the links is compared with that of the history. */
+const CLOCK_READS = 5;
+
 export class MessageCapture {
   readonly #links: Pick<Links, "messages">;
   #kept: Promise<readonly LinkMessage[]> = Promise.resolve([]);
@@ -27,8 +30,8 @@ export class MessageCapture {
   }
 
   /**
-   * All collected messages in the order of sending. Empty when the links are closed already. `now`:
-   * time since the start of the history, ns.
+   * Returns all collected messages in the order of sending, or none if the links are closed
+   * already. `now` returns the time since the start of the history, in ns.
    */
   async all(now: () => number): Promise<readonly RecordedMessage[]> {
     const [early, late] = await Promise.all([this.#kept, this.#links.messages()]).catch(() => [
@@ -37,11 +40,13 @@ export class MessageCapture {
     ]);
     const firstMs = late[0]?.sentMs ?? Number.POSITIVE_INFINITY;
     const messages = [...early.filter(({ sentMs }) => sentMs < firstMs), ...late];
-    const operationOf = matchOperations();
+
     // The start of the history on the clock of the links. An interruption between the two clock
     // reads makes the difference too small, so take the maximum.
-    const startMs = Math.max(...Array.from({ length: 5 }, () => clockMs() - now() / 1e6));
+    const startMs = Math.max(...Array.from({ length: CLOCK_READS }, () => clockMs() - now() / 1e6));
     const toHistoryTime = (ms: number): number => Math.round((ms - startMs) * 1e6);
+
+    const operationOf = matchOperations();
     return messages.map((message) => {
       const { from, to, sentMs, arrivedMs, connection, bytes, text } = message;
       const arrived = arrivedMs === null ? null : toHistoryTime(arrivedMs);
@@ -52,7 +57,7 @@ export class MessageCapture {
 }
 
 /**
- * Returns a function that tells the operation of each message, in the order of sending: requests
+ * Returns a function that finds the operation of each message, in the order of sending: requests
  * name it, and a reply has the same connection and id as its request. Both fields come first in a
  * message, so that a truncated one has them too.
  */

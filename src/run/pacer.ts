@@ -33,18 +33,22 @@ export interface PacerOptions {
    * overtake blocked writes. The generator of a user may be a script, in which every step matters.
    */
   readonly maySkip: boolean;
-  /** Called at most once per second. */
+  /** Gets the counts of the operations that could not be sent, about once per second. */
   readonly onUnsent: (entries: readonly UnsentEntry[]) => void;
 }
 
 /**
- * An operation waits this long for its client, or for the mean time between two operations of a
- * client.
+ * An operation waits for its client for this long, or for the mean time between two operations of a
+ * client if that is longer.
  */
 const WAIT_MIN_NS = 100e6;
 
+/** The interval at which unsent operations are reported. */
 const REPORT_NS = 1e9;
-/** At a rate far above that of the database, drawing every operation would keep kvtest busy. */
+/**
+ * At most this many expired operations of a client are drawn at a time. At a rate far above that of
+ * the database, drawing every one would keep kvtest busy.
+ */
 const DRAWS_MAX = 64;
 
 interface SentOperation {
@@ -57,8 +61,8 @@ interface SentOperation {
 type OpStep = Extract<GeneratorStep, { kind: "op" }>;
 
 /**
- * Unlike other generators it changes in place: the caller must invoke every operation that it
- * returns.
+ * Paces the operations of another generator. Unlike other generators it changes in place, so the
+ * caller must invoke every operation that it returns.
  */
 export class Pacer implements Generator {
   /** Set while the run waits for a number of writes. It reaches the workload only at full speed. */
@@ -66,17 +70,23 @@ export class Pacer implements Generator {
   readonly #options: PacerOptions;
   /** Operations per second of all clients; null: as many as possible. */
   #rate: number | null = null;
+  /** Whether the rate is a demand on the database. Only then are stand-ins used. */
   #countsUnsent = false;
+  /** How long an operation waits for its client before it expires. */
   #waitNs = 0;
   #child: Generator;
   #isDone = false;
+  /** The context of the latest call of `next`. */
   #context: GeneratorContext | null = null;
-  /** When operation `#firstDue` was due. Null: at the next call. */
+  /** When operation `#firstDue` was due. If it is null, the next call of `next` sets it. */
   #startNs: number | null = null;
+  /** The number of the first operation at the current rate. */
   #firstDue = 0;
+  /** The number of operations that have become due so far. */
   #dueCount = 0;
-  /** By client: the due times of the operations that wait for it, and its latest operation. */
+  /** For each client, the due times of the operations that wait for it. */
   readonly #waiting: number[][];
+  /** The latest operation of each client. */
   readonly #latest: (SentOperation | undefined)[] = [];
   /** The operations that wait for a reply, by their process. */
   readonly #open = new Map<number, SentOperation>();
@@ -85,9 +95,10 @@ export class Pacer implements Generator {
     read: new Map<string | undefined, number>(),
     write: new Map<string | undefined, number>(),
   };
-  /** By the index of the operation that was in the way. */
+  /** The counts of unsent operations, by the index of the operation that was in their way. */
   readonly #unsent = new Map<number, { [kind in OperationKind]: number }>();
   #reportedNs = 0;
+  /** The time of the history at which the time of the generator is 0. */
   #offsetNs = 0;
   /** Nothing is due before this time of the history. */
   #restsUntilNs = 0;
@@ -101,19 +112,16 @@ export class Pacer implements Generator {
   next(context: GeneratorContext): GeneratorStep {
     const resumesNs = this.#restsUntilNs - this.#offsetNs;
     if (this.#restsUntilNs > 0 && context.time < resumesNs) return pendingUntil(resumesNs);
+
     this.#restsUntilNs = 0;
     this.#startNs ??= context.time;
     this.#context = context;
-    if (this.#rate === null) {
-      const step = this.#child.next(this.wantsWrites ? { wantsWrites: true, ...context } : context);
-      if (step.kind === "op" && step.op.time > context.time) return pendingUntil(step.op.time);
-      if (step.kind === "done") return step;
-      this.#child = step.next ?? this.#child;
-      return { ...step, next: this };
-    }
+    if (this.#rate === null) return this.#nextAtFullSpeed(context);
+
     if (context.time - this.#reportedNs >= REPORT_NS) this.#report(context.time);
     this.#enqueue(context.time);
     this.#expire(context);
+
     const step = this.#send(context);
     if (step === null) return this.#isDone ? DONE_STEP : pendingUntil(this.#dueNs(this.#dueCount));
     this.#child = step.next;
@@ -144,7 +152,7 @@ export class Pacer implements Generator {
 
   /**
    * Continues at another rate. What was due until `nowNs`, a time of the history, counts although
-   * no client asked for it. `countsUnsent`: whether the new rate is a demand on the database.
+   * no client asked for it. `countsUnsent` says whether the new rate is a demand on the database.
    */
   setRate(rate: number | null, nowNs: number, countsUnsent: boolean): void {
     if (this.#countsUnsent && this.#rate !== null && this.#startNs !== null && !this.#isDone) {
@@ -152,6 +160,7 @@ export class Pacer implements Generator {
       this.#enqueue(time);
       this.#expire({ ...this.#context!, time, free: [] });
     }
+
     this.#report(0);
     for (const waiting of this.#waiting) waiting.length = 0;
     this.#rate = rate;
@@ -168,13 +177,22 @@ export class Pacer implements Generator {
     this.#restsUntilNs = untilNs;
   }
 
+  #nextAtFullSpeed(context: GeneratorContext): GeneratorStep {
+    const step = this.#child.next(this.wantsWrites ? { wantsWrites: true, ...context } : context);
+    if (step.kind === "op" && step.op.time > context.time) return pendingUntil(step.op.time);
+    if (step.kind === "done") return step;
+
+    this.#child = step.next ?? this.#child;
+    return { ...step, next: this };
+  }
+
   #dueNs(n: number): number {
     return this.#startNs! + Math.round(((n - this.#firstDue) * 1e9) / this.#rate!);
   }
 
   /**
-   * The two halves of the clients take turns, because some workloads write with one and read with
-   * the other.
+   * Gives each operation that has become due to a random client. The two halves of the clients take
+   * turns, because some workloads write with one and read with the other.
    */
   #enqueue(nowNs: number): void {
     const { seed } = this.#options;
@@ -204,6 +222,7 @@ export class Pacer implements Generator {
     }
   }
 
+  /** Returns the first waiting operation that a free process can send, or null. */
   #send(context: GeneratorContext): OpStep | null {
     for (const [client, waiting] of this.#waiting.entries()) {
       while (waiting.length > 0) {
@@ -225,8 +244,8 @@ export class Pacer implements Generator {
   }
 
   /**
-   * The process of a client and those of its stand-ins. A database that recovers gets none of
-   * those.
+   * Lists the process of a client and those of its stand-ins. While the rate is no demand, as
+   * during a recovery, stand-ins are not used.
    */
   #listProcesses(client: number): readonly number[] {
     const { processes, count } = this.#options.threads;
@@ -243,8 +262,9 @@ export class Pacer implements Generator {
   }
 
   /**
-   * If a silent node took all stand-ins at once, none would notice its return before the timeout.
-   * So the second half of them is spread over that time.
+   * Whether an operation is dropped although a stand-in is free. If a silent node took all
+   * stand-ins at once, none would notice its return before the timeout. So the second half of them
+   * is spread over that time.
    */
   #mustHoldBack(client: number, kind: OperationKind, nowNs: number): boolean {
     const open = this.#listOpen(client);
@@ -254,10 +274,13 @@ export class Pacer implements Generator {
     if (open.length < half || middle === undefined) return false;
 
     const isSilent = (this.#answeredNs[kind].get(middle.node) ?? -Infinity) < middle.sentNs;
-    return isSilent && nowNs - open.at(-1)!.sentNs < (1e6 * this.#options.timeoutMs) / half;
+    const spacingNs = (1e6 * this.#options.timeoutMs) / half;
+    return isSilent && nowNs - open.at(-1)!.sentNs < spacingNs;
   }
 
-  /** A server with a thread for each connection may need them to recover. */
+  /**
+   * Closes idle stand-ins. A server with a thread for each connection may need those to recover.
+   */
   #disconnectStandIns(): void {
     const { threads } = this.#options;
     for (const [thread, process] of threads.processes.entries()) {
@@ -282,6 +305,7 @@ export class Pacer implements Generator {
       open.at(-1) ??
       this.#latest[client] ??
       this.#latest.find(Boolean);
+
     if (blocker === undefined || !this.#countsUnsent) return;
     const counts = this.#unsent.get(blocker.index) ?? { read: 0, write: 0 };
     counts[kind]++;

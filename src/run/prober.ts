@@ -13,7 +13,10 @@ import type { Probe, TxnMapping } from "../workload/workload.js";
  */
 export const PROBE_PREFIX = "probe";
 
-/** routed: as for a client of the workload whose home is the node. direct: to the node itself. */
+/**
+ * A "routed" probe goes the way of a client of the workload whose home is the node. A "direct"
+ * probe goes to the node itself.
+ */
 export type Route = "routed" | "direct";
 
 export type ProbeKind = "read" | "write" | "cas" | "delete";
@@ -70,7 +73,7 @@ export class Prober {
     };
   }
 
-  /** Sends one request. `key`: by default one that belongs to the node. */
+  /** Sends one request. By default it uses a key that belongs to the node. */
   send(kind: ProbeKind, node: string, route: Route, key = this.keyOf(node)): Promise<Completion> {
     const client = this.open(node, route);
     return client[kind](key).finally(() => client.close());
@@ -95,7 +98,7 @@ export class Prober {
     return answers;
   }
 
-  /** Those of the nodes that accept a write. */
+  /** Lists the nodes that accept a write. */
   async listWriters(nodes: readonly string[], route: Route): Promise<readonly string[]> {
     const answers = await this.sendToEach("write", nodes, route);
     return nodes.filter((_, i) => answers[i]!.type === "ok");

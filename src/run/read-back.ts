@@ -22,8 +22,8 @@ import {
 } from "./wait-for.js";
 
 /**
- * So many keys of earlier trials are read too. A fault that destroys old data rarely spares all of
- * them.
+ * A read-back also reads this many keys of earlier trials. A fault that destroys old data rarely
+ * spares all of them.
  */
 const OLD_KEYS = 20;
 
@@ -34,29 +34,27 @@ const OLD_KEYS = 20;
 export async function readBack(run: Run): Promise<boolean> {
   const { tracker, history, test } = run;
   const older = [...tracker.keys].filter((key) => !tracker.recentKeys.has(key));
-  const sample = shuffle(
-    older,
-    createDraw(test.seed, tracker.keys.size, "read-back"),
-    "keys",
-  ).slice(0, OLD_KEYS);
+  const draw = createDraw(test.seed, tracker.keys.size, "read-back");
+  const sample = shuffle(older, draw, "keys").slice(0, OLD_KEYS);
   const keys = dropUnreadable(run, [...tracker.recentKeys, ...sample]);
+
   history.record("read-back", null);
   run.observer.phase("read", "");
   const { damaged } = tracker.ledger;
   const intact = sample.filter((key) => !damaged.has(key));
   let { isRead, isSettled } = await readKeys(run, await chooseReplicas(run, false), keys);
-  // The rest of the old data that this trial has destroyed would otherwise be counted for the
-  // trials that come across it.
-  const rest = intact.some((key) => damaged.has(key))
+
+  // If this trial has destroyed old data, all of it is read now. The rest of the damage would
+  // otherwise be counted for the later trials that come across it.
+  const hasDestroyedOldData = intact.some((key) => damaged.has(key));
+  const rest = hasDestroyedOldData
     ? older.filter((key) => !sample.includes(key) && !damaged.has(key))
     : [];
   if (isRead && rest.length > 0) {
-    ({ isRead, isSettled } = await readKeys(
-      run,
-      await chooseReplicas(run, false),
-      dropUnreadable(run, rest),
-    ));
+    const replicas = await chooseReplicas(run, false);
+    ({ isRead, isSettled } = await readKeys(run, replicas, dropUnreadable(run, rest)));
   }
+
   tracker.recentKeys.clear();
   run.onReadBack?.(isRead && isSettled);
   return isRead && !tracker.hasFailed && !run.signal.aborted;
@@ -70,9 +68,11 @@ export async function readBackAll(run: Run): Promise<void> {
   const { workload, tracker, history, parameters, observer } = run;
   history.record("final", null);
   observer.phase("final", "");
+
   const replicas = await chooseReplicas(run, true);
   const keys = dropUnreadable(run, [...tracker.keys]);
   const { isRead } = await readKeys(run, replicas, keys);
+
   const { writes } = tracker.succeeded;
   const final = workload.final?.(keys, parameters);
   const { hasConverged } = workload;
@@ -82,6 +82,7 @@ export async function readBackAll(run: Run): Promise<void> {
       ? await runReads(run, final)
       : await readUntilConverged(run, final, hasConverged));
   if (isRead && isFinished) history.record("final-reads", null);
+
   // Draining a queue changes the replicas again.
   if (replicas !== null && tracker.succeeded.writes > writes) {
     await compareReplicas(run, replicas, keys, async () => {});
@@ -95,9 +96,11 @@ const dropUnreadable = ({ baseline, tracker }: Run, keys: readonly string[]): re
   baseline.failAbsent.length === 0 ? keys : keys.filter((key) => tracker.ledger.isPresent(key));
 
 /**
- * The reads of the workload follow the wait for the replicas, because its checker may take them for
- * final. They come first if they are the way to read the replicas, and earlier if the replicas rest
- * without agreeing: some databases repair a key when it is read.
+ * Reads the keys with the reads of the workload, and compares the replicas.
+ *
+ * The reads of the workload usually come last, because its checker may take them for final. They
+ * come first if they are the way to read the replicas. They come during the comparison if the
+ * replicas rest without agreeing, because some databases repair a key when it is read.
  */
 async function readKeys(run: Run, replicas: Replicas | null, keys: readonly string[]) {
   const { workload, parameters, prober } = run;
@@ -105,6 +108,7 @@ async function readKeys(run: Run, replicas: Replicas | null, keys: readonly stri
   const readEach = async (): Promise<boolean> =>
     reads === undefined || runReads(run, reads, (event) => replicas?.remember(event));
   if (replicas === null) return { isRead: await readEach(), isSettled: false };
+
   const readsKeys = keys.some((key) => prober?.isKeyRead({ f: "read", key }));
   let isRead = readsKeys && replicas.source === "reads" ? await readEach() : null;
   const isSettled = await compareReplicas(run, replicas, keys, async () => {
@@ -125,21 +129,25 @@ async function runReads(
   const open = (thread: number) => followLeader(clients, thread, workload.mapping ?? null);
   const readers =
     clients.serving === "leader" ? new ClientThreads(count, open, numbering) : threads;
+
+  // The latest operation of each client, if it has failed.
   const failing = new Map<number, OpEvent>();
+  const onCompletion = (event: OpEvent): void => {
+    const client = event.process % count;
+    if (event.type === "ok") {
+      onSuccess?.(event);
+      failing.delete(client);
+    } else {
+      failing.set(client, event);
+    }
+  };
   const stopAnnouncing = announceWait(run, () =>
     failing.size === 0 ? "" : `the read-back fails ("${[...failing.values()][0]!.error}")`,
   );
 
   try {
-    const { isDone, waitedMs } = await runWhileProgressing(
-      { ...run, threads: readers },
-      reads,
-      (event) => {
-        if (event.type === "ok") onSuccess?.(event);
-        if (event.type === "ok") failing.delete(event.process % count);
-        else failing.set(event.process % count, event);
-      },
-    );
+    const reading = { ...run, threads: readers };
+    const { isDone, waitedMs } = await runWhileProgressing(reading, reads, onCompletion);
     if (!isDone && waitedMs >= Math.floor(findRecoveryLimit(run))) {
       recordLost(run, await findLostServices(run, [...failing.values()]), waitedMs);
     }
@@ -189,9 +197,10 @@ async function findLostServices(
 }
 
 /** A process number also names its thread, so the first one is a multiple of their count. */
-const findUnusedProcess = ({ history, threads: { processes } }: Run): number =>
-  Math.ceil((Math.max(history.lastProcess, ...processes) + 1) / processes.length) *
-  processes.length;
+function findUnusedProcess({ history, threads: { processes } }: Run): number {
+  const highest = Math.max(history.lastProcess, ...processes);
+  return Math.ceil((highest + 1) / processes.length) * processes.length;
+}
 
 const READ_INTERVAL_MS = 200;
 /** A converged result must still be the same after this time, since messages may be in flight. */
@@ -211,6 +220,7 @@ async function readUntilConverged(
   let results: Json[] = [];
   let isComplete = false;
   let convergedMs: number | null = null;
+
   const look = async (): Promise<boolean> => {
     results = [];
     await runWhileProgressing(
@@ -218,11 +228,14 @@ async function readUntilConverged(
       reads,
       ({ type, value }) => type === "ok" && results.push(value),
     );
+
     isComplete = results.length === threads.count;
-    convergedMs =
-      isComplete && hasConverged(results, tracker.writes) ? (convergedMs ?? time.nowMs()) : null;
-    return readsOnce || (convergedMs !== null && time.nowMs() - convergedMs >= CONVERGED_FOR_MS);
+    const isConverged = isComplete && hasConverged(results, tracker.writes);
+    convergedMs = isConverged ? (convergedMs ?? time.nowMs()) : null;
+    const hasStayed = convergedMs !== null && time.nowMs() - convergedMs >= CONVERGED_FOR_MS;
+    return readsOnce || hasStayed;
   };
+
   await waitFor(run, {
     what: "the final reads to converge",
     describe: () => ({
@@ -251,6 +264,7 @@ async function runWhileProgressing(
   let mayAccuse = true;
   let done = 0;
   const failuresByNode = new Map<string | undefined, string>();
+
   tracker.onCompletion = (event) => {
     const { type, node, f, key, error = "" } = event;
     if (type === "ok") {
@@ -260,21 +274,25 @@ async function runWhileProgressing(
       const service = { node: node ?? null, kind: f, key: key ?? undefined };
       failuresByNode.set(node, describeFailure({ ...service, error }));
     }
+
     hasProgressed ||= type === "ok";
     // Minutes of waiting are for a kind of operation that has worked, and is not being refused.
     const hasNeverWorked = tracker.inTrials.findFailure({ node: null, kind: f }) !== null;
     mayAccuse = !hasNeverWorked && !isMismatchError(event.error);
     onCompletion(event);
   };
+
   const working = interpret({ threads, history, time, generator, signal, openMax }).finally(
     () => (hasEnded = true),
   );
   working.catch(() => undefined);
+
   const look = () => {
     const seen = hasEnded || (hasProgressed && "progress");
     hasProgressed = false;
     return seen;
   };
+
   try {
     const choosePatience = (): number =>
       mayAccuse && tracker.succeeded.operations > 0

@@ -39,17 +39,16 @@ type Unanswered = Map<Service, FailedService | null>;
 
 /**
  * Starts the nodes that are down, while the clients go on. Resolves with true when the database
- * serves every kind of operation as it did before. `clientsEnded`: the workload has no more
- * operations.
+ * serves every kind of operation as it did before. `clientsEnded` is aborted when the workload has
+ * no more operations.
  */
 export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promise<boolean> {
   const { cluster, tracker, history, time, signal, observer, serving } = run;
   let awaited = [ANY_WRITE, ...serving.map((node) => ({ node, kind: ANY_OPERATION }))];
   const unanswered: Unanswered = new Map();
   const stopAnnouncing = announceWait(run, () => {
-    const [failed] = [...listLost(run, awaited), ...unanswered.values()].filter(
-      (one) => one !== null,
-    );
+    const failures = [...listLost(run, awaited), ...unanswered.values()];
+    const failed = failures.find((one) => one !== null);
     return failed === undefined ? "the cluster is not ready" : describeFailure(failed);
   });
   let stopBackingOff = backOff(run);
@@ -85,7 +84,7 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
   }
 }
 
-/** Returns a function that stops it. */
+/** Lets the clients send at a rate that falls over time. Returns a function that ends the fall. */
 function backOff({ pacer, history, time, baseline, test }: Run): () => void {
   let cancel = (): void => undefined;
   const firstRate = Math.min(SERVICE_RATE, LOAD_SHARE * (baseline.rate ?? Infinity));
@@ -99,7 +98,9 @@ function backOff({ pacer, history, time, baseline, test }: Run): () => void {
   return () => cancel();
 }
 
-/** The services that the database once gave, and whose requests fail now: after `sinceNs`. */
+/**
+ * Lists the services that the database once gave, and whose requests have failed since `sinceNs`.
+ */
 const listLost = ({ tracker }: Run, services: readonly Service[], sinceNs = 0): FailedService[] =>
   services.flatMap((service) => {
     const failure = tracker.sinceReverted.findFailure(service);
@@ -125,9 +126,8 @@ async function awaitClientsServed(
   if (isDone) return true;
 
   const lacksWrites = listLost(run, [ANY_WRITE]).length > 0;
-  if (!(lacksWrites && (await hasOtherWriter(run)))) {
-    recordLost(run, listLost(run, services), waitedMs);
-  }
+  const isMisrouted = lacksWrites && (await hasOtherWriter(run));
+  if (!isMisrouted) recordLost(run, listLost(run, services), waitedMs);
   return false;
 }
 
@@ -165,9 +165,10 @@ async function awaitEachKind(
   // A failure that did not repeat in the second half of the wait shows only that the workload has
   // stopped sending this kind.
   const listFailing = () =>
-    services.flatMap(
-      (one) => listLost(run, [one], (startNs + history.now()) / 2)[0] ?? unanswered.get(one) ?? [],
-    );
+    services.flatMap((service) => {
+      const halfwayNs = (startNs + history.now()) / 2;
+      return listLost(run, [service], halfwayNs)[0] ?? unanswered.get(service) ?? [];
+    });
 
   const look = async (): Promise<boolean> => {
     for (const service of services) await sendProbe(run, service, unanswered);
@@ -241,16 +242,22 @@ async function sendProbe(run: Run, service: Service, unanswered: Unanswered): Pr
   }
 }
 
+/** How long each node has to answer whether it is up. */
+const RESPONSE_TIMEOUT_MS = 1000;
+const FORMED_POLL_MS = 50;
+
+/** Waits until every node answers, and the nodes form a cluster again. */
 async function awaitFormed(run: Run): Promise<void> {
   const { cluster } = run;
   const { nodes } = cluster;
   let answering = 0;
   const isFormed = async (): Promise<boolean> => {
     for (answering = 0; answering < nodes.length; answering++) {
-      if (!(await cluster.isResponding(nodes[answering]!.name, 1000))) return false;
+      if (!(await cluster.isResponding(nodes[answering]!.name, RESPONSE_TIMEOUT_MS))) return false;
     }
     return (await cluster.isFormed?.()) ?? true;
   };
+
   await waitFor(run, {
     what: "all nodes to answer and form a cluster again",
     describe: () => ({
@@ -262,18 +269,19 @@ async function awaitFormed(run: Run): Promise<void> {
     }),
     patienceMs: () => chooseRecoveryPatience(run),
     look: isFormed,
-    pauseMs: () => 50,
+    pauseMs: () => FORMED_POLL_MS,
   });
 }
 
 /**
- * The definition may send all writes to a node that no longer leads. That is not the fault of the
- * database.
+ * Whether some node accepts writes that are sent to it directly. The definition may send all writes
+ * to a node that no longer leads, and that is not the fault of the database.
  */
 async function hasOtherWriter({ prober, clients, test, observer }: Run): Promise<boolean> {
   if (prober === null || clients.openDirect === undefined || clients.serving !== "each") {
     return false;
   }
+
   const writers = await prober.listWriters(test.nodes, "direct");
   if (writers.length > 0) {
     observer.warning(
@@ -283,6 +291,7 @@ async function hasOtherWriter({ prober, clients, test, observer }: Run): Promise
   return writers.length > 0;
 }
 
+/** The history gets at most this many characters of an error. */
 const ERROR_LENGTH_MAX = 120;
 
 /**
@@ -291,10 +300,9 @@ const ERROR_LENGTH_MAX = 120;
  */
 export function recordLost(run: Run, lost: readonly FailedService[], waitedMs: number): void {
   if (lost.length === 0 || run.tracker.hasFailed || run.signal.aborted) return;
-  checkDisk(
-    run,
-    lost.map(({ error }) => error),
-  );
+
+  const errors = lost.map(({ error }) => error);
+  checkDisk(run, errors);
   run.history.record("unrecovered", {
     lost: lost.map((service) => ({ ...service, error: service.error.slice(0, ERROR_LENGTH_MAX) })),
     waitedMs: Math.round(waitedMs),

@@ -30,10 +30,10 @@ export interface Replicas extends Pick<ReplicaWait, "source" | "skipped" | "adds
  * Stands for whichever node answers, where clients follow the leader and no other node need answer.
  */
 const THE_LEADER = "the leader";
-/** The same, where a client chooses its node itself. */
+/** Stands for whichever node answers, where a client chooses its node itself. */
 const THE_CLUSTER = "the cluster";
 
-/** Null: their states cannot be read. */
+/** Chooses the nodes to compare, and how to read them. Resolves with null if there is no way. */
 export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replicas | null> {
   const { test, clients, prober, baseline, workload, tracker } = run;
   const { homes, unreadable = [], dump } = clients;
@@ -47,6 +47,8 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
     tracker.keys.size > 0 &&
     baseline.services.some(({ kind }) => kind === "read");
   if (!canDump && !canRead) return null;
+
+  // Nodes that clients do not use must converge too, if the test says so and one of them answers.
   const readable = test.nodes.filter((node) => homes.includes(node) || !unreadable.includes(node));
   const others =
     test.convergesIfReadable === true ? readable.filter((node) => !homes.includes(node)) : [];
@@ -54,6 +56,7 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
     others.map(async (node) => prober?.send("read", node, "direct", PROBE_PREFIX)),
   );
   const addsClaim = answers.some((answer) => answer?.type === "ok");
+
   const ofClients = clients.serving === "leader" ? [THE_LEADER] : homes;
   let nodes: readonly string[] = ofClients;
   if (canDump) nodes = test.nodes;
@@ -84,16 +87,17 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
 /** The values of each key that has any. There are several if they are concurrent. */
 type State = ReadonlyMap<string, readonly Json[]>;
 
-/** The order of concurrent values does not matter. */
+/** Returns the same text for the same concurrent values, whatever their order. */
 export const identify = (values: readonly Json[]): string => values.map(canonical).sort().join();
 
-/** Without a dump: the clients for each node, and the attempts for each key. */
+/** Without a dump, each node is read by at most this many clients at a time. */
 export const CLIENTS_PER_NODE = 4;
+/** Without a dump, the read of each key is tried this many times. */
 const ATTEMPTS = 3;
 
 class StateReader {
   readonly node: string;
-  /** Null: the latest attempt to read it failed. */
+  /** The latest state of the node, or null if the latest attempt to read it failed. */
   state: State | null = null;
   /** Why that attempt failed. */
   error: string | null = null;
@@ -138,11 +142,13 @@ class StateReader {
       ? this.#readKeys([...keys, ...probes])
       : this.#readDump(this.#dump));
     this.error = error;
+
     if (error !== null) {
       history.complete(op, { type: "fail", value: null, node: this.node, error });
       this.state = null;
       return false;
     }
+
     const held = [...this.#known].filter(([, values]) => values.some((value) => value !== null));
     for (const [key] of held) if (key.startsWith(PROBE_PREFIX)) this.probes.add(key);
     const wanted = new Set(keys);
@@ -150,6 +156,7 @@ class StateReader {
       held.filter(([key]) => (isWhole ? !key.startsWith(PROBE_PREFIX) : wanted.has(key))),
     );
     history.complete(op, { type: "ok", value: Object.fromEntries(this.state), node: this.node });
+
     const before = this.#fingerprint;
     this.#fingerprint = [...this.state]
       .map(([key, values]) => `${key} ${identify(values)}`)
@@ -176,18 +183,24 @@ class StateReader {
     const unknown = keys.filter((key) => !this.#known.has(key));
     const pending = unknown.values();
     let error: string | null = null;
+
     const work = async (client: ProbeClient): Promise<void> => {
       for (const key of pending) {
         let answer = await client.read(key);
         for (let n = 1; n < ATTEMPTS && answer.type !== "ok"; n++) answer = await client.read(key);
-        if (answer.type === "ok") this.remember(key, answer);
-        // A node that fails for absent keys does so for a probe that has not reached it.
-        else if (!key.startsWith(PROBE_PREFIX) || !baseline.failAbsent.includes(answer.node)) {
-          error ??= answer.error ?? "";
+
+        if (answer.type === "ok") {
+          this.remember(key, answer);
+        } else {
+          // A node that fails for absent keys does so for a probe that has not reached it.
+          const isAbsentProbe =
+            key.startsWith(PROBE_PREFIX) && baseline.failAbsent.includes(answer.node);
+          if (!isAbsentProbe) error ??= answer.error ?? "";
         }
         if (error !== null || signal.aborted) return;
       }
     };
+
     const clients = unknown
       .slice(0, Math.min(CLIENTS_PER_NODE, requestsAtOnce))
       .map(() => this.#open());

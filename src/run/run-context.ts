@@ -36,7 +36,7 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly journal: UndoJournal;
   readonly history: HistoryWriter;
   readonly observer: RunObserver;
-  /** Absent: the run is simulated, and keeps no log. */
+  /** A simulated run keeps no log. */
   readonly log?: Log;
   /** When aborted, the run reverts its faults and stops. */
   readonly signal: AbortSignal;
@@ -44,18 +44,18 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly endTrials: AbortSignal;
   /**
    * Aborted with `endTrials` if a violation is the reason. The verdict is then certain, so no wait
-   * is long. Absent: never.
+   * is long.
    */
   readonly refuted?: AbortSignal;
-  /** What an earlier cluster of the same database has shown. Absent: there was none. */
+  /** The failover that an earlier cluster of the same database has shown, if there was one. */
   readonly failover?: Failover;
-  /** Where the nodes and the run keep their files. Absent: they have none. */
+  /** Where the nodes and the run keep their files, if they have any. */
   readonly dir?: string;
   /** Gets the trials so far whenever one begins or ends. */
   readonly onTrials?: (trials: readonly Trial[]) => void;
   /**
-   * Called after each read-back between two trials. `isSettled`: the replicas had come to rest
-   * before it.
+   * Called after each read-back between two trials. `isSettled` says whether the replicas had come
+   * to rest before it.
    */
   readonly onReadBack?: (isSettled: boolean) => void;
   /** Checks the history so far, which holds up the clients. */
@@ -68,19 +68,20 @@ export interface ConnectedRun extends RunInput {
   /** The system of the cluster, with the user's own faults. */
   readonly system: System;
   readonly threads: ClientThreads;
-  /** Null: the workload does not say how it is probed. */
+  /** The prober is null if the workload does not say how it is probed, or the rate is 0. */
   readonly prober: Prober | null;
   /**
-   * The nodes that must each serve clients. Empty: any node will do, for example the current
-   * leader.
+   * The nodes that must each serve clients. It is empty if any node will do, for example the
+   * current leader.
    */
   readonly serving: readonly string[];
 }
 
+/** A run whose history has begun. */
 export interface Run extends ConnectedRun {
-  /** It gets the failover when a trial has measured that. */
+  /** The failover is added to the baseline when a trial has measured it. */
   baseline: Baseline;
-  /** The operations per second of the trials. Null: as many as possible. */
+  /** The operations per second of the trials, or null for as many as possible. */
   readonly rate: number | null;
   /**
    * How many requests may be open at a time where kvtest itself goes at full speed: in read-backs,
@@ -89,10 +90,9 @@ export interface Run extends ConnectedRun {
   readonly requestsAtOnce: number;
   readonly parameters: WorkloadParameters;
   readonly tracker: RunTracker;
-  /**
-   * The load, which continues from trial to trial, and the time of the history at which it began.
-   */
+  /** The load, which continues from trial to trial. */
   readonly pacer: Pacer;
+  /** The time of the history at which the load began. */
   readonly startNs: number;
 }
 
@@ -106,9 +106,11 @@ export function prepareRun(input: RunInput): ConnectedRun {
       workload.mapping ?? null,
       plan.needs.clients.find((name) => name === nameClient(thread)),
     );
+  const signals = cluster.failed ? [input.signal, cluster.failed] : [input.signal];
+
   return {
     ...input,
-    signal: AbortSignal.any([input.signal, ...(cluster.failed ? [cluster.failed] : [])]),
+    signal: AbortSignal.any(signals),
     time: cluster.time,
     system: { ...addCustomFaults(cluster, input.faults), clients: clients.targets },
     threads: new ClientThreads(test.concurrency, open, {
@@ -196,15 +198,18 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
     isThorough: test.nemesis.trials !== undefined,
   };
   const rate = chooseRate(connected, baseline);
+
   const tracker = new RunTracker(workload, baseline, connected.refuted);
   const enough = new AbortController();
   history.listen((event) => {
     tracker.add(event);
     if (tracker.succeeded.operations === test.operations) enough.abort();
   });
+
   history.startClock();
   history.record("start", describeRun(connected, rate));
   history.record("baseline", baseline);
+
   const pacer = new Pacer(createLoad({ test, workload, support: database.support }, parameters), {
     threads: connected.threads,
     timeoutMs: test.timeoutMs,
@@ -213,13 +218,13 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
     maySkip: workload.check !== undefined,
     onUnsent: (entries) => history.record("unsent", entries),
   });
+
   const endTrials = AbortSignal.any([connected.endTrials, enough.signal]);
   // By Little's law, so many requests wait for half of the timeout if the database serves them one
   // after the other.
-  const requestsAtOnce = Math.max(
-    1,
-    Math.floor(((baseline.rate ?? Infinity) * test.timeoutMs) / 2000),
-  );
+  const servedPerTimeout = ((baseline.rate ?? Infinity) * test.timeoutMs) / 1000;
+  const requestsAtOnce = Math.max(1, Math.floor(servedPerTimeout / 2));
+
   return {
     ...connected,
     endTrials,
@@ -237,8 +242,8 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
 export const LOAD_SHARE = 0.8;
 
 /**
- * A limit such as "p99 < 50ms" is a statement about the rate that the user asked for, so with
- * limits that rate stays.
+ * Lowers the rate of the test to what the database can take. A limit such as "p99 < 50ms" is a
+ * statement about the rate that the user asked for, so with limits that rate stays.
  */
 function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): number | null {
   if (test.rate === null || baseline.rate === null || test.limits !== undefined) return test.rate;

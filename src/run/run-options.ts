@@ -18,7 +18,7 @@ export interface RunOptions {
   readonly like?: string;
   /** The suite and test that the run belongs to. */
   readonly suite?: SuiteTestReference;
-  /** The host of each node, if `test.network` is "hosts". They are closed at the end. */
+  /** The host of each node, if `test.network` is "hosts". The hosts are closed at the end. */
   readonly hosts?: readonly RemoteHost[];
   /** When aborted, the run reverts its faults, stops, and checks what was recorded. */
   readonly signal: AbortSignal;
@@ -36,8 +36,8 @@ export interface RunOptions {
    */
   readonly messages?: MessageRetention;
   /**
-   * Has the cluster of the run before, and keeps it if this run finds nothing. Default: the run has
-   * a cluster of its own.
+   * The keeper has the cluster of the run before, and keeps it if this run finds nothing. Default:
+   * the run has a cluster of its own.
    */
   readonly keeper?: ClusterKeeper;
   /** For the log: the commands that have prepared the run, such as ssh or podman. Default: none. */

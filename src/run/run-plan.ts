@@ -25,8 +25,10 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
   const { signal, history, clients, threads } = connected;
   // The wait for each node adds a listener.
   setMaxListeners(0, signal);
+
   const exits = new ExitWatch(connected);
   const watching = new AbortController();
+
   try {
     await connectClients(connected);
     const failover = input.failover ?? findStatedFailover(input.database);
@@ -34,9 +36,11 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
       ...(await measure(connected)),
       ...(failover && { failover }),
     });
+
     exits.recordIn(run);
     watchLateness(run, watching.signal);
     watchLeader(run, watching.signal);
+
     if (listSilentNodes(run.serving, run.baseline).length === 0) {
       await runTrials(run);
       if (!signal.aborted) await readBackAll(run);
@@ -59,6 +63,7 @@ async function runTrials(run: Run): Promise<void> {
   const trials = plan.trials(baseline);
   const done: Trial[] = [];
   const startMs = time.nowMs();
+
   let next = await trials.next();
   let canGoOn = !tracker.hasFailed;
   while (canGoOn && next.done !== true) {
@@ -74,12 +79,14 @@ async function runTrials(run: Run): Promise<void> {
     next = await trials.next({ ...result, elapsedMs: time.nowMs() - startMs });
     canGoOn = hasRecovered && next.done !== true && (await readBack(run)) && !run.endTrials.aborted;
   }
-  if (next.done === true) history.record("left-out", { untested: next.value, faults: [] });
-  else {
-    const faults = listFaults(plan.known.slice(done.length)).map(({ id }) => id);
-    history.record("left-out", {
-      untested: [{ what: "the remaining trials", why: "the run ended early" }],
-      faults,
-    });
+
+  if (next.done === true) {
+    history.record("left-out", { untested: next.value, faults: [] });
+    return;
   }
+  const faults = listFaults(plan.known.slice(done.length)).map(({ id }) => id);
+  history.record("left-out", {
+    untested: [{ what: "the remaining trials", why: "the run ended early" }],
+    faults,
+  });
 }

@@ -43,8 +43,10 @@ export class StepRunner {
 
     const startMs = time.nowMs();
     const lostLeader = overlapMs === undefined ? null : (this.#latest?.lostLeader ?? null);
-    const progress = (this.#latest = new Progress(this.#run, step, lostLeader));
+    const progress = new Progress(this.#run, step, lostLeader);
+    this.#latest = progress;
     const restoreClients = adjustClients(this.#run, step);
+
     const quickMs = limitTriggerLatency(faults);
     const reverting = new AbortController();
     const failed = new AbortController();
@@ -78,6 +80,8 @@ export class StepRunner {
     const aborted = AbortSignal.any([this.#endEarly, failed.signal]);
     const sleep = (untilMs: number, or = aborted) =>
       sleepUntil(untilMs, AbortSignal.any([aborted, or]), time);
+
+    // The faults of the step before stay for `overlapMs` after the first one of this step begins.
     if (revertEarlier !== null) {
       await sleep(startMs + forMs, progress.hasBegun.signal);
       await sleep(time.nowMs() + overlapMs!);
@@ -98,7 +102,7 @@ export class StepRunner {
     this.results.push({ ...progress.finish(isTimeOver), effective });
   }
 
-  /** Afterwards no fault is active. */
+  /** Reverts the faults of all steps so far. */
   async revert(): Promise<void> {
     const revertLatest = this.#revertLatest;
     this.#revertLatest = null;
@@ -114,20 +118,27 @@ export class StepRunner {
 
 /** Follows a step towards the event that it waits for, and records which nodes it keeps away. */
 class Progress {
-  /** Aborted when the first fault is in effect, and when the event has happened. */
+  /** Aborted when the first fault is in effect. */
   readonly hasBegun = new AbortController();
+  /** Aborted when the event that the step waits for has happened. */
   readonly hasHappened = new AbortController();
   /** The leader that this step or the one before took away, until the others go on without it. */
   lostLeader: string | null;
   readonly #run: Run;
   readonly #until: Step["until"];
+  /** The leader when the step began. */
   readonly #leader: string | null;
+  /** The nodes that the faults of the step have taken away. */
   readonly #away = new Set<string>();
+  /** The number of faults that have not taken effect yet. */
   #pendingFaults: number;
+  /** The number of faults that are in effect now. */
   #heldFaults = 0;
+  /** The number of acknowledged writes that the step still waits for. */
   #missingWrites = 0;
   /** When the last fault took effect: an event index, and a time. */
   #since = { index: Infinity, ms: 0 };
+  /** The time from then until the first write that counts. */
   #waitedMs: number | null = null;
 
   constructor(run: Run, { until, faults }: Step, lostLeader: string | null) {
@@ -157,13 +168,12 @@ class Progress {
     if (absence?.isLeader === true) this.lostLeader = leader;
     this.#heldFaults++;
     this.hasBegun.abort();
-    if (--this.#pendingFaults === 0) this.#since = since;
-    if (this.#pendingFaults === 0 && this.#until === 0) this.hasHappened.abort();
-    if (this.#pendingFaults === 0 && this.#until === "election") {
-      const signal = AbortSignal.any([reverting, this.hasHappened.signal]);
-      void awaitElection({ ...this.#run, signal }, [...this.#away]).then(() =>
-        this.hasHappened.abort(),
-      );
+
+    this.#pendingFaults--;
+    if (this.#pendingFaults === 0) {
+      this.#since = since;
+      if (this.#until === 0) this.hasHappened.abort();
+      if (this.#until === "election") this.#watchElection(reverting);
     }
 
     return () => {
@@ -177,6 +187,12 @@ class Progress {
       }
       if (begin.f !== "delay") forgetLeader(this.#run);
     };
+  }
+
+  #watchElection(reverting: AbortSignal): void {
+    const signal = AbortSignal.any([reverting, this.hasHappened.signal]);
+    const election = awaitElection({ ...this.#run, signal }, [...this.#away]);
+    void election.then(() => this.hasHappened.abort());
   }
 
   /** Only a write that the absent nodes have missed shows that the others go on. */
@@ -224,7 +240,8 @@ class Progress {
   finish(isTimeOver: boolean): Omit<StepResult, "effective"> {
     const failoverMs = this.#waitedMs;
     const isLeaderReplaced = failoverMs !== null && this.#away.has(this.#leader ?? "");
-    if (isLeaderReplaced || (this.#until === "failover" && (failoverMs !== null || isTimeOver))) {
+    const hasAwaitedFailover = this.#until === "failover" && (failoverMs !== null || isTimeOver);
+    if (isLeaderReplaced || hasAwaitedFailover) {
       this.#run.history.record("failover", { ms: failoverMs });
     }
 
@@ -237,7 +254,10 @@ class Progress {
   }
 }
 
-/** Null: the fault leaves every node in touch with a majority, at least some of the time. */
+/**
+ * Describes which nodes a fault keeps away. Returns null if it leaves every node in touch with a
+ * majority, at least some of the time.
+ */
 function describeAbsence(
   { id, f, value }: ScheduleEvent,
   all: readonly string[],
@@ -281,6 +301,7 @@ function adjustClients(run: Run, step: Step): () => void {
   const { test, time, history, threads, pacer, clients } = run;
   const { faults, forMs, until, timeoutMs, quietFromMs, waitingClients = [] } = step;
   const startMs = time.nowMs();
+
   const impatientFromMs = startMs + (faults[0]?.atMs ?? 0) - (timeoutMs ?? 0);
   const deaf = listDeafNodes(faults.at(-1)?.fault);
   threads.chooseTimeout = (client) => {
@@ -293,6 +314,7 @@ function adjustClients(run: Run, step: Step): () => void {
     const isWitness = deaf.length === 1 && homeOfThread(clients.homes, client) !== deaf[0];
     return time.nowMs() >= impatientFromMs && !isNeeded && !isWitness ? timeoutMs : undefined;
   };
+
   pacer.wantsWrites = Number(until) > 0;
 
   const rest = (): void => {

@@ -31,12 +31,16 @@ interface Failure {
 
 /** What became of each kind of operation at each node, during some time. */
 class ServiceLog {
-  /** By node and kind: null if a request has succeeded, and otherwise the latest failure. */
+  /**
+   * By node and kind: null if a request has succeeded, and otherwise the latest failure. The node
+   * null stands for any node.
+   */
   readonly #results = new Map<string | null, Map<string, Failure | null>>();
 
   add(node: string | null, kinds: readonly string[], failure: Failure | null): void {
     for (const place of [node, null]) {
       const results = this.#results.get(place) ?? this.#results.set(place, new Map()).get(place)!;
+      // A success is never replaced by a later failure.
       for (const kind of kinds) if (results.get(kind) !== null) results.set(kind, failure);
     }
   }
@@ -50,7 +54,7 @@ class ServiceLog {
     return this.#results.get(node)?.get(kind) === null;
   }
 
-  /** Null: it was served, or not tried. */
+  /** Returns the latest failure of a service, or null if it was served or not tried. */
   findFailure({ node, kind }: Service): Failure | null {
     return this.#results.get(node)?.get(kind) ?? null;
   }
@@ -71,7 +75,7 @@ export class RunTracker {
   readonly inTrials = new ServiceLog();
   /** The operations that were invoked after the faults of the latest trial were reverted. */
   sinceReverted = new ServiceLog();
-  /** Only for workloads that ask whether the reads have converged. */
+  /** The acknowledged values are kept only for workloads that ask whether reads have converged. */
   readonly writes = { acknowledged: [] as Json[], unknown: 0 };
   /** The longest time for which some fault was active, ms. */
   longestFaultMs = 0;
@@ -93,8 +97,10 @@ export class RunTracker {
   readonly #refuted: AbortSignal | undefined;
   #hasFailed = false;
   #isReadingBack = false;
+  /** The index of the event that reverted the faults of the current trial. */
   #revertedAt = Number.POSITIVE_INFINITY;
   #activeFaults = 0;
+  /** When the latest period with active faults began. It is null before the first fault. */
   #faultsSince: number | null = null;
 
   constructor(workload: Workload, baseline: Baseline, refuted?: AbortSignal) {
@@ -102,12 +108,11 @@ export class RunTracker {
     this.leader = baseline.leader;
     this.#workload = workload;
     this.ledger = new Ledger(workload);
+
     for (const { node, kind } of baseline.services) {
-      this.beforeFaults.add(
-        node,
-        [kind, ANY_OPERATION, ...(kind === "read" ? [] : [ANY_UPDATE])],
-        null,
-      );
+      const kinds = [kind, ANY_OPERATION];
+      if (kind !== "read") kinds.push(ANY_UPDATE);
+      this.beforeFaults.add(node, kinds, null);
     }
   }
 
@@ -134,10 +139,14 @@ export class RunTracker {
       if (isDump(event)) return;
       if (event.type === "invoke") this.#invoke(event);
       else this.#complete(event);
-    } else if (event.phase === "run") this.#note(event);
-    else if (event.phase === "begin") {
-      if (this.#activeFaults++ === 0) this.#faultsSince = event.time;
-    } else if (--this.#activeFaults === 0) {
+    } else if (event.phase === "run") {
+      this.#note(event);
+    } else if (event.phase === "begin") {
+      if (this.#activeFaults === 0) this.#faultsSince = event.time;
+      this.#activeFaults++;
+    } else {
+      this.#activeFaults--;
+      if (this.#activeFaults !== 0) return;
       this.longestFaultMs = Math.max(this.longestFaultMs, (event.time - this.#faultsSince!) / 1e6);
     }
   }
@@ -154,9 +163,13 @@ export class RunTracker {
       this.#revertedAt = Number.POSITIVE_INFINITY;
       this.timeouts = 0;
       this.#isReadingBack = false;
-    } else if (f === "read-back" || f === "final") this.#isReadingBack = true;
-    else if (f === "leader") this.recordedLeader = value;
-    else this.#hasFailed ||= f === "unrecovered";
+    } else if (f === "read-back" || f === "final") {
+      this.#isReadingBack = true;
+    } else if (f === "leader") {
+      this.recordedLeader = value;
+    } else if (f === "unrecovered") {
+      this.#hasFailed = true;
+    }
   }
 
   #invoke(invocation: OpEvent): void {

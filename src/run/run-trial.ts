@@ -36,7 +36,7 @@ export interface TrialOutcome extends Omit<TrialResult, "elapsedMs"> {
   readonly hasRecovered: boolean;
 }
 
-/** Afterwards all faults are reverted, and the clients have stopped. */
+/** Runs one trial. Afterwards all faults are reverted, and the clients have stopped. */
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   const { history, pacer, tracker, signal, observer, workload } = run;
   const { names, cast } = await assignRoles(run, trial);
@@ -44,17 +44,19 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
     run.plan.known.length === 0 || trial.steps.some((step) => step.isAfterRecovery);
   history.record("trial", {
     name: trial.name,
-    ...(trial.family !== undefined && { family: trial.family }),
+    family: trial.family,
     // A drawn fault may turn out to be impossible when its time comes.
     faults: mayEndEarly ? [] : listFaults([trial]).map(({ id }) => id),
-    ...(trial.aims && { aims: trial.aims }),
-    ...(cast && { cast }),
+    aims: trial.aims,
+    cast,
     ...(trial.load !== undefined && { isFullSpeed: true }),
   });
   observer.phase("run", trial.name);
+
+  // A fault can only lose data that exists, so by default one write comes before it.
+  const { warmUpWrites = run.rate === 0 ? 0 : 1 } = trial;
   // The keys of earlier trials count for up to half of those that a trial is to fill the database
   // with.
-  const { warmUpWrites = Number(run.rate !== 0) } = trial;
   const earlierKeys =
     trial.load === "fill" ? Math.min(tracker.keys.size, Math.floor(warmUpWrites / 2)) : 0;
   const warmWrites = tracker.succeeded.writes + warmUpWrites - earlierKeys;
@@ -64,6 +66,7 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
     await awaitWrites(run, warmWrites, filling.ended);
     await filling.stop();
   }
+
   const isPaced = (trial.load === undefined || fill !== undefined) && run.rate !== 0;
   pacer.setRate(isPaced ? run.rate : null, history.now(), true);
   const clients = startClients(run, pacer, trial.load === "max" ? run.requestsAtOnce : undefined);
@@ -73,6 +76,7 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
     pacer.wantsWrites = trial.load === "max";
     if (fill === undefined) await awaitWrites(run, warmWrites, clients.ended);
     const missingWrites = Math.max(0, warmWrites - tracker.succeeded.writes);
+
     const steps = await runSteps(run, trial, names, endEarly);
     const failover =
       trial.measuresFailover && !endEarly.aborted ? recordFailover(run, trial, steps) : undefined;
@@ -81,6 +85,7 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
     if (listFaults([trial]).length === 0 && run.prober !== null) {
       await awaitWrites(run, 1, clients.ended);
     }
+
     const isComplete = !endEarly.aborted;
     return {
       steps,
@@ -94,13 +99,15 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   }
 }
 
-/** The node of each role. Null: the faults name nodes. */
+/** The node of each role, or null if the faults name nodes and not roles. */
 type Names = ReadonlyMap<string, string> | null;
 
 /** So many writes show that the database has recovered from an outage. */
 const RECOVERY_WRITES = 3;
 
-/** The first step always runs, so that even a trial that is cut short has a result. */
+/**
+ * Runs the steps in order. The first always runs, so that a trial that is cut short has a result.
+ */
 async function runSteps(
   run: Run,
   trial: Trial,
@@ -141,7 +148,8 @@ async function runSteps(
 }
 
 /**
- * The slowest step decides. One that did not lead to a write shows that the cluster needs its node.
+ * Records how long a failover takes, which is the time of the slowest step. A step that did not
+ * lead to a write shows that the cluster needs the node that was away.
  */
 function recordFailover(
   { history, observer }: Run,
@@ -170,6 +178,8 @@ function recordFailover(
   return failover;
 }
 
+const LEADER_POLL_MS = 100;
+
 /** Finds the nodes that have the roles of a trial now. */
 async function assignRoles(
   run: Run,
@@ -178,14 +188,19 @@ async function assignRoles(
   if (trial.hasRoles !== true) return { names: null };
   const { nodes } = run.test;
   let found = null as string | null;
+  const hasLeader = async (): Promise<boolean> => {
+    found = await findLeader(run);
+    return found !== null;
+  };
+
   const patienceMs =
     run.system.leader === undefined ? chooseProgressPatience(run) : chooseRecoveryPatience(run);
   await waitFor(run, {
     what: "a leader",
     describe: () => countMissing(1, [`none of ${nodes.join(", ")} is known to lead`]),
     patienceMs: () => patienceMs,
-    look: async () => (found = await findLeader(run)) !== null,
-    pauseMs: () => 100,
+    look: hasLeader,
+    pauseMs: () => LEADER_POLL_MS,
   });
   noteLeader(run, found);
 
@@ -233,8 +248,8 @@ async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): 
 }
 
 /**
- * `ended` is aborted when the generator has no more operations. `stop` waits for the open ones, and
- * throws what went wrong.
+ * Lets the clients send the operations of a generator. In the result, `ended` is aborted when the
+ * generator has no more operations, and `stop` waits for the open ones and throws what went wrong.
  */
 function startClients(
   { threads, history, time, startNs, signal, pacer }: Run,

@@ -43,7 +43,9 @@ import { updateIndex } from "../directory/update-index.js";
 
 type Runnable = RunnableTest & Pick<RunInput, "plan">;
 
-/** Only `runTest` calls this, because it provides the network and the hosts. */
+/**
+ * Runs a test in a new run directory. Only `runTest` calls this, which provides network and hosts.
+ */
 export async function run(
   runnable: Runnable,
   options: RunOptions,
@@ -64,7 +66,7 @@ export async function run(
     database: usesKeyPrefix ? { ...info, keyPrefix } : info,
     command: options.command,
     like: options.like,
-    ...(options.suite === undefined ? {} : { suite: options.suite }),
+    suite: options.suite,
   } as const;
   const { dir, config } = createRun(options.out, header, formatRunId(startedAt, idParts(test)));
   if (logging === null) return runInDirectory({ dir, config, keyPrefix }, runnable, options);
@@ -79,6 +81,7 @@ export async function run(
   });
   options.earlierCommands?.forEach(logCommand);
   const stopWatching = watchCommands(logCommand);
+
   try {
     return await runInDirectory({ dir, config, keyPrefix, log }, runnable, {
       ...options,
@@ -110,9 +113,11 @@ async function runInDirectory(
   const { test, plan, database } = runnable;
   const info = test.database;
   const usesKeyPrefix = database.removeKeys !== undefined;
+
   observer.phase("start", dir);
   const session =
     (await keeper?.take(out, config, plan.needs)) ?? new ClusterSession(dir, config, plan.needs);
+
   let messages: readonly RecordedMessage[] = [];
   const activity = usesKeyPrefix && options.messages !== "none" ? new ActivityRecorder() : null;
   let readActivity: (() => RecordedActivity) | undefined;
@@ -132,6 +137,7 @@ async function runInDirectory(
       failedShapes: options.learned?.failedShapes,
     });
     observer.cluster(started.cluster);
+
     const { journal, dir: clusterDir } = session;
     const release = async (): Promise<void> => {
       readActivity = activity?.finish();
@@ -149,6 +155,7 @@ async function runInDirectory(
     if (wasCancelled) rmSync(dir, { recursive: true, force: true });
     throw error;
   }
+
   observer.phase("check", dir);
   const judged = await judgeRun(
     { dir, config, messages, readActivity },
@@ -157,13 +164,15 @@ async function runInDirectory(
   if (log !== undefined) logVerdict(judged.verdict, log);
   const isClean = judged.verdict.status === "valid" && describeLogged(judged.verdict) === null;
   if (!isClean) await keeper?.release(dir);
+
   if (info.logs === "failures") {
-    const left =
-      judged.verdict.status === "valid" ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
-    if (left !== null) observer.warning(left);
+    const isValid = judged.verdict.status === "valid";
+    const leftover = isValid ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
+    if (leftover !== null) observer.warning(leftover);
     // The data can take hundreds of megabytes. After a violation or failure it may show the cause.
     if (isClean) rmSync(join(dir, "data"), { recursive: true, force: true });
   }
+
   updateIndex(out, observer);
   const mistakes = listModelMistakes(judged.verdict);
   if (mistakes.length > 0) {
@@ -222,6 +231,7 @@ async function record(
     },
   });
   if (log !== undefined) history.listen((event) => logEvent(event, log));
+
   const check = createEarlyCheck({
     file,
     history,
@@ -231,9 +241,10 @@ async function record(
       announce(because);
     },
   });
+
   // A check holds up the clients and so adds to their latency. Only --fail-fast is worth that
-  // during a trial. It goes by the clock, because the history hardly grows while the run waits for
-  // a broken database. In a simulation, neither checks nor waits take any time.
+  // during a trial. Its checks follow a timer, because the history hardly grows while the run waits
+  // for a broken database. In a simulation, neither checks nor waits take any time.
   const checkSoon = (): void => {
     const beganMs = time.nowMs();
     check(config.simulated === true ? GROWTH.inSimulations : 1, false);
@@ -241,10 +252,12 @@ async function record(
     cancelCheck = time.after(Math.max(CHECK_MS, tookMs / CHECK_SHARE), checkSoon);
   };
   let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;
+
   // The clock of the history starts anew with its first event, after the baseline.
   const stopActivity = activity?.start(recording.clusterDir, () =>
     history.events > 0 ? history.now() : -Infinity,
   );
+
   const logs = new LogWatch({
     dir: recording.clusterDir,
     nodes: config.database.logs === "failures" ? config.nodes : [],
@@ -256,6 +269,7 @@ async function record(
       history.record("logged", failure);
     }
   };
+
   const progress = setInterval(() => {
     observer.progress(history.counts);
     try {
@@ -265,6 +279,7 @@ async function record(
       // The last search reads everything again, and fails the run if it cannot.
     }
   }, PROGRESS_MS).unref();
+
   try {
     const running = runPlan({
       ...runnable,
@@ -284,6 +299,7 @@ async function record(
       clearInterval(progress);
       stopActivity?.();
     });
+
     const { earlier = [], shared = [] } = cluster.inspectFiles?.() ?? {};
     if (earlier.length + shared.length > 0) history.record("files", { earlier, shared });
     const messages = options.messages === "none" ? [] : await capture.all(() => history.now());
@@ -297,6 +313,7 @@ async function record(
   }
 }
 
+/** The shortest pause between two checks of --fail-fast. */
 const CHECK_MS = 1000;
 /** The checks of --fail-fast take at most this share of the time. */
 const CHECK_SHARE = 0.1;
@@ -314,17 +331,23 @@ function saveTrials(dir: string, trials: readonly Trial[], observer: RunObserver
 
 const NO_MESSAGES = { messages: () => Promise.resolve([]) };
 
+/** The interval at which progress is shown and the logs of the nodes are searched. */
 const PROGRESS_MS = 100;
 
-/** Workload, database, faults and seed. */
+/** The name of a run lists at most this many kinds of faults, and otherwise counts them. */
+const NAMED_FAULTS_MAX = 5;
+const DATABASE_NAME_LENGTH_MAX = 40;
+
+/** The parts of the name of a run: its workload, database, faults and seed. */
 function idParts({ workload, database, nemesis: { faults }, seed }: TestSpec): readonly string[] {
-  const kinds = faults.length > 5 ? `${faults.length}-faults` : faults.join("+") || "no-faults";
+  const kinds =
+    faults.length > NAMED_FAULTS_MAX ? `${faults.length}-faults` : faults.join("+") || "no-faults";
   // The settings of other people's databases may be secret.
   const mode = database.isBuiltIn ? (database.settings["mode"] ?? "") : "";
   const store = `${database.name} ${mode}`
     .trim()
     .replaceAll(/[^\w.]+/g, "-")
-    .slice(0, 40);
+    .slice(0, DATABASE_NAME_LENGTH_MAX);
   return [workload.name, store, kinds, `s${seed}`];
 }
 
@@ -340,6 +363,7 @@ export async function runInMemory(
   if (test.simulated !== true) {
     throw new UsageError("invalid options:", ["out: null requires simulate"]);
   }
+
   const { signal } = new AbortController();
   const control = { journal: NO_UNDO_JOURNAL, signal, observer: SILENT_OBSERVER };
   const { cluster, clients } = await database.start({
@@ -350,6 +374,7 @@ export async function runInMemory(
     needs: runnable.plan.needs,
     recordMessages: false,
   });
+
   const events: HistoryEvent[] = [];
   const writer = new HistoryWriter(null, {
     listener: (event) => events.push(event),
@@ -364,6 +389,7 @@ export async function runInMemory(
     endTrials: signal,
   });
   await (cluster.drive?.(running) ?? running);
+
   const history = pairEvents(events);
   return {
     config: test,

@@ -10,8 +10,8 @@ import { type LoggedWait, logWait, type WaitEnding } from "../core/log.js";
 import type { Run } from "./run-context.js";
 
 /**
- * True: what was awaited has happened. "progress": it has not, but something changed, so the
- * patience begins anew.
+ * What a look has found. It is true if what was awaited has happened. It is "progress" if that has
+ * not happened but something has changed, so that the timeout begins anew.
  */
 type Sighting = boolean | "progress";
 
@@ -22,6 +22,7 @@ export interface Waited {
 }
 
 interface Wait extends LoggedWait {
+  /** How long the wait may go on without progress. It is asked again after each look. */
   readonly patienceMs: () => number;
   readonly look: () => Sighting | Promise<Sighting>;
   /** The time between two looks. Default: 20 ms. */
@@ -43,7 +44,8 @@ export async function waitFor(
   let ending: WaitEnding = "stopped";
 
   try {
-    for (let progressMs = time.nowMs(); ; ) {
+    let progressMs = time.nowMs();
+    for (;;) {
       const lookedMs = time.nowMs();
       const seen = !signal.aborted && (await look());
       if (seen === "progress") progressMs = time.nowMs();
@@ -61,7 +63,7 @@ export async function waitFor(
   }
 }
 
-/** Those of the services that no client has got since the faults were reverted, with their errors. */
+/** Describes each service that no client has got since the faults were reverted, with its error. */
 export const listUnserved = ({ tracker }: Run, services: readonly Service[]): readonly string[] =>
   services
     .filter((service) => !tracker.sinceReverted.serves(service))
@@ -71,8 +73,9 @@ export const listUnserved = ({ tracker }: Run, services: readonly Service[]): re
       return `the first ${service.kind} at ${service.node ?? "any node"}`;
     });
 
-/** For a wait whose result cannot change the verdict. */
+/** The timeout of a wait whose result cannot change the verdict. */
 export const SHORT_PATIENCE_MS = 1500;
+/** The least time for which a working database may show no progress. */
 const PROGRESS_PATIENCE_MS = 8000;
 /** Most databases serve again within this time after a fault. */
 const USUAL_RECOVERY_MS = 30_000;
@@ -95,15 +98,15 @@ export function chooseProgressPatience({
 }
 
 /**
- * How long the database may take to serve again after its faults. `mayAccuse`: whether it counts as
- * broken if it takes longer.
+ * How long the database may take to serve again after its faults. `mayAccuse` says whether it
+ * counts as broken if it takes longer.
  */
 export const chooseRecoveryPatience = (run: Run, mayAccuse = false): number =>
   run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run, mayAccuse);
 
 /**
- * The same, whatever has happened in the run. A wait that can end in an accusation is never
- * shorter.
+ * How long the database may take to serve again, even if the run has failed already. A wait that
+ * can end in an accusation is never shorter.
  */
 export function findRecoveryLimit(run: Run, mayAccuse = true): number {
   const { test, database, tracker, baseline } = run;

@@ -40,18 +40,21 @@ function recordExit(run: Run, exit: NodeExit): void {
 }
 
 /**
- * Records it if the disk of the run is full, or the boundary has refused a write. Called before a
- * failure is recorded that either would explain. `output`: what the nodes have logged or replied.
+ * Records an event and returns true if the disk of the run is full, or the file boundary has
+ * refused a write. It is called before a failure is recorded that either would explain. `output` is
+ * what the nodes have logged or replied.
  */
 export function checkDisk(
   { dir, test, history, plan }: Pick<Run, "dir" | "test" | "history" | "plan">,
   output: readonly string[] = [],
 ): boolean {
   if (dir === undefined || test.simulated === true) return false;
+
   // The fault "disk" causes the same errors on purpose.
   const lines = plan.needs.kinds.includes("disk") ? [] : output;
   const isFull = isDiskFull(dir, lines);
   if (!isFull && !lines.some((line) => READ_ONLY.test(line))) return false;
+
   history.record("unwritable", isFull ? describeFullDisk(dir) : READ_ONLY_ADVICE);
   return true;
 }
@@ -64,13 +67,11 @@ const TICK_MS = 100;
  */
 export function watchLateness({ time, history }: Run, stopped: AbortSignal): void {
   const watch = async (): Promise<void> => {
-    for (
-      let dueMs = time.nowMs() + TICK_MS;
-      await sleepUntil(dueMs, stopped, time);
-      dueMs = time.nowMs() + TICK_MS
-    ) {
+    let dueMs = time.nowMs() + TICK_MS;
+    while (await sleepUntil(dueMs, stopped, time)) {
       const ms = Math.round(time.nowMs() - dueMs);
       if (ms > TICK_MS && !stopped.aborted) history.record("late", { ms });
+      dueMs = time.nowMs() + TICK_MS;
     }
   };
   void watch();
