@@ -31,16 +31,24 @@ export function describeOperations(history: History): string {
   const { count, process, keys, transactions } = columnsOf(history);
   const clients = new Keys();
   for (let row = 0; row < count; row++) clients.intern(process[row]!);
-  const of = transactions === null ? "operation" : "transaction";
-  return `${formatCount(count, of)} by ${formatCount(clients.names.length, "client")}${keys.length === 0 ? "" : ` on ${formatCount(keys.length, "key")}`}`;
+
+  const operations = formatCount(count, transactions === null ? "operation" : "transaction");
+  const onKeys = keys.length === 0 ? "" : ` on ${formatCount(keys.length, "key")}`;
+  return `${operations} by ${formatCount(clients.names.length, "client")}${onKeys}`;
 }
 
-/** @throws UsageError if the history does not have a key */
+/** An error lists at most this many of the keys that a history has. */
+const KEYS_SHOWN = 20;
+
+/**
+ * Selects the operations on these keys.
+ * @throws UsageError if the history does not have one of them
+ */
 export function onlyKeys(history: History, keys: readonly string[]): History {
   const known = columnsOf(history).keys;
   const unknown = keys.filter((key) => !known.includes(key));
   if (unknown.length > 0) {
-    const some = known.slice(0, 20).join(", ") || "no keys";
+    const some = known.slice(0, KEYS_SHOWN).join(", ") || "no keys";
     throw new UsageError("cannot select these keys:", [
       `--keys ${unknown.map((key) => (key === "" ? '""' : key)).join(",")}: not in the history (it has ${some})`,
     ]);
@@ -58,25 +66,26 @@ const EXAMPLES: { readonly [format in Format]: string } = {
   table: "0,write,x,1,100,200   (under client,op,key,value,start,end)",
 };
 
+const nameInput = (path: string): string => (path === "-" ? "standard input" : path);
+
+/** The error for a history that cannot be read. */
 export function refusal(
   path: string,
   { format, problems, problemCount, notes = [] }: ReadResult & { readonly ok: false },
 ): UsageError {
-  const name = path === "-" ? "standard input" : path;
-  return new UsageError(`${name} cannot be checked:`, [
-    ...shown(problems, problemCount),
-    ...notes,
-    ...(problems[0]?.line === 0 ? [] : [`a good line: ${EXAMPLES[format ?? "json"]}`]),
-  ]);
+  const lines = [...listFirstProblems(problems, problemCount), ...notes];
+  // A problem of the whole file has the line 0.
+  if (problems[0]?.line !== 0) lines.push(`a good line: ${EXAMPLES[format ?? "json"]}`);
+  return new UsageError(`${nameInput(path)} cannot be checked:`, lines);
 }
 
-/** No model supports all operations of the history. */
+/** The error for a history whose operations no single model supports. */
 export function refuseOperations(path: string, history: History): UsageError {
   const { names } = columnsOf(history);
   const models = Object.entries(MODEL_OPERATIONS).map(
     ([model, known]) => `  ${model}: ${Object.keys(known).join(", ")}`,
   );
-  return new UsageError(`${path === "-" ? "standard input" : path}: unknown operations:`, [
+  return new UsageError(`${nameInput(path)}: unknown operations:`, [
     `operations: ${names.join(", ")} (expected the operations of one object)`,
     ...models,
     `or transactions of r, w and append; or select the workload with --workload`,
@@ -87,21 +96,22 @@ export function refuseOperations(path: string, history: History): UsageError {
 type Problems = Pick<IsolationDetails, "problems" | "problemCount">;
 
 /**
- * If the assumptions of the isolation checker are violated, its verdict would be meaningless. Elle
- * ignores some of these.
+ * Throws a UsageError if the history violates the assumptions of the isolation checker, whose
+ * verdict would then be meaningless. Elle ignores some of these violations.
  */
 export function refuseTransactions(path: string, { problems, problemCount }: Problems): void {
   if (problems.length === 0) return;
-  const name = path === "-" ? "standard input" : path;
-  throw new UsageError(`${name} cannot be checked:`, shown(problems, problemCount));
+  const lines = listFirstProblems(problems, problemCount);
+  throw new UsageError(`${nameInput(path)} cannot be checked:`, lines);
 }
 
-const shown = (
+function listFirstProblems(
   problems: readonly { readonly line: number; readonly message: string }[],
   count: number,
-): string[] => [
-  ...problems
+): string[] {
+  const lines = problems
     .slice(0, PROBLEMS_SHOWN)
-    .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`)),
-  ...(count > PROBLEMS_SHOWN ? [`and ${count - PROBLEMS_SHOWN} more`] : []),
-];
+    .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`));
+  if (count > PROBLEMS_SHOWN) lines.push(`and ${count - PROBLEMS_SHOWN} more`);
+  return lines;
+}

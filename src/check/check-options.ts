@@ -35,10 +35,10 @@ interface CheckedRun {
 
 /** Options that were not given are null, or absent if they are passed on to other functions. */
 export interface CheckCommandOptions {
-  /** null: determined from the content of the file. */
+  /** What is checked. If it is null, the content of the file decides. */
   readonly subject: CheckSubject | null;
   readonly keys: readonly string[] | null;
-  /** Initial values of registers; null: default. */
+  /** The initial values of registers, or null for the default. */
   readonly initial: Initial | null;
   readonly mapping: MappingOptions;
   readonly availability: number | undefined;
@@ -57,32 +57,23 @@ export async function readCheckOptions(
 ): Promise<CheckCommandOptions> {
   const problems: string[] = [];
   if (path !== "-" && !existsSync(path)) problems.push(`${path}: no such file or directory`);
-  const run = isRunDirectory(path) ? await runFrom(path, problems, warn) : null;
-  const stepsMax = stepsOf(flags.stepsMax, problems);
+  const run = isRunDirectory(path) ? await readRun(path, problems, warn) : null;
+  const stepsMax = readStepsMax(flags.stepsMax, problems);
   const model = await readModel(flags, problems);
+
   const isKnown = run !== null || flags.workload !== undefined || flags.model !== undefined;
   const subject = isKnown ? parseCheckSubject(flags, run?.config ?? null, null, problems) : null;
   if (!isKnown && flags.expect !== undefined) readExpected(flags.expect, false, problems);
+
   const mapping = await readMapping(flags.map, problems);
-  const availability =
-    flags.availability === undefined
-      ? undefined
-      : Number(flags.availability.replace("total", "1").trim() || "none");
-  if (availability !== undefined && !(availability >= 0 && availability <= 1)) {
-    problems.push(
-      invalidValue(
-        "--availability",
-        flags.availability ?? "",
-        "expected total, or a number from 0 to 1",
-      ),
-    );
-  }
-  const initial = initialOf(flags.initial, problems);
+  const availability = readAvailability(flags.availability, problems);
+  const initial = readInitial(flags.initial, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
+
   const onViolation = () =>
     warn("no order explains the operations as they were read; looking for a small counterexample");
   const search = {
-    // A run or an expectation may allow this.
+    // A run or an expectation may allow a history that is not linearizable.
     ...(run === null && flags.expect === undefined ? { onViolation } : {}),
     ...(stepsMax === null ? {} : { stepsMax }),
     ...(model === null ? {} : { model }),
@@ -98,12 +89,25 @@ export async function readCheckOptions(
   };
 }
 
+/** Reads `--availability`: a share from 0 to 1, or "total" for 1. */
+function readAvailability(text: string | undefined, problems: string[]): number | undefined {
+  if (text === undefined) return undefined;
+
+  const share = Number(text.replace("total", "1").trim() || "none");
+  if (!(share >= 0 && share <= 1)) {
+    problems.push(invalidValue("--availability", text, "expected total, or a number from 0 to 1"));
+  }
+  return share;
+}
+
 /**
- * A JSON value, "observed", or a file with an object of values by key. Anything else is a string.
+ * Reads `--initial`: a JSON value, "observed", or a file with an object of values by key. Anything
+ * else is a string.
  */
-function initialOf(text: string | undefined, problems: string[]): Initial | null {
+function readInitial(text: string | undefined, problems: string[]): Initial | null {
   if (text === undefined) return null;
   if (text === "observed" || !existsSync(text)) return parseInitial(text);
+
   try {
     const value = JSON.parse(readInput(text)) as Json;
     if (value !== null && typeof value === "object" && !Array.isArray(value)) {
@@ -124,7 +128,7 @@ export const MAP_OPTION = [
   (text: string, before: readonly string[] = []): readonly string[] => [...before, text],
 ] as const;
 
-/** Each text has rules, or names a module. */
+/** Reads the values of `--map`. Each of them has rules, or names a module. */
 export async function readMapping(
   texts: readonly string[] | undefined,
   problems: string[],
@@ -134,6 +138,7 @@ export async function readMapping(
   parseMapping(map ?? "", problems);
   if (others.length > 0) problems.push(`--map ${others.join(", ")}: expected one module at most`);
   if (file === undefined) return { map };
+
   try {
     const exported = await importUserModule(file);
     // What it returns is checked for every record.
@@ -145,7 +150,7 @@ export async function readMapping(
   return { map };
 }
 
-function stepsOf(text: string | undefined, problems: string[]): number | null {
+function readStepsMax(text: string | undefined, problems: string[]): number | null {
   if (text === undefined) return null;
   const steps = text.trim() === "" ? Number.NaN : Number(text);
   if (!Number.isSafeInteger(steps) || steps < 1) {
@@ -154,15 +159,17 @@ function stepsOf(text: string | undefined, problems: string[]): number | null {
   return steps;
 }
 
-async function runFrom(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {
+async function readRun(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {
   // Loaded on demand, because validating a configuration takes longer to load than checking most
   // histories.
   const { findHistory, readConfig, readTrials } = await import("../directory/run-directory.js");
+
   const config = readConfig(dir);
   const schedule = config.ok ? readTrials(dir, config.value) : config;
   const wrong = [schedule, findHistory(dir)].flatMap((read) => (read.ok ? [] : read.problems));
   problems.push(...wrong.map((problem) => `${dir} is not a run's folder: ${problem}`));
   if (!config.ok || !schedule.ok || wrong.length > 0) return null;
+
   const { describeChangedHistory } = await import("../directory/fingerprint.js");
   const changed = describeChangedHistory(dir);
   if (changed !== null) warn(changed);

@@ -47,7 +47,8 @@ export interface CheckResult {
 }
 
 /**
- * `path`: "-" is standard input. `warn` gets one line at a time.
+ * Checks the file or run directory `path`, or standard input for "-". `warn` gets one line at a
+ * time.
  * @throws UsageError with all problems of the input
  */
 export async function checkPath(path: string, given: CheckFlags, warn: Warn): Promise<CheckResult> {
@@ -65,7 +66,10 @@ const WITHOUT_SEARCH: { readonly [model: string]: string } = {
   counter: "counter",
 };
 
-/** Reads a history and runs every check. @throws UsageError with all problems of the input */
+/**
+ * Reads a history and runs every check.
+ * @throws UsageError with all problems of the input
+ */
 export const checkEverything = async (path: string, warn: Warn): Promise<CheckResult> =>
   checkLoaded(path, await readCheckOptions(path, {}, warn), { verbose: true });
 
@@ -88,14 +92,11 @@ async function checkLoaded(
     distinctValues: run === null && options.subject?.distinctValues === true,
   });
   if (!read.ok) throw refusal(file, read);
+
+  // kvtest's own records leave nothing open.
+  const settled = run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } };
   try {
-    // kvtest's own records leave nothing open.
-    return checkRead(
-      path,
-      run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } },
-      options,
-      flags,
-    );
+    return checkRead(path, settled, options, flags);
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
     throw refusal(file, {
@@ -108,6 +109,25 @@ async function checkLoaded(
   }
 }
 
+/** Judges a run whose workload no built-in checker knows. */
+function checkOwnWorkload(read: ReadHistory, recorded: RunConfig, flags: CheckFlags): CheckResult {
+  const { history } = read;
+  const config =
+    flags.expect === undefined
+      ? recorded
+      : { ...recorded, checkers: [], ...readExpected(flags.expect, false, []) };
+  const judging = createJudgeOptions(config, { allowVacuous: flags.allowVacuous === true });
+  const verdict = judgeHistory(history, judging);
+
+  const input = {
+    format: FORMATS[read.format],
+    what: describeOperations(history),
+    notes: ["to check it with a model of your own, add --model FILE"],
+    detected: false,
+  };
+  return { config: recorded, history, verdict, input };
+}
+
 function checkRead(
   path: string,
   read: ReadHistory,
@@ -115,40 +135,20 @@ function checkRead(
   flags: CheckFlags,
 ): CheckResult {
   const { run, search, keys } = options;
-  if (
-    run?.config.workload.check === null &&
-    flags.model === undefined &&
-    flags.workload === undefined
-  ) {
-    const { history } = read;
-    const config =
-      flags.expect === undefined
-        ? run.config
-        : { ...run.config, checkers: [], ...readExpected(flags.expect, false, []) };
-    const verdict = judgeHistory(
-      history,
-      createJudgeOptions(config, { allowVacuous: flags.allowVacuous === true }),
-    );
-    const notes = ["to check it with a model of your own, add --model FILE"];
-    return {
-      ...run,
-      history,
-      verdict,
-      input: {
-        format: FORMATS[read.format],
-        what: describeOperations(history),
-        notes,
-        detected: false,
-      },
-    };
+  const choosesModel = flags.model !== undefined || flags.workload !== undefined;
+  if (run?.config.workload.check === null && !choosesModel) {
+    return checkOwnWorkload(read, run.config, flags);
   }
+
   const { workload, consistency, claims: expected, limits } = subjectIn(read, options, flags);
   const selection = {
     keys: keys ?? undefined,
     initial: options.initial ?? undefined,
     model: search.model,
   };
+  // This call only throws for a key that the history does not have.
   if (keys !== null) onlyKeys(read.history, keys);
+
   const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
   const decided: { readonly [checker: string]: Verdict<unknown> } =
     workload === null
@@ -166,6 +166,9 @@ function checkRead(
           availability: run.config.database.availability,
         };
   const registerCheckers = isBrief(flags) ? IN_SUMMARY : undefined;
+  const keepsCheckers = run !== null && expected === null && flags.model === undefined;
+  const recordedCheckers = keepsCheckers ? listRecordedCheckers(run.config) : [];
+
   const { history, verdict, notes } = checkHistory(read, {
     ...ofRun,
     ...selection,
@@ -173,38 +176,34 @@ function checkRead(
     workload: workload ?? (options.subject === null ? undefined : { name: "register" }),
     knownVerdicts: decided,
     claims,
-    checkers: [
-      ...(run === null || expected !== null || flags.model !== undefined
-        ? []
-        : listRecordedCheckers(run.config)),
-      ...limits.map(createLimitChecker),
-    ],
+    checkers: [...recordedCheckers, ...limits.map(createLimitChecker)],
     ...(consistency === null ? {} : { consistency }),
     ...(flags.allowVacuous === true ? { allowVacuous: true } : {}),
     ...(options.availability === undefined ? {} : { availability: options.availability }),
     // The other checkers assume registers.
     informational: typeof search.model === "object" ? [] : registerCheckers,
-    // The summary shows them only for a run.
+    // The summary shows statistics only for a run.
     statistics: run !== null || flags.verbose === true || flags.json === true,
   });
+
   const isolation = verdict.verdicts.find(({ checker }) => checker === "isolation");
   // Created by this version of the checker, so it needs no validation.
   const details = (isolation?.details ?? null) as IsolationDetails | null;
   if (run === null && details !== null) refuseTransactions(path, details);
   const model = decided["linearizable"]?.details as { model?: string } | undefined;
   if (run === null && model?.model === "none") throw refuseOperations(path, history);
+
   const cheaper =
     decided["linearizable"]?.status === "unknown" ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;
+  const allNotes = [...notes];
+  if (workload?.name === "bank" && run === null) allNotes.push(describeBank(workload));
+  if (cheaper !== undefined) {
+    allNotes.push(`--workload ${cheaper} finds the usual violations without a search`);
+  }
   const input: Input = {
     format: FORMATS[read.format],
     what: `${describeOperations(history)}, judged as ${workload?.name ?? model?.model ?? "register"}`,
-    notes: [
-      ...notes,
-      ...(workload?.name === "bank" && run === null ? [describeBank(workload)] : []),
-      ...(cheaper === undefined
-        ? []
-        : [`--workload ${cheaper} finds the usual violations without a search`]),
-    ],
+    notes: allNotes,
     detected: options.subject === null,
   };
   return { config: run?.config ?? null, history, verdict, input };
@@ -219,8 +218,12 @@ const isBrief = ({ verbose, json, html }: CheckFlags): boolean =>
 const IN_SUMMARY = [...CLAIM_NAMES.filter((name) => name !== "consistency"), "statistics"];
 
 /** Describes the accounts according to their first read. */
-const describeBank = ({ accounts, total, negative }: BankOptions): string =>
-  `${accounts.length} accounts with ${total} in total, which may ${negative ? "" : "not "}be overdrawn${negative ? "" : " (override with --set workload.negative-balances=on)"}`;
+function describeBank({ accounts, total, negative }: BankOptions): string {
+  const overdraft = negative
+    ? "may be overdrawn"
+    : "may not be overdrawn (override with --set workload.negative-balances=on)";
+  return `${accounts.length} accounts with ${total} in total, which ${overdraft}`;
+}
 
 /** Determines the workload and the model from the flags, the run, or the file. */
 function subjectIn(
@@ -234,6 +237,7 @@ function subjectIn(
     run === null ? chooseWorkload(read, { workload: { name }, model: search.model }) : null;
   const subject = parseCheckSubject(flags, run?.config ?? null, found, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
+
   const { workload } = subject;
   if (workload === null || !("consistency" in workload)) return subject;
   return {

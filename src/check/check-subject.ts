@@ -32,11 +32,11 @@ export interface SubjectFlags {
 }
 
 export interface CheckSubject {
-  /** null for registers with read, write and cas. */
+  /** The workload, or null for registers with read, write and cas. */
   readonly workload: CheckableWorkload | null;
   /** Additional models that are claimed for registers; null if there are none. */
   readonly consistency: readonly string[] | null;
-  /** The checks that decide the verdict; null: the default. */
+  /** The checks that decide the verdict, or null for the default. */
   readonly claims: readonly ClaimName[] | null;
   /** Such as "p99 < 50ms". */
   readonly limits: readonly string[];
@@ -90,8 +90,9 @@ function readSetting(text: string, workload: Name, problems: string[]): object |
 }
 
 /**
- * `config`: of the checked run; null for a file. `detected`: the workload according to the
- * operations, used if no flag selects one. Adds problems to `problems`.
+ * Decides what is checked, and adds what is wrong with the flags to `problems`. `config` is that of
+ * the checked run, or null for a file. `detected` is the workload according to the operations,
+ * which is used if no flag selects one.
  */
 export function parseCheckSubject(
   flags: SubjectFlags,
@@ -115,6 +116,7 @@ export function parseCheckSubject(
       invalidValue("--workload", flags.workload, `expected one of ${CHECKABLE_NAMES.join(", ")}`),
     );
   }
+
   const hasLevels = name === "list-append" || name === "rw-register";
   const expected =
     flags.expect === undefined ? null : readExpected(flags.expect, hasLevels, problems);
@@ -123,17 +125,19 @@ export function parseCheckSubject(
   if (hasLevels && expected?.claims.includes("linearizable") === true) {
     problems.push(...modelProblems(["linearizable"], name));
   }
+
   const ofRegisters = checkerForWorkload(name) === null;
-  const searched = ofRegisters || hasLevels;
-  for (const [flag, meaningful] of [
+  const effects = [
     ["model", ofRegisters],
-    ["stepsMax", searched],
+    ["stepsMax", ofRegisters || hasLevels],
     ["initial", ofRegisters || name === "rw-register"],
-  ] as const) {
-    if (flags[flag] !== undefined && !meaningful) {
+  ] as const;
+  for (const [flag, hasEffect] of effects) {
+    if (flags[flag] !== undefined && !hasEffect) {
       problems.push(`--${toKebabCase(flag)}: has no effect with --workload ${name}`);
     }
   }
+
   const settings = (flags.set ?? []).map((text) => readSetting(text, name, problems));
   const chosen = problems.length > before ? null : workloadOf(name, own, models);
   const workload =

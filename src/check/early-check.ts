@@ -18,16 +18,18 @@ export interface EarlyCheckOptions {
 
 /**
  * Returns a function that checks the history so far, if it is `growth` times as long as at the
- * check before. Each check begins anew, so that factor bounds their cost. `isSettled`: see
- * `findEarlyViolation`. It returns whether any check so far has found a violation.
+ * check before. Each check begins anew, so that factor bounds their cost. `isSettled` is passed on
+ * to `findEarlyViolation`. The function returns whether any check so far has found a violation.
  */
 export function createEarlyCheck({ file, history, judging, onViolation }: EarlyCheckOptions) {
   let checkedEvents = 0;
   let isFound = false;
   return (growth: number, isSettled: boolean): boolean => {
     if (isFound || history.events <= growth * checkedEvents) return isFound;
+
     checkedEvents = history.events;
     history.flush();
+
     const read = readHistory(readFileSync(file));
     const violation = read.ok ? findEarlyViolation(read.history, judging, isSettled) : null;
     isFound = violation !== null;

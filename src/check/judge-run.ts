@@ -33,9 +33,9 @@ export interface RecordedRun {
   readonly dir: string;
   readonly config: RunConfig;
   readonly messages: readonly RecordedMessage[];
-  /** Of an external database. */
+  /** Reads the recorded activity of an external database. */
   readonly readActivity?: () => RecordedActivity;
-  /** Its history may then end in the middle of a line. Default: no. */
+  /** Whether the run has failed, so that its history may end in the middle of a line. */
   readonly hasFailed?: boolean;
 }
 
@@ -51,7 +51,7 @@ export interface JudgeRunOptions extends CheckOptions {
 export interface JudgedRun extends Diagnosis {
   /** If it is invalid, `because` describes the defects. */
   readonly verdict: RunVerdict;
-  /** Of a Maelstrom test: the latest lines that the nodes wrote to standard error. */
+  /** The latest lines that the nodes of a Maelstrom test wrote to standard error. */
   readonly logs: readonly NodeLog[];
 }
 
@@ -69,22 +69,23 @@ export async function judgeRun(
       ? new UnreadableFileError(`${file} ${text}`)
       : new Error(`${file} is invalid: ${text}`);
   }
+
   const judged = judgeHistory(read.history, createJudgeOptions(config, options));
   const input = { config, history: read.history, verdict: judged, title: config.id };
-  const keptMessages = (
-    options.messages === "all" || messages.length === 0
-      ? messages
-      : selectMessages(
-          diagnose({ ...input, messages }).violations.map(proofOf),
-          messages,
-          chooseMessageFormat(config),
-        )
-  ).map((message) => ({ ...message, text: hideValues(message.text) }));
-  // From the kept messages only, so that `kvtest report` creates the same page later.
+
+  let selected = messages;
+  if (options.messages !== "all" && messages.length > 0) {
+    const proofs = diagnose({ ...input, messages }).violations.map(proofOf);
+    selected = selectMessages(proofs, messages, chooseMessageFormat(config));
+  }
+  const keptMessages = selected.map((message) => ({ ...message, text: hideValues(message.text) }));
+
+  // The diagnosis uses only the kept messages, so that `kvtest report` creates the same page later.
   const diagnosis = diagnose({ ...input, messages: keptMessages });
   const { violations, table } = diagnosis;
   const verdict = addFindings(judged, violations);
   const logs = readNodeLogs(dir, config);
+
   const activity = violations.length === 0 ? undefined : readActivity?.();
   const source = {
     history: read.history,
@@ -95,6 +96,7 @@ export async function judgeRun(
       ? []
       : violations.map(({ violation }) => traceViolation(violation, { ...activity, ...source }))
   ).filter(({ lines }) => lines.length > 0);
+
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
     [
       RUN_FILES.messages,
@@ -112,7 +114,7 @@ export async function judgeRun(
           await renderReport({ ...input, diagnosis, messages: keptMessages, logs, traces }),
         ),
     ],
-    // Last: a run directory with a verdict is complete.
+    // The verdict comes last, so that a run directory with a verdict is complete.
     [
       RUN_FILES.verdict,
       () => {
@@ -129,12 +131,13 @@ export async function judgeRun(
       },
     ],
   ];
+
   // The verdict is known, so a full disk or a defect in the report must not hide it.
   for (const [name, write] of steps) {
     try {
       await write();
     } catch (error) {
-      // A pass that leaves no evidence is none.
+      // A run must not pass without leaving its verdict.
       if (name === RUN_FILES.verdict && verdict.status === "valid") throw error;
       options.observer.warning(`${join(dir, name)} was not written: ${errorMessage(error)}`);
     }
@@ -142,7 +145,10 @@ export async function judgeRun(
   return { verdict, violations, table, logs };
 }
 
-/** Judges what a failed run has left. Null: that proves no violation, and nothing is written. */
+/**
+ * Judges what a failed run has left. If that proves no violation, it writes nothing and resolves
+ * with null.
+ */
 export async function judgeFailedRun(
   dir: string,
   options: JudgeRunOptions,

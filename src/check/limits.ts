@@ -16,9 +16,9 @@ import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
 
 interface LimitResult {
-  /** null: the metric could not be measured. */
+  /** Whether the limit is met, or null if that is undecided. */
   readonly holds: boolean | null;
-  /** In the unit of the bound; null: not measured. */
+  /** The value in the unit of the bound, or null if it was not measured. */
   readonly value: number | null;
   /** The measured value ("p99: 61 ms"), or why it could not be measured. */
   readonly explanation: string;
@@ -57,6 +57,7 @@ function measureLimit(limit: Limit, history: History, verdict: Judged): LimitRes
   if (metric !== "stale reads" && metric !== "inversions" && metric !== "staleness") {
     return measureEachKind({ ...limit, metric }, history);
   }
+
   const fresh = findDetails(verdict.verdicts, "fresh") as StalenessDetails | null;
   if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
   const count = metric === "inversions" ? fresh.inversions : fresh.stale;
@@ -68,13 +69,13 @@ function measureLimit(limit: Limit, history: History, verdict: Judged): LimitRes
 
 const undecided = (explanation: string): LimitResult => ({ holds: null, value: null, explanation });
 
-/** `found`: the value in the unit of the bound, or why it could not be measured. */
+/** `found` is the value in the unit of the bound, or the reason why it could not be measured. */
 const compare = (limit: Limit, found: number | string): LimitResult =>
   typeof found === "string"
     ? undecided(found)
     : { holds: isWithin(limit, found), value: found, explanation: describeValue(limit, found) };
 
-/** For a value that is known to be higher than `least`. */
+/** Compares the bound with a value of which it is only known that it is higher than `least`. */
 function compareLowerBound(limit: Limit, least: number, why: string): LimitResult {
   const isUpperLimit = limit.comparison !== ">" && limit.comparison !== ">=";
   const holds = least < limit.bound ? null : !isUpperLimit;
@@ -91,6 +92,7 @@ function measureConvergence(limit: Limit, verdict: Judged): LimitResult {
   if (value !== null && (isWithin(limit, value) || !isWithin(limit, differedForMs))) {
     return { holds: isWithin(limit, value), value, explanation: describeValue(limit, value) };
   }
+
   const differed = `the replicas still differed after ${formatDuration(differedForMs)}`;
   if (!isWithin(limit, differedForMs)) return { holds: false, value: null, explanation: differed };
   const explanation =
@@ -136,15 +138,15 @@ function measureEachKind(limit: OperationLimit, history: History): LimitResult {
     (kind) => measureKind({ ...limit, f: f ?? `${kind}s` }, history, { kind, f }) ?? [],
   );
   if (results.length === 0) return undecided(`there was no ${limit.f ?? "operation"}`);
-  const holds = results.some((one) => one.holds === false)
-    ? false
-    : results.every((one) => one.holds) || null;
+
+  let holds: boolean | null = null;
+  if (results.some((one) => one.holds === false)) holds = false;
+  else if (results.every((one) => one.holds)) holds = true;
+
   const deciding = results.filter((one) => one.holds === holds);
   const values = deciding.flatMap(({ value }) => value ?? []);
-  const value =
-    values.length === 0
-      ? null
-      : (limit.comparison.startsWith(">") ? Math.min : Math.max)(...values);
+  const findWorst = limit.comparison.startsWith(">") ? Math.min : Math.max;
+  const value = values.length === 0 ? null : findWorst(...values);
   return {
     holds,
     value,
@@ -152,7 +154,7 @@ function measureEachKind(limit: OperationLimit, history: History): LimitResult {
   };
 }
 
-/** Null if the history has no such operations. */
+/** Measures the metric for one kind of operation. Returns null if the history has none of it. */
 function measureKind(
   limit: OperationLimit,
   history: History,
@@ -163,14 +165,17 @@ function measureKind(
   if (selection === null) return null;
   const { span, faults } = measurePerformance(history);
   if (span === null) return undecided("the history has no times");
+
   const faultName = during === "faults" ? "fault" : (during ?? "fault");
   const noPeriod = `there was no ${during === "calm" ? "time outside faults" : faultName}`;
   const notMeasured = `${describeMetric(limit)} was not measured`;
+
   if (metric === "recovery") {
     const impacts = faults
       .filter((fault) => [null, "faults", fault.f].includes(during))
       .flatMap((fault) => ({ fault, impact: selection.measureFault(fault) }));
     if (impacts.length === 0) return undecided(noPeriod);
+
     // Of overlapping faults, the one that ends last has the time to recover.
     const known = impacts.flatMap(({ fault, impact }) =>
       impact === null || (impact.isCut === true && impact.recoveryMs === 0)
@@ -178,6 +183,7 @@ function measureKind(
         : { ...impact, endMs: fault.toMs },
     );
     if (known.length === 0) return undecided(notMeasured);
+
     const longest = Math.max(
       ...known.map(({ recoveryMs, endMs }) => recoveryMs ?? Math.max(0, span.toMs - endMs)),
     );
@@ -193,6 +199,7 @@ function measureKind(
     );
     return compareRecovery(limit, longest, unconfirmed);
   }
+
   const figures = selection.measure(during);
   if (figures === null) return undecided(noPeriod);
   const { ok, fail, info, unsent, latency } = figures;
@@ -202,14 +209,13 @@ function measureKind(
       return undecided(`${notMeasured}: the history does not record when operations were due`);
     }
     if (f !== undefined) return undecided("unsent operations are counted only as reads and writes");
-    return compare(
-      limit,
-      ok + fail + info + unsent === 0 ? notMeasured : unsent / (ok + fail + info + unsent),
-    );
+    const due = ok + fail + info + unsent;
+    return compare(limit, due === 0 ? notMeasured : unsent / due);
   }
   if (metric === "outage") return compare(limit, figures.longestGapMs ?? notMeasured);
   if (metric === "throughput") return compare(limit, figures.throughput ?? notMeasured);
   if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
+
   const { ms, isLowerBound, hasFewSamples } = latency[metric];
   const result = isLowerBound
     ? compareLowerBound(limit, ms, "the slowest operations timed out")
@@ -267,7 +273,8 @@ function describeValue(limit: Limit, value: number, prefix = ""): string {
 }
 
 /**
- * A missed limit is a measurement, which a busy machine or a short run may explain, and no proof.
+ * The status of a verdict without its limits. A missed limit is a measurement, which a busy machine
+ * or a short run may explain, and no proof.
  */
 export const judgeWithoutLimits = ({ verdicts, claims }: RunVerdict): Validity =>
   worstValidity(

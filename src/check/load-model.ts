@@ -9,7 +9,7 @@ import { importUserModule } from "../core/user-module.js";
 
 type ModelFlags = { readonly model?: string; readonly initial?: string };
 
-/** null if there is none, or after adding to `problems`. */
+/** Resolves with the model of `--model`, or with null if there is none or it cannot be loaded. */
 export async function readModel(
   flags: ModelFlags,
   problems: string[],
@@ -17,10 +17,12 @@ export async function readModel(
   const text = flags.model;
   const name = MODEL_NAMES.find((one) => one === text);
   if (text === undefined || name !== undefined) return name ?? null;
+
   const refuse = (why: string): null => {
     problems.push(invalidValue("--model", text, why));
     return null;
   };
+
   if (!/\.[cm]?[jt]s$/.test(text)) {
     return refuse(`expected one of ${MODEL_NAMES.join(", ")}, or a .ts or .js file`);
   }
@@ -28,12 +30,13 @@ export async function readModel(
   if (flags.initial !== undefined) {
     problems.push("--initial: cannot be combined with a model from a file");
   }
+
   try {
     const exported = await importUserModule(text);
     if (typeof exported !== "object" || exported === null || !("step" in exported)) {
       return refuse("expected a file with `export default defineModel({ name, init, step })`");
     }
-    // `defineModel` has validated the first, and validates the second.
+    // A model with `effect` comes from `defineModel`, which has validated it.
     return "effect" in exported
       ? (exported as Model<unknown>)
       : defineModel(exported as ModelSpec<unknown>);
