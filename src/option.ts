@@ -35,19 +35,21 @@ export interface OptionMeta {
    */
   readonly form?: "list" | "pairs";
   readonly default?: string | number | boolean;
-  /** The section of the short help that shows it. Absent: it is shown on request. */
+  /** The section of the short help that shows the option. Without one, it is shown on request. */
   readonly group?: "Test:" | "Faults:" | "Cluster:";
   /** Another name on the command line. */
   readonly alias?: string;
   /**
-   * The values that `kvtest campaign` draws from; null: the default. No promise may depend on them.
-   * Absent: not drawn.
+   * The values that `kvtest campaign` draws from, where null stands for the default. No promise may
+   * depend on them. An option without this field is not drawn.
    */
   readonly drawn?: readonly (string | null)[];
 }
 
-export const readMeta = (schema: z.ZodType): OptionMeta => (schema.meta() ?? {}) as OptionMeta; // written by this file
+// Only this file writes the metadata of options.
+export const readMeta = (schema: z.ZodType): OptionMeta => (schema.meta() ?? {}) as OptionMeta;
 
+/** Declares an option. Without a default its value may be undefined. */
 export function option<const Help extends string, Input, Value>(
   help: Help,
   schema: z.ZodType<Value, Input>,
@@ -63,7 +65,7 @@ export function option(help: string, schema: z.ZodType, meta: OptionMeta = {}): 
   return whole.meta({ ...readMeta(schema), ...meta, description: help });
 }
 
-/** Lists have commas, as on the command line. */
+/** Writes a value as on the command line, where lists and pairs have commas. */
 export const formatValue = (value: unknown): string =>
   typeof value === "object" && value !== null && !Array.isArray(value)
     ? Object.entries(value)
@@ -81,7 +83,7 @@ export const findOption = (shape: Options, written: string): string | undefined 
 
 /**
  * Validates the values of these options, and ignores other names. An invalid value adds a problem
- * and is replaced by the default, so that validation can go on. `prefix`: what precedes a name on
+ * and is replaced by the default, so that validation can go on. `prefix` is what precedes a name on
  * the command line.
  */
 export function readOptions<Shape extends Options>(
@@ -102,7 +104,7 @@ export function readOptions<Shape extends Options>(
   return Object.fromEntries(entries) as Values<Shape>; // each was parsed by its schema
 }
 
-/** For a single flag. Returns undefined if there is no text, or after adding a problem. */
+/** Validates a single flag. Returns undefined if there is no text, or after adding a problem. */
 export const parseValue = <Value>(
   flag: string,
   text: unknown,
@@ -111,8 +113,8 @@ export const parseValue = <Value>(
 ): Value | undefined => readOptions({ "": schema.optional() }, { "": text }, problems, flag)[""];
 
 /**
- * Like `readOptions`, for `--set`. Other names are problems too. `owner`: such as "the workload
- * bank".
+ * Like `readOptions`, for `--set`. Other names are problems too. `owner` says in messages whose
+ * settings they are, such as "the workload bank".
  */
 export function readSettings<Shape extends Options>(
   shape: Shape,
@@ -145,7 +147,7 @@ export interface Preset<Shape extends Options, T> {
 /** Not enumerable, so that a copy with changes is no longer taken for the preset. */
 const CALL = Symbol.for("kvtest.preset");
 
-/** `name`: under which kvtest knows it; null: it is a user's. */
+/** `name` is that under which kvtest knows the preset, or null for a preset of a user. */
 export function createPreset<Shape extends Options, T extends object>(
   name: string | null,
   options: Shape,
@@ -173,7 +175,8 @@ export const findPresetCall = (
   typeof value === "object" && value !== null ? Reflect.get(value, CALL) : undefined;
 
 /**
- * `parse`: from the text of the value; undefined: it is invalid. `Input`: how a program writes it.
+ * Defines a type of option. `parse` gets the text of the value, and returns undefined if it is
+ * invalid. `Input` is how a program writes the value.
  */
 export const defineType = <Input, Value>(
   placeholder: string,
@@ -229,13 +232,13 @@ const MS_PER_UNIT: { readonly [unit: string]: number } = {
 export type Duration = number | `${number}${"ms" | "s" | "m" | "h"}`;
 export type Range<End extends string | number> = End | `${End}..${End}`;
 
-/** NaN for an invalid text. */
+/** Returns NaN for an invalid text. A number without a unit has `unit`. */
 function toMilliseconds(text: string, unit: string): number {
   const [, amount, given = unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h)?$/.exec(text) ?? [];
   return Number(amount) * MS_PER_UNIT[given]!;
 }
 
-/** "1500ms", "10s", "2m" or "1h", in ms. `unit`: of the bounds, and of a number without a unit. */
+/** Parses "1500ms", "10s", "2m" or "1h" to ms. The bounds and plain numbers are in `unit`. */
 export const duration = ({ min, max }: Bounds, unit: "s" | "ms") =>
   defineType<Duration, number>(
     `<${unit}>`,
@@ -345,6 +348,8 @@ export const list = <Input = string | readonly string[]>() =>
 
 /**
  * A setting of a database with a few values, the first of which is the default.
+ * @param help what the setting does, for the help and for hover texts
+ * @param values the words that it accepts
  *
  * @example
  * const settings = { reads: setting("where reads are answered", ["leader", "any"]) };

@@ -30,6 +30,7 @@ process.on("uncaughtException", (error) => {
 // The other process has ended, perhaps by SIGKILL.
 process.on("disconnect", () => process.exit());
 
+/** Runs one job and sends its result. Then the process exits, unless it can take another job. */
 async function work(
   { test, options, evaluation, keepsCluster, needsNewCluster }: WorkerJob,
   picksTrials: boolean,
@@ -38,16 +39,22 @@ async function work(
   const { signal } = aborted;
   const planned = await unpackTest(test);
   if (needsNewCluster === true) await keeper.release();
-  const result =
-    evaluation === undefined
-      ? await runTest(planned, { ...options, signal, observer, ...(picksTrials && { pickTrial }) })
-      : await (await import("./batch/evaluations.js")).evaluateTest(
-          planned,
-          options && { ...options, signal, observer, ...(keepsCluster === true && { keeper }) },
-          evaluation,
-        );
+
+  let result;
+  if (evaluation === undefined) {
+    const picking = picksTrials && { pickTrial };
+    result = await runTest(planned, { ...options, signal, observer, ...picking });
+  } else {
+    const { evaluateTest } = await import("./batch/evaluations.js");
+    const keeping = keepsCluster === true && { keeper };
+    const runOptions = options && { ...options, signal, observer, ...keeping };
+    result = await evaluateTest(planned, runOptions, evaluation);
+  }
+
   const takesMore = test.test.simulated === true || keeper.hasCluster;
-  send({ kind: "done", result, takesMore }, () => takesMore || process.exit());
+  send({ kind: "done", result, takesMore }, () => {
+    if (!takesMore) process.exit();
+  });
 }
 
 function fail(error: unknown): void {
@@ -63,19 +70,23 @@ function send(message: MessageFromWorker, onSent?: () => void): void {
   process.send?.(message, () => onSent?.());
 }
 
+/** The notifications of a run that are passed on to the other process. */
+const FORWARDED = [
+  "phase",
+  "fault",
+  "violation",
+  "clientError",
+  "warning",
+  "note",
+  "learned",
+  "progress",
+] as const;
+
 const observer = Object.fromEntries(
-  (
-    [
-      "phase",
-      "fault",
-      "violation",
-      "clientError",
-      "warning",
-      "note",
-      "learned",
-      "progress",
-    ] as const
-  ).map((name) => [name, (...args: readonly unknown[]) => send({ kind: "event", name, args })]),
+  FORWARDED.map((name) => [
+    name,
+    (...args: readonly unknown[]) => send({ kind: "event", name, args }),
+  ]),
 );
 
 const pickTrial: PickTrial = (trials) =>

@@ -27,17 +27,16 @@ import { createRandomPlan, type RandomInput } from "../plan/random-plan.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
 
-/** `own`: the names of the faults that the test brings. `leaseMs`: as its workload says. */
+/**
+ * Reads the options about faults, and adds what is wrong with them to `problems`. `own` has the
+ * names of the faults that the test brings, and `leaseMs` is the lease of its workload.
+ */
 export function readNemesis(
   options: GivenOptions,
-  {
-    nodes,
-    datacenters,
-    own,
-    leaseMs,
-  }: Pick<TestSpec, "nodes" | "datacenters"> & Pick<NemesisConfig, "own" | "leaseMs">,
+  test: Pick<TestSpec, "nodes" | "datacenters"> & Pick<NemesisConfig, "own" | "leaseMs">,
   problems: string[],
 ): NemesisConfig {
+  const { nodes, datacenters, own, leaseMs } = test;
   const {
     nemesis,
     faults: script,
@@ -45,6 +44,7 @@ export function readNemesis(
     random,
     trials,
   } = readOptions(NEMESIS_OPTIONS, options, problems);
+
   const written = nemesis.join();
   const known = someOf([...DRAWN_KINDS, ...(own ?? [])], 'or "all" or "none"');
   const faults =
@@ -54,6 +54,7 @@ export function readNemesis(
       `--faults ${script} cannot be combined with --nemesis ${written} (a schedule names all its faults, so leave these out of nemesis)`,
     );
   }
+
   const given = splitSettings(options).faults;
   const settings = readSettings(FAULT_SETTINGS, given, problems, { owner: "the nemesis" });
   for (const [name, value] of Object.entries(given)) {
@@ -63,6 +64,7 @@ export function readNemesis(
       );
     }
   }
+
   const plans = PLAN_OPTIONS.map((name) =>
     formatOptions({ [name]: options[name] }).join(" "),
   ).filter(Boolean);
@@ -73,7 +75,8 @@ export function readNemesis(
   } else if (written === "none" && nemesisInterval !== undefined) {
     problems.push(`${plans[0]} requires --nemesis`);
   }
-  // As their schemas return them.
+
+  // The settings have the types that their schemas return.
   const {
     "partition.shapes": shapes,
     "partition.between": between,
@@ -84,6 +87,7 @@ export function readNemesis(
   };
   const partitions =
     shapes ?? (datacenters === undefined ? listUsualShapes(nodes) : ["datacenter"]);
+
   const needsPeers = faults.filter(
     (kind) =>
       LINK_KINDS.includes(kind) && (kind !== "partition" || partitions.join() !== "clients"),
@@ -94,35 +98,20 @@ export function readNemesis(
       `--nemesis ${written} requires --nodes 2 or more${or} (a single node has no peers)`,
     );
   }
+
   // A delayed link would lose its distance when the fault ends.
   if (datacenters !== undefined && faults.includes("delay")) {
     problems.push(
       "--nemesis delay cannot be combined with --datacenters (use --wan-delay and --wan-jitter)",
     );
   }
+
   const places = Object.keys(datacenters?.nodes ?? {});
-  if (
-    between !== undefined &&
-    (between.length !== 2 || places.filter((place) => between.includes(place)).length !== 2)
-  ) {
-    problems.push(
-      places.length < 2
-        ? `--set partition.between=${between.join()} requires --datacenters`
-        : invalidValue(
-            "--set partition.between",
-            between.join(),
-            `expected two of ${places.join(", ")}`,
-          ),
-    );
+  if (between !== undefined) problems.push(...findBetweenProblems(between, places));
+  if (faults.includes("partition") && nodes.length > 1) {
+    problems.push(...findShapeProblems(partitions, nodes, places));
   }
-  for (const shape of faults.includes("partition") && nodes.length > 1 ? partitions : []) {
-    const isDatacenter = shape === "datacenter";
-    if ((isDatacenter ? places : nodes).length < NODES_MIN[shape]) {
-      problems.push(
-        `the partition "${shape}" requires at least ${NODES_MIN[shape]} ${isDatacenter ? "data centres" : "nodes"}`,
-      );
-    }
-  }
+
   const params = Object.entries(rest).filter(([, value]) => value !== undefined);
   return {
     faults,
@@ -138,6 +127,33 @@ export function readNemesis(
   };
 }
 
+/** `partition.between` must name two of the data centres, whose names are `places`. */
+function findBetweenProblems(between: readonly string[], places: readonly string[]): string[] {
+  const named = places.filter((place) => between.includes(place));
+  if (between.length === 2 && named.length === 2) return [];
+
+  if (places.length < 2)
+    return [`--set partition.between=${between.join()} requires --datacenters`];
+  const expected = `expected two of ${places.join(", ")}`;
+  return [invalidValue("--set partition.between", between.join(), expected)];
+}
+
+/** Each shape of partition needs a least number of nodes or data centres. */
+function findShapeProblems(
+  shapes: readonly PartitionShape[],
+  nodes: readonly string[],
+  places: readonly string[],
+): string[] {
+  return shapes.flatMap((shape) => {
+    const isDatacenter = shape === "datacenter";
+    if ((isDatacenter ? places : nodes).length >= NODES_MIN[shape]) return [];
+
+    const unit = isDatacenter ? "data centres" : "nodes";
+    return `the partition "${shape}" requires at least ${NODES_MIN[shape]} ${unit}`;
+  });
+}
+
+/** The kinds of faults that act on the links between nodes. */
 const LINK_KINDS = DRAWN_KINDS.filter(
   (kind) => kind === "partition" || "links" in definitionOf(kind).fields,
 ).map(String);
@@ -160,9 +176,11 @@ export function findPlanProblems(input: RandomInput & ScheduledTest): readonly s
   const { nemesis, concurrency } = input.test;
   const problems = input.written === null ? findUnsupportedKinds(input) : [];
   if (problems.length > 0) return problems;
+
   const faults = listFaults(createPlan(input, problems).known);
   const source = nemesis.script === undefined ? "" : `${nemesis.script}: `;
   problems.push(...findUnsupportedFaults(input, faults).map((problem) => source + problem));
+
   for (const client of new Set(faults.flatMap(({ fault }) => listClients(fault)))) {
     if (numberOfClient(client) >= concurrency) {
       problems.push(
@@ -174,8 +192,8 @@ export function findPlanProblems(input: RandomInput & ScheduledTest): readonly s
 }
 
 /**
- * Why the database does not support the kinds of the test, with one of the words that its settings
- * let them be drawn with.
+ * Why the database does not support the kinds of faults of the test. Each kind is drawn once with
+ * all settings, and once for each single word that a setting allows.
  */
 function findUnsupportedKinds(input: PlanInput): string[] {
   const { faults: kinds, params = {} } = input.test.nemesis;
@@ -183,6 +201,7 @@ function findUnsupportedKinds(input: PlanInput): string[] {
   if (kinds.includes("partition") && draws.shapes.length === 0) {
     return ['the partition "leader" requires a database that reports its leader'];
   }
+
   const words = Object.entries(params).flatMap(([name, values = []]) =>
     [...values]
       .filter((word) => typeof word === "string")
@@ -204,7 +223,10 @@ export function findUnsupportedFaults(
 ): string[] {
   const { faults: supported, fixedLeader } = database.support;
   const { own } = nemesis;
-  const instead = `${simulated === true ? "a simulated cluster" : "this cluster"} supports ${[...supported.kinds, ...(own ?? [])].join(", ") || "no faults"}`;
+  const cluster = simulated === true ? "a simulated cluster" : "this cluster";
+  const kinds = [...supported.kinds, ...(own ?? [])].join(", ") || "no faults";
+  const instead = `${cluster} supports ${kinds}`;
+
   const reasons = faults.flatMap((timed) => {
     if (timed.after === "election" && fixedLeader !== undefined) {
       return `after election: there are no elections, because ${fixedLeader} always leads`;

@@ -19,27 +19,27 @@ interface Subject {
   readonly faults: readonly string[];
 }
 
-/** `expect`: absent if the user states nothing. */
+/** `expect` is undefined if the user states nothing. What is wrong is added to `problems`. */
 export function chooseClaims(
   subject: Subject,
   expect: readonly string[] | undefined,
   problems: string[],
 ): Claimed {
-  const {
-    database: { promises },
-    workload,
-  } = subject;
+  const { database, workload } = subject;
+  const { promises } = database;
   const checker = workload.check === undefined ? null : checkerForWorkload(workload.check.name);
   const isRanked = checker === "isolation" && promises.transactions !== null;
   const check: Claimed["check"] =
     workload.check === undefined
       ? null
       : { ...workload.check, ...(isRanked && { consistency: [promises.transactions] }) };
+
   const { claims, models, limits } =
     expect === undefined
       ? { claims: [], models: [], limits: [] }
       : readExpected(expect.join(), checker === "isolation", problems);
   const limited = limits.length > 0 && { limits };
+
   if (promises.always !== undefined) {
     if (claims.length > 0) {
       problems.push(
@@ -48,6 +48,7 @@ export function chooseClaims(
     }
     return { check, claims: [checker ?? "linearizable", ...promises.always], ...limited };
   }
+
   if (expect === undefined) return claimPromises(subject, check);
   problems.push(...findExpectProblems(subject, claims, models));
   return {
@@ -57,19 +58,16 @@ export function chooseClaims(
   };
 }
 
+/** The claims of a test whose user states none: what the database promises for this workload. */
 function claimPromises(
   { database: { promises, support }, workload, faults }: Subject,
   check: Claimed["check"],
 ): Claimed {
   const isExcepted = check !== null && promises.except?.includes(check.name) === true;
-  if (
-    check === null ||
-    isExcepted ||
-    workload.needsExpect === true ||
-    (faults.length > 0 && !promises.underFaults)
-  ) {
-    return { check, claims: [] };
-  }
+  const promisesNothing =
+    isExcepted || workload.needsExpect === true || (faults.length > 0 && !promises.underFaults);
+  if (check === null || promisesNothing) return { check, claims: [] };
+
   const { registers, transactions, convergesUnder = faults } = promises;
   const checker = checkerForWorkload(check.name);
   const isWeak = checker === null && registers !== null && registers !== "linearizable";
@@ -86,18 +84,19 @@ function claimPromises(
     isReadable &&
     workload.methods === undefined &&
     faults.every((kind) => convergesUnder.includes(kind));
-  const needsDurable = checker === null && registers !== "linearizable";
+
+  const claims = [...main];
+  if (converges) claims.push("converges");
+  // Linearizability includes that no write is lost.
+  if (converges && checker === null && registers !== "linearizable") claims.push("durable");
+
+  const convergesIfReadable =
+    checker === null && support.clientNodes === "some" && main.length > 0 && !converges;
   const unpromised = promises.unpromised?.filter((kind) => faults.includes(kind)) ?? [];
   return {
     check: isWeak ? { ...check, consistency: [registers] } : check,
-    // Linearizability includes that no write is lost.
-    claims: converges
-      ? [...main, "converges", ...(needsDurable ? (["durable"] as const) : [])]
-      : main,
-    ...(checker === null &&
-      support.clientNodes === "some" &&
-      main.length > 0 &&
-      !converges && { convergesIfReadable: true }),
+    claims,
+    ...(convergesIfReadable && { convergesIfReadable }),
     ...(unpromised.length > 0 && { unpromised }),
   };
 }
@@ -145,6 +144,7 @@ function findExpectProblems(
     check === undefined
       ? "converges or limits; add a checker for more"
       : `some of ${decidable.map((claim) => MEANINGS[claim] ?? claim).join(", ")}`;
+
   let wrongModels: readonly string[] = [];
   if (checker === "isolation") wrongModels = levelProblems(models);
   else if (checker === null) {
@@ -153,15 +153,16 @@ function findExpectProblems(
       .flatMap((parsed) => (parsed.kind === "problem" ? parsed.problem : []));
   }
 
-  return [
-    ...wrongModels.map((problem) => `--expect: ${problem}`),
-    ...(undecided.length === 0
-      ? []
-      : [
-          `--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`,
-        ]),
-    ...(claims.includes("converges") && !support.operations.includes("dump") && checker !== null
-      ? [`converges requires the state of each node, but the client of ${info.name} has no dump`]
-      : []),
-  ];
+  const problems = wrongModels.map((problem) => `--expect: ${problem}`);
+  if (undecided.length > 0) {
+    problems.push(
+      `--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`,
+    );
+  }
+  if (claims.includes("converges") && !support.operations.includes("dump") && checker !== null) {
+    problems.push(
+      `converges requires the state of each node, but the client of ${info.name} has no dump`,
+    );
+  }
+  return problems;
 }

@@ -17,8 +17,8 @@ import { wrapSchedule } from "../plan/written-plan.js";
 const isStatement = (faults: string): boolean => /^at\s/i.test(faults);
 
 /**
- * `faults`: statements, a file, or the folder of a run, named from `cwd`. Problems carry the file
- * and the line.
+ * Reads the trials that `faults` stands for. It has statements, or names a file or the folder of a
+ * run, relative to `cwd`. Each problem names its file and line.
  */
 export function readWrittenTrials(
   faults: string,
@@ -35,15 +35,18 @@ export function readWrittenTrials(
     };
   };
   if (isStatement(faults)) return parse(faults, () => "--faults");
+
   const path = cwd === "." ? faults : resolve(cwd, faults);
   const hint = DRAWN_KINDS.some((kind) => kind === faults.split(",")[0])
     ? ` (for kinds of faults, use --nemesis ${faults})`
     : "";
   if (!existsSync(path)) return { ok: false, problems: [`--faults ${path}: no such file${hint}`] };
   if (isDirectory(path)) return readTrials(path, test);
+
   const text = readInput(path);
   const json = parseJson(text);
   if (!isObject(json) || !("trials" in json)) return parse(text, (line) => `${path}:${line}`);
+
   const saved = parseTrials(json, nodes);
   return saved.ok
     ? saved

@@ -29,8 +29,8 @@ const times = (param: string) => timeRange(findLimits(param));
 const numbers = (param: string) => numberRange(findLimits(param));
 
 /**
- * By the part of their names before the dot. Each fault draws one of the words, or a number of the
- * range.
+ * The settings of faults, by the part of their names before the dot. Each fault draws one of the
+ * words of a setting, or a number of its range.
  */
 const SETTINGS = {
   partition: {
@@ -89,7 +89,7 @@ const SETTINGS = {
   },
 };
 
-/** By their whole names, such as `delay.latency`. */
+/** The settings of faults by their whole names, such as `delay.latency`. */
 export const FAULT_SETTINGS: Options = Object.fromEntries(
   Object.entries<Options>(SETTINGS).flatMap(([owner, options]) =>
     Object.entries(options).map(([name, schema]) => [`${owner}.${name}`, schema]),
@@ -117,8 +117,9 @@ function defineFault<Shape extends Options>(name: DrawnKind, options: Shape) {
 }
 
 /**
- * The kinds of faults of kvtest. Call one with its settings.
- * @throws RangeError for invalid ones
+ * The kinds of faults of kvtest. Call one with its settings, which are those of `--set` without the
+ * name of the kind. Times are in ms unless they have a unit, and may be ranges.
+ * @throws RangeError if a setting is unknown or invalid
  *
  * @example
  * await runTest({ database: "etcd", faults: [faults.partition(), faults.delay({ latency: "50ms..1s" })] });

@@ -40,7 +40,10 @@ interface Place {
   readonly outer?: readonly string[];
 }
 
-/** `cwd`: where files are named from, and where the programs of a definition start. */
+/**
+ * Loads the database of a test, and adds the test's own parts. Files are named relative to `cwd`,
+ * and the programs of a definition start there.
+ */
 export async function loadTest(
   { database, ...rest }: Test,
   cwd: string,
@@ -71,12 +74,13 @@ export const addParts = (
   checkers: [...base.checkers, ...checkers],
 });
 
-/** `given`: anything that `database` of a test takes, or a whole test. */
+/** Loads anything that `database` of a test takes, or a whole test. */
 export async function loadDatabase(
   given: unknown,
   cwd: string,
   { locate, outer }: Place = {},
 ): Promise<ParseResult<LoadedTest>> {
+  // `portable` is what another process can load the database from, or null if there is nothing.
   const found = (
     database: Database,
     portable: unknown,
@@ -92,14 +96,17 @@ export async function loadDatabase(
     },
   });
   if (isTest(given)) return loadTest(given, cwd, { outer });
+
+  // A value without a name is a finished database, a preset that was not called, or a definition.
   const call = findPresetCall(given);
   const name = call?.name ?? (typeof given === "string" ? given : undefined);
   if (name === undefined) {
-    if (typeof given === "object" && given !== null && "configure" in given) {
-      return found(given as Database, null);
-    } // the compiler checks it
+    const isObject = typeof given === "object" && given !== null;
+    // The compiler has checked the rest of a finished database.
+    if (isObject && "configure" in given) return found(given as Database, null);
+
     const isPreset = typeof given === "function" && "create" in given;
-    if (!isPreset && (typeof given !== "object" || given === null)) {
+    if (!isPreset && !isObject) {
       return refuse(
         invalidValue("database", String(given), `expected a definition, or one of ${NAMES}`),
       );
@@ -107,6 +114,7 @@ export async function loadDatabase(
     const preset = isPreset ? (given as unknown as DatabasePreset) : null;
     const known = [...DATABASES].find(([, one]) => one === preset)?.[0];
     if (known !== undefined) return loadDatabase(known, cwd);
+
     const parsed = parseDefinition(preset === null ? given : preset());
     if (!parsed.ok) return parsed;
     const source = {
@@ -117,23 +125,25 @@ export async function loadDatabase(
     };
     return found(createDatabase(source, parsed.value.name), hasFunctions(given) ? null : given);
   }
+
+  // A name is that of a built-in database, a file, or a program for Maelstrom.
   if (name === REFERENCE) return found(reference(), name, call?.given);
   const definition = DATABASES.get(name);
   if (definition !== undefined) {
-    return found(
-      createDatabase({ definition, isBuiltIn: true, cwd: resolve(".") }, name),
-      name,
-      call?.given,
-    );
+    const database = createDatabase({ definition, isBuiltIn: true, cwd: resolve(".") }, name);
+    return found(database, name, call?.given);
   }
   if (!name.startsWith(MAELSTROM_PREFIX)) return loadFile(name, cwd, outer);
+
   const file = findNodeProgram(name.slice(MAELSTROM_PREFIX.length), cwd);
-  return file === null
-    ? refuse(invalidValue("--db", name, "no such program"))
-    : found(createMaelstromDatabase({ file, args: [] }), name);
+  if (file === null) return refuse(invalidValue("--db", name, "no such program"));
+  return found(createMaelstromDatabase({ file, args: [] }), name);
 }
 
-/** `db`: a name or a file. Default: the reference store. @throws UsageError */
+/**
+ * Loads the database with this name or in this file, by default the reference store.
+ * @throws UsageError if it cannot be loaded
+ */
 export async function requireDatabase(db: string = REFERENCE): Promise<LoadedTest> {
   const loaded = await loadDatabase(db, ".");
   if (loaded.ok) return loaded.value;
@@ -169,11 +179,11 @@ const suiteOutline = suitePart
 export const isSingleTest = (data: unknown): boolean =>
   isTest(data) && Object.keys(data).length > 1;
 
-/** Null: the file has a definition or a single test. */
+/** Returns null if the file has a definition or a single test, and not a suite. */
 export const readSuiteOutline = (data: unknown) =>
   isSingleTest(data) ? null : (suiteOutline.safeParse(data).data ?? null);
 
-/** The file has a definition, a test, or a suite whose tests agree on their database. */
+/** Loads a file with a definition, a test, or a suite whose tests agree on their database. */
 async function loadFile(
   name: string,
   cwd: string,
@@ -184,11 +194,13 @@ async function loadFile(
     const expected = `expected one of ${NAMES}, or the file of a definition or test such as ./mydb.ts`;
     return refuse(invalidValue("--db", name, /[/\\.]/.test(name) ? "no such file" : expected));
   }
+
   const inFile = (...problems: readonly string[]) =>
     refuse(...problems.map((problem) => `${name}: ${problem}`));
   if (outer.includes(file)) return inFile("names itself as its database");
   const read = await readConfigFile(file);
   if ("problems" in read) return inFile(...read.problems);
+
   const suite = isTest(read.data) ? undefined : suiteOutline.safeParse(read.data).data;
   let tests: { database?: unknown; run?: Record<string, unknown> | undefined }[];
   if (suite === undefined) tests = [{ database: read.data }];
@@ -201,11 +213,13 @@ async function loadFile(
       "its tests use different databases (choose one with --db NAME, --db FILE or --db reference)",
     );
   }
+
   const given = suite === undefined ? read.data : (first?.database ?? REFERENCE);
   const locate = locateIn(name, read, suite === undefined ? [] : ["database"]);
   const loaded = await loadDatabase(given, dirname(file), { locate, outer: [...outer, file] });
   if (!loaded.ok) return inFile(...loaded.problems);
-  // `kvtest ci` reports the problems of the others.
+
+  // Only the options of the database are taken. `kvtest ci` reports the problems of the others.
   const run = normalizeOptions(
     { ...suite?.run, ...(first && "run" in first && first.run) },
     () => undefined,
@@ -221,8 +235,8 @@ async function loadFile(
 }
 
 /**
- * The `kvtest.config.*` in the current directory. Null: there is no such file, or it only tests the
- * reference store.
+ * Loads the database of the `kvtest.config.*` in the current directory. Resolves with null if there
+ * is no such file, or if it only tests the reference store.
  * @throws UsageError if the file cannot be read, or has several databases
  */
 export async function findProjectDatabase(): Promise<{
@@ -231,6 +245,7 @@ export async function findProjectDatabase(): Promise<{
 } | null> {
   const file = findSuiteFile(".");
   if (file === null) return null;
+
   const loaded = await loadFile(file, ".");
   if (!loaded.ok) throw new UsageError(`cannot use the database of ${file}:`, loaded.problems);
   return loaded.value.database.name === REFERENCE && !hasCode(loaded.value)

@@ -8,8 +8,8 @@ import type { TestParts } from "./test.js";
 export interface LoadedTest extends TestParts {
   readonly database: Database;
   /**
-   * How another process gets the same code; null: it cannot, because the test has functions that no
-   * file exports.
+   * How another process gets the same code. It is null if the test has functions that no file
+   * exports.
    */
   readonly origin: Origin | null;
   /** The folder that the file of a schedule is named from. Default: the working directory. */
@@ -17,7 +17,7 @@ export interface LoadedTest extends TestParts {
 }
 
 export interface Origin {
-  /** A name, a file, or a definition without functions. With `test`: the file of a suite. */
+  /** A name, a file, or a definition without functions. If `test` is set, the file of a suite. */
   readonly database: unknown;
   readonly cwd: string;
   /** The index of a test in the suite. */
@@ -26,7 +26,7 @@ export interface Origin {
 
 /** A test that is ready to run. */
 export interface PlannedTest extends RunnableTest {
-  /** What it was planned from. */
+  /** The test that this one was planned from. */
   readonly loaded: LoadedTest;
 }
 

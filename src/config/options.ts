@@ -232,17 +232,17 @@ export function normalizeOptions(
   const options = new Map<string, unknown>();
   for (const [written, value] of Object.entries(given)) {
     if (value === undefined) continue;
+
     const name = findOption(TEST_OPTIONS, written);
-    const known = Object.keys(TEST_OPTIONS).map(toKebabCase).join(", ");
+    const reportHere = (problem: string): void => report(problem, written);
     if (name === undefined) {
-      report(`${written}: unknown option (expected one of ${known})`, written);
-    } else if (options.has(name)) report(`${written}: is set twice`, written);
-    else if (name !== "set" && name !== "nodeCommand") options.set(name, value);
-    else {
-      options.set(
-        name,
-        readPairs(name, value, (problem) => report(problem, written)),
-      );
+      const known = Object.keys(TEST_OPTIONS).map(toKebabCase).join(", ");
+      reportHere(`${written}: unknown option (expected one of ${known})`);
+    } else if (options.has(name)) {
+      reportHere(`${written}: is set twice`);
+    } else {
+      const hasPairs = name === "set" || name === "nodeCommand";
+      options.set(name, hasPairs ? readPairs(name, value, reportHere) : value);
     }
   }
   return Object.fromEntries(options);
@@ -257,12 +257,11 @@ function readPairs(
   report: (problem: string) => void,
 ): Given {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
+
   const flag = `--${toKebabCase(name)}`;
+  const texts = [value].flat().map(String);
   const pairs = new Map<string, string>();
-  for (const pair of [value]
-    .flat()
-    .map(String)
-    .flatMap((one) => (name === "set" ? splitPairs(one) : one))) {
+  for (const pair of name === "set" ? texts.flatMap(splitPairs) : texts) {
     const [, key, own] = /^\s*([\w.-]+)=(.*)$/s.exec(pair) ?? [];
     if (key === undefined || own === undefined) {
       report(invalidValue(flag, pair, "expected NAME=VALUE"));
@@ -270,7 +269,9 @@ function readPairs(
       report(
         `${flag}: ${key} has several values: ${key}=${pairs.get(key)}, ${pair} (expected one)`,
       );
-    } else pairs.set(key, own);
+    } else {
+      pairs.set(key, own);
+    }
   }
   return Object.fromEntries(pairs);
 }
@@ -281,21 +282,23 @@ export const omit = (given: Given, names: readonly string[]): Given =>
 /** `given` has precedence, also over options of `base` that would contradict it. */
 export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOptions {
   const has = (name: string): boolean => given[name] !== undefined;
-  const named = new Set(
-    [...Object.keys(given.set ?? {}), ...Object.keys(REFERENCE_OPTIONS).filter(has)].map(
-      toKebabCase,
-    ),
-  );
-  const isNamed = (name: string): boolean => named.has(toKebabCase(name));
-  const drawn = has("nemesis") || has("faults") ? given["nemesis"] : base["nemesis"];
-  const replaced = [
-    ...Object.keys(REFERENCE_OPTIONS).filter(isNamed),
-    ...(has("nemesis") || has("faults") ? ["nemesis", "faults", "trials"] : []),
-    ...(PLAN_OPTIONS.some(has) ? PLAN_OPTIONS : []),
-    // An interval among the defaults is for the tests with faults.
-    ...(formatValue(drawn ?? "none") === "none" ? ["nemesisInterval"] : []),
-    ...(["hosts", "datacenters", "endpoints"].some(has) ? ["nodes"] : []),
+  const givenSettings = [
+    ...Object.keys(given.set ?? {}),
+    ...Object.keys(REFERENCE_OPTIONS).filter(has),
   ];
+  const named = new Set(givenSettings.map(toKebabCase));
+  const isNamed = (name: string): boolean => named.has(toKebabCase(name));
+
+  // These options of `base` are dropped.
+  const replaced = Object.keys(REFERENCE_OPTIONS).filter(isNamed);
+  const choosesFaults = has("nemesis") || has("faults");
+  if (choosesFaults) replaced.push("nemesis", "faults", "trials");
+  if (PLAN_OPTIONS.some(has)) replaced.push(...PLAN_OPTIONS);
+  // An interval among the defaults is for the tests with faults.
+  const drawn = choosesFaults ? given["nemesis"] : base["nemesis"];
+  if (formatValue(drawn ?? "none") === "none") replaced.push("nemesisInterval");
+  if (["hosts", "datacenters", "endpoints"].some(has)) replaced.push("nodes");
+
   const inherited = base.set ?? {};
   const set = { ...omit(inherited, Object.keys(inherited).filter(isNamed)), ...given.set };
   return {
@@ -316,7 +319,9 @@ export function splitSettings({ set = {} }: GivenOptions): {
     if (value === undefined) continue;
     if (name.startsWith(WORKLOAD_PREFIX)) {
       parts.workload.set(name.slice(WORKLOAD_PREFIX.length), value);
-    } else parts[isFaultSetting(name) ? "faults" : "database"].set(name, value);
+    } else {
+      parts[isFaultSetting(name) ? "faults" : "database"].set(name, value);
+    }
   }
   return {
     database: Object.fromEntries(parts.database),

@@ -31,26 +31,17 @@ const HOST_NAME = /^[\w][\w.:@%-]*$/;
 /** Names start with a letter or digit, because they become arguments of `ssh` and others. */
 function findHostProblems({ hosts, via }: Partial<Values<typeof HOST_OPTIONS>>): readonly string[] {
   if (hosts === undefined) return via === undefined ? [] : [`--via "${via}" requires --hosts`];
-  return [
-    ...(hosts.every((name, i) => HOST_NAME.test(name) && hosts.indexOf(name) === i)
-      ? []
-      : [
-          invalidValue(
-            "--hosts",
-            hosts.join(),
-            "expected different names of hosts, such as db-1,db-2,db-3",
-          ),
-        ]),
-    ...(via?.includes("{}") === false
-      ? [
-          invalidValue(
-            "--via",
-            via,
-            "expected a command with {} for the name of the host, such as ssh {}",
-          ),
-        ]
-      : []),
-  ];
+
+  const problems: string[] = [];
+  if (!hosts.every((name, i) => HOST_NAME.test(name) && hosts.indexOf(name) === i)) {
+    const expected = "expected different names of hosts, such as db-1,db-2,db-3";
+    problems.push(invalidValue("--hosts", hosts.join(), expected));
+  }
+  if (via?.includes("{}") === false) {
+    const expected = "expected a command with {} for the name of the host, such as ssh {}";
+    problems.push(invalidValue("--via", via, expected));
+  }
+  return problems;
 }
 
 export function readPlacement(options: GivenOptions, problems: string[]): Placement {
@@ -60,6 +51,7 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
     options,
     problems,
   );
+
   const { hosts, nodes } = read;
   problems.push(...findHostProblems(read));
   if (hosts !== undefined && (nodes ?? hosts).length !== hosts.length) {
@@ -70,6 +62,7 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
   if (hosts !== undefined && read.network !== undefined) {
     problems.push(`--network ${read.network} cannot be combined with --hosts`);
   }
+
   const datacenters = readDatacenters(read, options["wanJitter"], problems);
   const placed = datacenters && Object.values(datacenters.nodes).flat();
   const chosen = hosts === undefined ? (nodes ?? placed) : nameNodes(hosts.length);
@@ -78,12 +71,15 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
       `--nodes ${chosen?.length} does not match --datacenters ${read.datacenters?.join()}, which has ${placed.length} nodes`,
     );
   }
+
   const network = hosts === undefined ? read.network : "hosts";
   if (datacenters !== undefined && (network ?? "links") !== "links") {
+    const option = hosts === undefined ? `--network ${network}` : "--hosts";
     problems.push(
-      `${hosts === undefined ? `--network ${network}` : "--hosts"} cannot be combined with --datacenters (only links delay messages between them)`,
+      `${option} cannot be combined with --datacenters (only links delay messages between them)`,
     );
   }
+
   return {
     nodes: chosen,
     datacenters,
@@ -115,10 +111,12 @@ export function readDatabaseSettings(
         `--set ${written}=${formatValue(other)} contradicts --${written} ${formatValue(value)} (expected one of them)`,
       );
     }
+
     settings.delete(name);
     // Other databases have isolation levels too.
-    if (database === REFERENCE || name === "isolation") settings.set(written, value);
-    else {
+    if (database === REFERENCE || name === "isolation") {
+      settings.set(written, value);
+    } else {
       problems.push(
         `--${written} applies to the reference store only, not to ${database} (--db ${REFERENCE} selects it)`,
       );
@@ -137,10 +135,8 @@ function readDatacenters(
   problems: string[],
 ): DatacenterConfig | undefined {
   if (datacenters === undefined) {
-    for (const [flag, value] of Object.entries({
-      "--wan-delay": wanDelay,
-      "--wan-jitter": givenJitter,
-    })) {
+    const dependent = { "--wan-delay": wanDelay, "--wan-jitter": givenJitter };
+    for (const [flag, value] of Object.entries(dependent)) {
       if (value !== undefined) {
         problems.push(`${flag} ${formatValue(value)} requires --datacenters`);
       }
@@ -150,57 +146,62 @@ function readDatacenters(
   if (givenJitter !== undefined && wanDelay === undefined) {
     problems.push(`--wan-jitter ${formatValue(givenJitter)} requires --wan-delay`);
   }
+
+  const nodes = placeNodes(datacenters, problems);
+  if (nodes === null) return undefined;
+  return { nodes, roundTrips: readRoundTrips(wanDelay, nodes, problems), jitter: wanJitter };
+}
+
+/** Gives each data centre of `--datacenters` its nodes. Returns null after adding a problem. */
+function placeNodes(
+  datacenters: readonly string[],
+  problems: string[],
+): DatacenterConfig["nodes"] | null {
   const nodes: { [name: string]: readonly string[] } = {};
   let count = 0;
   for (const part of datacenters) {
-    const [, name, size] = /^([A-Za-z][\w.]*)=(\d+)$/.exec(part) ?? [];
-    if (
-      name === undefined ||
-      Number(size) < 1 ||
-      count + Number(size) > NODES_MAX ||
-      nodes[name] !== undefined ||
-      !NODE_NAME.test(name)
-    ) {
-      problems.push(
-        invalidValue(
-          "--datacenters",
-          datacenters.join(),
-          "expected names with numbers of nodes, such as eu=3,us=3,asia=1",
-        ),
-      );
-      return undefined;
+    const [, name, digits] = /^([A-Za-z][\w.]*)=(\d+)$/.exec(part) ?? [];
+    const size = Number(digits);
+    const isNewName = name !== undefined && nodes[name] === undefined && NODE_NAME.test(name);
+    if (!isNewName || size < 1 || count + size > NODES_MAX) {
+      const expected = "expected names with numbers of nodes, such as eu=3,us=3,asia=1";
+      problems.push(invalidValue("--datacenters", datacenters.join(), expected));
+      return null;
     }
-    nodes[name] = nameNodes(count + Number(size)).slice(count);
-    count += Number(size);
+
+    nodes[name] = nameNodes(count + size).slice(count);
+    count += size;
   }
-  const roundTrips = [...new Set(wanDelay)].flatMap(
-    (part, i, all): DatacenterConfig["roundTrips"] => {
-      const [, a = "", b = "", ms] = /^([^-=]+)-([^-=]+)=(.+)$/.exec(part) ?? [];
-      if (nodes[a] === undefined || nodes[b] === undefined || a === b) {
-        problems.push(
-          invalidValue(
-            "--wan-delay",
-            part,
-            `expected two data centres and ms, such as eu-us=80, among ${Object.keys(nodes).join(", ")}`,
-          ),
-        );
-        return [];
-      }
-      if (all.slice(0, i).some((other) => other.startsWith(`${a}-${b}=`))) {
-        problems.push(`--wan-delay: ${a}-${b} has several values (expected one)`);
-      }
-      return [
-        {
-          between: [a, b],
-          ms: parseValue("--wan-delay", ms, duration({ min: 0, max: 60_000 }, "ms"), problems) ?? 0,
-        },
-      ];
-    },
-  );
-  return { nodes, roundTrips, jitter: wanJitter };
+  return nodes;
 }
 
-/** For commands that only use the hosts. @throws UsageError */
+/** Reads the parts of `--wan-delay`, such as eu-us=80. */
+function readRoundTrips(
+  wanDelay: readonly string[] | undefined,
+  nodes: DatacenterConfig["nodes"],
+  problems: string[],
+): DatacenterConfig["roundTrips"] {
+  return [...new Set(wanDelay)].flatMap((part, i, all): DatacenterConfig["roundTrips"] => {
+    const [, a = "", b = "", time] = /^([^-=]+)-([^-=]+)=(.+)$/.exec(part) ?? [];
+    if (nodes[a] === undefined || nodes[b] === undefined || a === b) {
+      const names = Object.keys(nodes).join(", ");
+      const expected = `expected two data centres and ms, such as eu-us=80, among ${names}`;
+      problems.push(invalidValue("--wan-delay", part, expected));
+      return [];
+    }
+    if (all.slice(0, i).some((other) => other.startsWith(`${a}-${b}=`))) {
+      problems.push(`--wan-delay: ${a}-${b} has several values (expected one)`);
+    }
+
+    const ms = parseValue("--wan-delay", time, duration({ min: 0, max: 60_000 }, "ms"), problems);
+    return [{ between: [a, b], ms: ms ?? 0 }];
+  });
+}
+
+/**
+ * Splits the names of `--hosts`, for commands that only use the hosts.
+ * @throws UsageError if a name or `via` is invalid
+ */
 export function requireHostNames(names: string, via: string | undefined): readonly string[] {
   const hosts = names.split(",").map((name) => name.trim());
   const problems = findHostProblems({ hosts, via });

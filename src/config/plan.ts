@@ -36,7 +36,7 @@ import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js"
 import { createStandardPlan } from "../plan/standard-plan.js";
 import { limitTime } from "../plan/written-plan.js";
 
-/** `freshSeed`: for a test without one. */
+/** Validates a test and plans it. `freshSeed` is used if the test has no seed of its own. */
 export function planTest(
   loaded: LoadedTest,
   freshSeed = randomInt(2 ** 32),
@@ -44,12 +44,14 @@ export function planTest(
   const problems: string[] = [];
   const cluster = configureCluster(loaded, freshSeed, problems);
   if (cluster === null) return { ok: false, problems };
+
   const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
     planOnCluster({ ...loaded, options }, cluster, [...earlier]);
   const { nemesis, faults, trials, random } = loaded.options;
   const isWholePlan =
     nemesis === undefined && faults === undefined && (trials !== undefined || random === true);
   if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
+
   // Weaker models than linearizability often stay undecided if values repeat.
   const hasWorkload = [
     loaded.workload,
@@ -60,15 +62,19 @@ export function planTest(
     ...(isWholePlan && !hasWorkload && { workload: "unique-register" }),
     ...loaded.options,
   };
+
+  // The faults are those that the cluster supports. The test without faults shows which they are.
   const calm = plan(withoutFaults(options), problems);
   if (!calm.ok) return calm;
   if (!isWholePlan) {
     const expanded = expandAllFaults(calm.value, options, replanTest);
     return expanded.ok ? plan(expanded.value) : expanded;
   }
+
   const { kinds, set, optional, untested } = chooseFaultsOfPlan(calm.value, replanTest);
   const whole = plan(mergeOptions({ set }, { ...options, nemesis: kinds.join() || "none" }));
   if (!whole.ok) return whole;
+
   const { test } = whole.value;
   return {
     ok: true,
@@ -97,7 +103,7 @@ export const replanTest = (
 ): ParseResult<PlannedTest> =>
   planOnCluster({ ...loaded, options }, { database, placement: test, freshSeed: test.seed });
 
-/** The first half of planning. Null after adding problems. */
+/** Configures the database, which is the first half of planning. Returns null if that fails. */
 export function configureCluster(
   loaded: LoadedTest,
   freshSeed: number,
@@ -118,8 +124,10 @@ export interface PlanContext {
   readonly freshSeed: number;
 }
 
+/** The `deleteRate` of a register workload, unless the test sets one or cannot have deletes. */
 const DELETE_RATE = 0.15;
 
+/** The second half of planning: chooses the workload, the faults and the claims. */
 export function planOnCluster(
   loaded: LoadedTest,
   { database, placement, freshSeed }: PlanContext,
@@ -131,6 +139,7 @@ export function planOnCluster(
     problems.push(`run.${problem}, in the definition of ${info.name}`),
   );
   const options = mergeOptions(defaults, loaded.options);
+
   const {
     seed = freshSeed,
     timeLimit: timeLimitMs,
@@ -145,27 +154,30 @@ export function planOnCluster(
     ...(simulated === true && { simulated }),
     timeLimitMs,
   };
+
   const own = loaded.faults.map(({ name }) => name);
   const drawn = readNemesis(options, { ...cluster, own, leaseMs: chosen?.leaseMs }, problems);
+
   const written = problems.length > 0 ? null : readWritten(loaded, drawn.script, cluster, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
   // long the run takes.
-  const given =
-    written ??
-    (drawn.trials === undefined || problems.length > 0
-      ? null
-      : createStandardPlan({ test: { ...cluster, nemesis: drawn }, database }, []).known);
-  const nemesis =
-    given === null
-      ? drawn
-      : {
-          ...drawn,
-          faults: listFaultNames(given),
-          ...(written === null && { selectedFrom: drawn.faults }),
-        };
+  let given = written;
+  if (given === null && drawn.trials !== undefined && problems.length === 0) {
+    given = createStandardPlan({ test: { ...cluster, nemesis: drawn }, database }, []).known;
+  }
+  let nemesis = drawn;
+  if (given !== null) {
+    nemesis = {
+      ...drawn,
+      faults: listFaultNames(given),
+      ...(written === null && { selectedFrom: drawn.faults }),
+    };
+  }
   if (chosen === null) return { ok: false, problems };
+
   const subject = { database, workload: chosen, faults: nemesis.faults };
   const { check, ...claimed } = chooseClaims(subject, load.expect, problems);
+
   // After a delete, a read of nothing does not identify its write, which the checkers of weaker
   // models need.
   const canDelete =
@@ -174,7 +186,9 @@ export function planOnCluster(
     canDelete && loaded.workload === undefined && isRegister(chosen)
       ? WORKLOADS.get(chosen.name)!.create({ deleteRate: DELETE_RATE, ...chosen.options })
       : chosen;
-  // It would take the place of kvtest's checker, and the claim would pass unchecked.
+
+  // A checker with the name of one of kvtest's would take its place, and the claim would pass
+  // unchecked.
   const taken: readonly string[] = check === null ? claimed.claims : CLAIM_NAMES;
   for (const checker of loaded.checkers.filter((one) => taken.includes(one.name))) {
     problems.push(
@@ -185,6 +199,7 @@ export function planOnCluster(
       ),
     );
   }
+
   const { name, options: values = {}, description = [], operations } = workload;
   const test: TestSpec = {
     ...cluster,
@@ -208,12 +223,13 @@ export function planOnCluster(
     ...claimed,
     ...(loaded.checkers.length > 0 && { checkers: loaded.checkers.map((checker) => checker.name) }),
   };
+
   problems.push(...(database.findProblems?.(test) ?? []));
   if (problems.length > 0) return { ok: false, problems };
   return checkPlan({ test, written, database, workload, loaded });
 }
 
-/** The trials of `--faults`; null without that option, or after adding a problem. */
+/** Reads the trials of `--faults`. Returns null without that option, or after adding a problem. */
 function readWritten(
   { scheduleFolder = ".", options }: LoadedTest,
   script: string | undefined,
@@ -221,14 +237,13 @@ function readWritten(
   problems: string[],
 ): readonly Trial[] | null {
   if (script === undefined) return null;
+
   const read = readWrittenTrials(script, test, scheduleFolder);
-  if (read.ok) {
-    return options["timeLimit"] === undefined
-      ? read.value
-      : limitTime(read.value, test.timeLimitMs);
+  if (!read.ok) {
+    problems.push(...read.problems);
+    return null;
   }
-  problems.push(...read.problems);
-  return null;
+  return options["timeLimit"] === undefined ? read.value : limitTime(read.value, test.timeLimitMs);
 }
 
 function checkPlan(parts: Omit<PlannedTest, "faults" | "checkers">): ParseResult<PlannedTest> {
@@ -239,7 +254,7 @@ function checkPlan(parts: Omit<PlannedTest, "faults" | "checkers">): ParseResult
     : { ok: true, value: { ...parts, faults, checkers } };
 }
 
-/** Null after adding a problem. */
+/** The test's own workload, or else the one with this name. Returns null if there is none. */
 function chooseWorkload(
   { workload: own, options }: LoadedTest,
   database: ConfiguredDatabase,
@@ -247,25 +262,27 @@ function chooseWorkload(
   problems: string[],
 ): Workload | null {
   const settings = splitSettings(options).workload;
-  if (own !== undefined && (options["workload"] ?? own.name) !== own.name) {
-    problems.push(invalidValue("--workload", name, `the test has its own, ${own.name}`));
-  }
-  if (own !== undefined && database.workloads !== undefined) {
-    problems.push(`${database.info.name} supports only its own workloads`);
-  }
   if (own !== undefined) {
+    if ((options["workload"] ?? own.name) !== own.name) {
+      problems.push(invalidValue("--workload", name, `the test has its own, ${own.name}`));
+    }
+    if (database.workloads !== undefined) {
+      problems.push(`${database.info.name} supports only its own workloads`);
+    }
+    // The user's own workload has no settings, so each one is reported.
     readSettings({}, settings, problems, {
       owner: `the workload ${own.name}`,
       prefix: WORKLOAD_PREFIX,
     });
   }
+
   const workload = own ?? createWorkload(database, name, settings, problems);
   const problem = workload && explainUnsupportedWorkload(workload, database);
   if (problem !== null) problems.push(problem);
   return workload;
 }
 
-/** One of the database's own workloads, or else of kvtest's. Null after adding a problem. */
+/** Creates a workload of the database, or else of kvtest. Returns null if the name is unknown. */
 function createWorkload(
   { workloads, support }: ConfiguredDatabase,
   name: string,
@@ -274,16 +291,19 @@ function createWorkload(
 ): Workload | null {
   const names = workloads === undefined ? [...WORKLOADS.keys()] : Object.keys(workloads);
   if (parseValue("--workload", name, choice(names), problems) === undefined) return null;
+
   const preset = workloads === undefined ? WORKLOADS.get(name) : undefined;
   const given = readSettings(preset?.options ?? {}, settings, problems, {
     owner: `the workload ${name}`,
     prefix: WORKLOAD_PREFIX,
   });
   if (preset === undefined) return workloads?.[name] ?? null;
+
   const chosen = Object.entries(given).filter(([, value]) => value !== undefined);
   const values = { ...given, ...preset.fitTo?.(support.operations), ...Object.fromEntries(chosen) };
   problems.push(...(preset.findProblems?.(values) ?? []));
   if (!("cas" in preset.options)) return preset.create(values);
+
   // Compare-and-set is left out where there is none, and by default where it is not atomic.
   const hasCas = support.operations.includes("cas");
   if (values["cas"] === true && !hasCas) {
@@ -329,6 +349,7 @@ function explainUnsupportedWorkload(
   const { support, info } = database;
   const missing = findMissingMethods(workload, support);
   if (missing.length === 0) return null;
+
   const others = listWorkloads(support);
   const hint =
     support.lacks?.[missing[0]!] ??
@@ -343,8 +364,8 @@ export const hasOwnCode = ({ workload, nemesis, checkers }: TestSpec): boolean =
   !workload.isBuiltIn || nemesis.own !== undefined || checkers !== undefined;
 
 /**
- * Gives a test that was planned before its code again. The settings of the database are those of
- * `loaded`.
+ * Joins a test that was planned earlier with its code, which `loaded` has. The settings of the
+ * database are also those of `loaded`.
  */
 export function restoreTest(
   loaded: LoadedTest,
@@ -359,6 +380,7 @@ export function restoreTest(
     network,
     simulated,
   };
+
   const database = loaded.database.configure(
     readDatabaseSettings(loaded.database, loaded.options, problems),
     placement,
@@ -370,6 +392,7 @@ export function restoreTest(
       createWorkload(database, test.workload.name, test.workload.options, problems));
   if (database === null || workload === null) return { ok: false, problems };
   if (problems.length > 0) return { ok: false, problems };
+
   const { options = {}, description = [] } = workload;
   const restored = {
     ...test,

@@ -38,7 +38,7 @@ export const HAZARDOUS: {
 };
 
 export interface PossibleFault {
-  /** For `--nemesis`. */
+  /** The name of the kind, as `--nemesis` takes it. */
   readonly kind: string;
   /** The words that its parameters may have, for `--set`. */
   readonly params: { readonly [param: string]: readonly string[] };
@@ -58,7 +58,7 @@ export const expectsSomething = ({ claims, limits, checkers, workload }: TestSpe
 /** Plans a test with other options on the same cluster. */
 type Replan = (planned: PlannedTest, options: GivenOptions) => ParseResult<PlannedTest>;
 
-/** The only node has no other from which it could get its data back. */
+/** Whether the database promises to survive a hazard. Loss of data needs more than two nodes. */
 const isTolerated = ({ test, database }: PlannedTest, hazard: Hazard): boolean =>
   database.campaign.withFaults?.includes(hazard) === true &&
   (test.nodes.length > 2 || !["wipe", "file-damage"].includes(hazard));
@@ -78,7 +78,7 @@ export const listUnpromised = (planned: PlannedTest): readonly Hazard[] =>
     return script === undefined && isDrawn === true && !isTolerated(planned, hazard) && !isReplaced;
   });
 
-/** The kind of a hazard with only its own words; null: the cluster does not support it. */
+/** The kind of a hazard with only its own words, or null if the cluster does not support it. */
 export function findHazard(
   planned: PlannedTest,
   hazard: Hazard,
@@ -87,14 +87,15 @@ export function findHazard(
   const { kind, param = "", values } = HAZARDOUS[hazard];
   const found =
     listPossibleFaults(planned, replan, hazard).find((one) => one.kind === kind) ?? null;
+
   if (found === null || values === undefined) return found;
   const words = values.filter((value) => found.params[param]?.includes(value));
   return words.length === 0 ? null : { ...found, params: { ...found.params, [param]: words } };
 }
 
 /**
- * `planned`: a test without faults. `allowed`: possible although the database does not promise to
- * survive it.
+ * Lists the faults that can be added to `planned`, a test without faults. The hazard `allowed` is
+ * included even if the database does not promise to survive it.
  */
 export function listPossibleFaults(
   planned: PlannedTest,
@@ -106,6 +107,7 @@ export function listPossibleFaults(
   const avoided = HAZARDS.flatMap((hazard) =>
     hazard === allowed || isTolerated(planned, hazard) ? [] : HAZARDOUS[hazard],
   );
+
   const support = database.support.faults;
   const supported: ReturnType<typeof listSupportedParams> = {
     ...listSupportedParams(support),
@@ -113,35 +115,40 @@ export function listPossibleFaults(
     // mode is drop.
     "partition.modes": support.cutModes ?? ["drop"],
   };
+
   const kinds = support.kinds.filter(
     (kind) =>
       DRAWN_KINDS.some((drawn) => drawn === kind) &&
       !excluded.includes(kind) &&
       !avoided.some((hazard) => hazard.kind === kind && hazard.param === undefined),
   );
+
   return [...kinds, ...loaded.faults.map(({ name }) => name)].flatMap((kind) => {
     const params = [...FAULT_PARAMS].flatMap(([param, { kinds: owners, among }]) => {
+      if (among === undefined || !owners.some((owner) => owner === kind)) return [];
+
       const unsafe = avoided.flatMap((hazard) =>
         hazard.param === param ? (hazard.values ?? []) : [],
       );
-      if (among === undefined || !owners.some((owner) => owner === kind)) return [];
       const isSupported = (word: string): boolean =>
         (supported[param] ?? among).some((one) => one === word);
-      return [
-        [param, among.filter((word) => isSupported(word) && !unsafe.includes(word))] as const,
-      ];
+      const words = among.filter((word) => isSupported(word) && !unsafe.includes(word));
+      return [[param, words] as const];
     });
+
     const usable = Object.fromEntries(params);
     if (params.some(([, words]) => words.length === 0)) return [];
-    const one = { nemesis: kind, random: true, set: usable, timeLimit: 1, seed: 0 };
-    const tried = replan(planned, mergeOptions(loaded.options, one));
+
+    // Planning a test with this kind alone shows whether it can run, and what it still claims.
+    const alone = { nemesis: kind, random: true, set: usable, timeLimit: 1, seed: 0 };
+    const tried = replan(planned, mergeOptions(loaded.options, alone));
     return tried.ok
       ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) }
       : [];
   });
 }
 
-/** Time for each kind with `--nemesis all`, s. */
+/** With `--nemesis all`, the default time limit has at least this many seconds for each kind. */
 const TURN_S = 3;
 
 /** Replaces `--nemesis all` by the kinds. */
@@ -156,6 +163,7 @@ export function expandAllFaults(
   if (faults.length === 0) {
     return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
   }
+
   const isDrawn = options["nemesisInterval"] !== undefined;
   const defaults = {
     timeLimit: Math.max(calm.test.timeLimitMs / 1000, TURN_S * faults.length),
@@ -172,7 +180,7 @@ const mergeParams = (faults: readonly PossibleFault[]): PossibleFault["params"] 
 
 /**
  * The kinds of the whole plan: those that every database must survive, the hazards that this one
- * promises to survive, and the user's own. `calm`: the test without faults.
+ * promises to survive, and the user's own. `calm` is the test without faults.
  */
 export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
   const { withFaults = [], withoutFaults: excluded = [] } = calm.database.campaign;
@@ -186,6 +194,8 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
   const chosen = usable.some(({ keepsClaims }) => keepsClaims)
     ? usable.filter(({ keepsClaims }) => keepsClaims)
     : usable;
+
+  // Why a kind, or its faults with these values, are not tested. Null means that they are.
   const explain = (
     kind: string,
     { param = "", values = [] }: Partial<(typeof HAZARDOUS)[Hazard]> = {},
@@ -205,6 +215,7 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
       "this cluster does not support it"
     );
   };
+
   const untested = [
     ...PLANNED_KINDS.map((kind) => ({ what: kind, why: explain(kind) })),
     ...HAZARDS.map((hazard) => ({
@@ -214,6 +225,7 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
         : "to test them, list them under campaign.withFaults in the definition of the database",
     })),
   ].filter((one): one is Remark => one.why !== null);
+
   const optional = chosen.filter(({ kind }) => hazardous.includes(kind));
   return {
     kinds: chosen.map(({ kind }) => kind),

@@ -9,7 +9,7 @@ import { importUserModule } from "../core/user-module.js";
 import { readInput } from "../core/inputs.js";
 import { hideSecrets } from "../core/secrets.js";
 
-/** In the order of precedence. */
+/** The names that the file of a suite can have, in the order of precedence. */
 export const SUITE_FILES = [
   "kvtest.config.ts",
   "kvtest.config.mts",
@@ -19,24 +19,22 @@ export const SUITE_FILES = [
   "kvtest.config.yml",
 ] as const;
 
-/** Code in the file is executed. */
+/** Reads YAML, or imports a module. The code of a module is executed. */
 export const readConfigFile = (file: string): Promise<ReadSuccess | ReadFailure> =>
   /^\.ya?ml$/.test(extname(file)) ? Promise.resolve(readYaml(file)) : readModule(file);
 
-/** `given`: a file, or a directory to search. */
+/** `given` is a file, or a directory to search. Returns null if there is no such file. */
 export function findSuiteFile(given: string): string | null {
-  if (SUITE_FILES.some((name) => existsSync(join(given, name)))) {
-    const found = SUITE_FILES.find((name) => existsSync(join(given, name))) ?? "";
-    return given === "." ? found : join(given, found);
-  }
+  const found = SUITE_FILES.find((name) => existsSync(join(given, name)));
+  if (found !== undefined) return given === "." ? found : join(given, found);
   return existsSync(given) && extname(given) !== "" ? given : null;
 }
 
 export interface ReadSuccess {
   readonly data: unknown;
   /**
-   * The line of a value, given its path in the data, or of the closest enclosing value; null:
-   * unknown.
+   * The line of a value, given its path in the data, or of the closest enclosing value. It is null
+   * if the file is not YAML.
    */
   readonly lineOf: (path: readonly (string | number)[]) => number | null;
 }
@@ -67,6 +65,7 @@ function readYaml(file: string): ReadSuccess | ReadFailure {
   } catch (error) {
     return { problems: [errorMessage(error)] };
   }
+
   return {
     data,
     lineOf: (path) => {

@@ -35,6 +35,7 @@ export function readRecordedTest(
   if (!config.ok) return config;
   const trials = readTrials(dir, config.value);
   if (!trials.ok) return trials;
+
   const {
     format: _f,
     id: _i,
@@ -56,8 +57,8 @@ export const needsUserCode = (test: TestSpec): boolean =>
   hasOwnCode(test) || !test.database.isBuiltIn || !isBuiltIn(test.database.name);
 
 /**
- * `db`: the file that the user named for anything that is not built in. `options`: such as the
- * programs that the user names.
+ * Loads the code of a recorded test. `db` is the file that the user has named for anything that is
+ * not built in. `options` are further options of the user, such as where the programs are.
  */
 export async function loadRecordedTest(
   recorded: ScheduledTest & Pick<RunConfig, "suite">,
@@ -69,6 +70,7 @@ export async function loadRecordedTest(
   if (isAttached === true) {
     return refuse(`${name} was running already: test it again with --endpoints`);
   }
+
   if (db === undefined && needsUserCode(test)) {
     if (suite !== undefined) {
       return refuse(
@@ -84,19 +86,20 @@ export async function loadRecordedTest(
         : "its definition with --db FILE";
     return refuse(`${name} is not built in: name ${what}`);
   }
+
   const found =
     suite !== undefined && db !== undefined && !isBuiltIn(db)
       ? await loadFromSuite(db, test, suite)
       : await loadDatabase(db ?? name, ".");
   if (!found.ok) return found;
+
   const mismatch = findMismatch(test, found.value);
   if (mismatch !== null) return refuse(`--db ${quoteArgument(db ?? name)} ${mismatch}`);
+
   const loaded = withOptions(found.value, options);
-  if (
-    image !== undefined &&
-    loaded.options["dbBin"] === undefined &&
-    loaded.options["dbImage"] === undefined
-  ) {
+  const hasPrograms =
+    loaded.options["dbBin"] !== undefined || loaded.options["dbImage"] !== undefined;
+  if (image !== undefined && !hasPrograms) {
     return refuse(`its programs were those of an image: add --db-image ${quoteArgument(image)}`);
   }
   return repeatTest(loaded, recorded);
@@ -120,7 +123,7 @@ async function loadFromSuite(
     : { ok: true, value: found.planned.loaded };
 }
 
-/** The recorded test, with its settings, on this code. */
+/** Plans the recorded test, with its settings, on the code of `loaded`. */
 export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseResult<PlannedTest> {
   // Secrets were not recorded. Other values may end up in a command, so they must not be code,
   // unless the user gave the same.
@@ -138,6 +141,7 @@ export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseRe
       `its setting ${quoteArgument(unsafe)} is not a plain word or number: use the command in its report`,
     );
   }
+
   // A variable such as BASH_ENV makes code of a plain word.
   const given = { ...loaded.options.set, ...Object.fromEntries(settings) };
   const foreign = loaded.database
@@ -148,6 +152,7 @@ export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseRe
       `its variable ${foreign} is not in the definition: add it to "settings" there, or use the command in its report`,
     );
   }
+
   return restoreTest(withOptions(loaded, { set: Object.fromEntries(settings) }), recorded);
 }
 

@@ -17,6 +17,12 @@ import { escapeInvisible } from "../diagnosis/format.js";
 import type { PlannedTest } from "./loaded-test.js";
 import { HOST_OPTIONS } from "./options.js";
 
+/** The open files of kvtest itself and of the stand-ins of its clients. */
+const OWN_FILES = 250;
+const FILES_PER_CLIENT = 2;
+/** The open files for each pair of nodes that have links. */
+const FILES_PER_PAIR = 4;
+
 /**
  * Finds the programs of the database. `say` is called before anything that can take long.
  * @throws UsageError with what is missing
@@ -27,30 +33,36 @@ export async function requireResources(
 ): Promise<PreparedPrograms | undefined> {
   if (test.simulated === true) return undefined;
   const { nodes, concurrency, network } = test;
+
   // Without enough file descriptors connections fail, which would look like a fault of the
-  // database. The number is an upper estimate: 250 for kvtest and the stand-ins, two connections
-  // for each client, and four for each pair of nodes that have links.
-  const needed =
-    250 +
-    2 * concurrency +
-    4 * (test.database.messages === "maelstrom" ? nodes.length : nodes.length ** 2);
+  // database. The number is an upper estimate.
+  const linkedPairs = test.database.messages === "maelstrom" ? nodes.length : nodes.length ** 2;
+  const needed = OWN_FILES + FILES_PER_CLIENT * concurrency + FILES_PER_PAIR * linkedPairs;
   const limit = readFileLimit();
-  const problems = [
-    ...(needed <= limit
-      ? []
-      : [
-          `${concurrency} clients and ${nodes.length} nodes need about ${needed} open files, but the limit is ${limit} (raise it with ulimit -n, or use fewer clients)`,
-        ]),
-    ...(network === "hosts" &&
-    readOptions(HOST_OPTIONS, loaded.options, []).hosts?.length !== nodes.length
-      ? [`its nodes run on remote hosts: add --hosts with ${nodes.length} names to kvtest run`]
-      : []),
-  ];
+  const problems: string[] = [];
+  if (needed > limit) {
+    problems.push(
+      `${concurrency} clients and ${nodes.length} nodes need about ${needed} open files, but the limit is ${limit} (raise it with ulimit -n, or use fewer clients)`,
+    );
+  }
+
+  if (network === "hosts") {
+    const { hosts } = readOptions(HOST_OPTIONS, loaded.options, []);
+    if (hosts?.length !== nodes.length) {
+      problems.push(
+        `its nodes run on remote hosts: add --hosts with ${nodes.length} names to kvtest run`,
+      );
+    }
+  }
+
   if (problems.length > 0) throw new UsageError(CANNOT_RUN, problems);
   return database.prepare?.((text) => say(escapeInvisible(hideSecrets(text))));
 }
 
-/** For many tests, so that none starts unless all can. @throws UsageError */
+/**
+ * Checks the resources of many tests, so that none starts unless all can.
+ * @throws UsageError with what is missing
+ */
 export async function requireResourcesOfAll(
   tests: readonly PlannedTest[],
   say: (text: string) => void,
@@ -78,8 +90,9 @@ function readFileLimit(): number {
 let machineObstacle: Promise<Obstacle | null> | undefined;
 
 /**
- * The network of a test that runs in this process, or "outside": it must move into a private
- * network first. Warns if it must do without one. `cannotMove`: why it cannot leave this process.
+ * Resolves with the network of a test that runs in this process, or with "outside" if the test must
+ * move into a private network first. Warns if it must do without one. `cannotMove` says why the
+ * test cannot leave this process.
  *
  * @throws UsageError if it requires namespaces and they are unavailable
  */
@@ -90,9 +103,12 @@ export async function chooseNetwork(
 ): Promise<NetworkKind | "outside"> {
   if (network !== undefined && network !== "namespaces") return network;
   if (HAS_PRIVATE_NETWORK) return "namespaces";
-  const ofMachine = await (machineObstacle ??= findObstacle());
+
+  machineObstacle ??= findObstacle();
+  const ofMachine = await machineObstacle;
   const obstacle = ofMachine ?? cannotMove;
   if (obstacle === null) return "outside";
+
   if (network === undefined) {
     const files =
       ofMachine === null || (await explainNoSandbox()) === null
@@ -103,6 +119,7 @@ export async function chooseNetwork(
     );
     return "links";
   }
+
   // Root can create the namespaces of the nodes from here.
   if (ofMachine === null && canMount()) return network;
   throw new UsageError(CANNOT_RUN, [

@@ -52,6 +52,8 @@ const OPTION_NAMES = [
  * process, which cannot receive functions: export such a test from a file, and pass
  * `{ database: "./file.ts" }`. Otherwise `warnings` says what was lost.
  *
+ * @param test the database, workload, faults and options
+ * @param options where the run directory goes, and how the run is followed or interrupted
  * @example
  * const result = await runTest({ database: reference({ mode: "raft" }), faults: [faults.partition()], timeLimit: "5s" });
  * expect(result).toBeValid(); // or result.verdict.status === "valid"
@@ -80,6 +82,7 @@ export async function runTest(
       `${String(test)}: expected an object, such as { database: "etcd" }`,
     ]);
   }
+
   const planned = "loaded" in test ? test : await loadAndPlan(test);
   if (options.out === null) {
     const { runInMemory } = await loadRunner();
@@ -88,6 +91,7 @@ export async function runTest(
       { allowVacuous: allowsVacuous(planned), informational: options.informational },
     );
   }
+
   const result = await keepProof(planned, options, (observer) =>
     runWithDirectory(planned, { ...options, observer }),
   );
@@ -105,6 +109,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
     pickTrial,
     ...rest
   } = options;
+
   const warnings: string[] = [];
   const observer: RunObserver = {
     ...completeObserver(given),
@@ -114,6 +119,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
       given?.warning?.(text);
     },
   };
+
   const earlierCommands = [...(options.earlierCommands ?? [])];
   // The parent process has already printed these notes.
   const note = HAS_PRIVATE_NETWORK ? () => undefined : observer.note;
@@ -122,6 +128,8 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
   const place = await collectCommands(earlierCommands, () =>
     chooseNetwork(planned.test, obstacle, observer.warning),
   );
+
+  // To get its private network, the test runs in a child process.
   if (place === "outside") {
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
     const job = { test: packTest(planned), options: { ...rest, out, command, earlierCommands } };
@@ -129,6 +137,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
     const result = (await worker.run(job, { signal, observer, pickTrial })) as RunResult;
     return { ...result, warnings };
   }
+
   const { run } = await loadRunner();
   const { hosts: names, via } = readOptions(HOST_OPTIONS, planned.loaded.options, []);
   const hosts =
@@ -142,6 +151,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         `${planned.test.nodes[i]} runs on ${host.name} (${host.address}), ${describeClock(host)}`,
       );
     }
+
     const spec = {
       ...planned.test,
       network: place,
@@ -150,7 +160,6 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
     const plan = createPlan(planned);
     const result = await run(
       { ...planned, test: spec, plan: pickTrial === undefined ? plan : sharePlan(plan, pickTrial) },
-      // The run cannot continue without one of its hosts.
       {
         ...rest,
         out,
@@ -162,12 +171,13 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         earlierCommands,
         // A cluster that shares its trials takes none before it is ready, so it needs no verdict.
         cancelStart: pickTrial === undefined ? undefined : signal,
+        // The run cannot continue without one of its hosts.
         signal: AbortSignal.any([signal, ...(hosts ?? []).map(({ lost }) => lost)]),
       },
     );
     return { ...result, warnings };
   } finally {
-    // After an early error there is no cluster that closes them.
+    // After an early error there is no cluster that closes the hosts.
     await Promise.all((hosts ?? []).map((host) => host.close()));
   }
 }
@@ -208,7 +218,7 @@ function formatRerun(planned: PlannedTest): string | undefined {
   return `${SEED_VARIABLE}=${planned.test.seed} ${words.map(quoteArgument).join(" ")}`;
 }
 
-/** The run adds its directory. */
+/** The beginning of the command that repeats a run. The run adds its directory. */
 export function formatLikeCommand({ test, loaded: { origin, options } }: PlannedTest): string {
   const file = typeof origin?.database === "string" ? origin.database : undefined;
   const { dbBin, dbImage, hosts, via } = options;

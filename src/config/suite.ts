@@ -26,7 +26,7 @@ export type SuiteOptions = Omit<Test, "database" | "expect" | "checkers">;
 /** One test of a suite. */
 export interface TestDefinition {
   readonly name: string;
-  /** Override the options of the suite. */
+  /** These options override those of the suite. */
   readonly run?: SuiteOptions;
   /**
    * Claims (linearizable, fresh, converges, ...) and limits ("p99 < 50ms during partition").
@@ -39,7 +39,9 @@ export interface TestDefinition {
   readonly runs?: number;
   /** Replaces the database of the suite. */
   readonly database?: SuiteDefinition["database"];
+  /** Replaces `unknown` of the suite. */
   readonly unknown?: UnknownPolicy;
+  /** Replaces `retries` of the suite. */
   readonly retries?: number;
 }
 
@@ -74,7 +76,7 @@ export const defineConfig = (suite: SuiteDefinition): SuiteDefinition => suite;
 export interface SuiteTest {
   readonly name: string;
   readonly planned: PlannedTest;
-  /** What it claims, and its limits. */
+  /** The claims and limits of the test. */
   readonly expect: readonly string[];
   readonly expected: "valid" | "invalid";
   readonly unknown: UnknownPolicy;
@@ -82,12 +84,12 @@ export interface SuiteTest {
   readonly runs: number;
   /** Whether the suite sets the seed. Otherwise each retry uses another one. */
   readonly isSeeded: boolean;
-  /** Where it is defined; null for a suite in TypeScript or JavaScript. */
+  /** The line at which the test is defined, or null for a suite in TypeScript or JavaScript. */
   readonly line: number | null;
 }
 
 export interface Suite {
-  /** As the user named it. */
+  /** The file of the suite, as the user named it. */
   readonly file: string;
   readonly tests: readonly SuiteTest[];
 }
@@ -126,18 +128,20 @@ const suiteSchema = z.strictObject({
 const SEEDS_APART = 1009;
 
 /**
- * `given`: a file, or a directory to search. Default: the current directory. `seed`: for tests
- * without one. Code in the file is executed.
+ * Reads a suite and plans its tests. `given` is a file, or a directory to search, by default the
+ * current one. Tests without a seed get one that derives from `seed`. Code in the file is executed.
  * @throws UsageError with all problems
  */
 export async function loadSuite(given: string | undefined, seed: number): Promise<Suite> {
   const { file, tests, problems, report } = await readSuite(given);
   const planned = tests.flatMap(({ loaded, ...test }, i): SuiteTest | [] => {
-    const plan = loaded && planTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
-    for (const problem of plan?.ok === false ? plan.problems : []) {
-      report(["tests", i, "run"], problem);
+    if (loaded === null) return [];
+
+    const plan = planTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
+    if (!plan.ok) {
+      for (const problem of plan.problems) report(["tests", i, "run"], problem);
+      return [];
     }
-    if (plan?.ok !== true) return [];
     return {
       ...test,
       planned: plan.value,
@@ -149,13 +153,17 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
   return { file, tests: planned };
 }
 
-/** The code that a test of this or another process was loaded from. @throws UsageError */
+/**
+ * Loads the code that a test of this or another process was loaded from.
+ * @throws UsageError if that is no longer possible
+ */
 export async function loadOrigin({ database, cwd, test }: Origin): Promise<LoadedTest> {
   if (test === undefined) {
     const loaded = await loadDatabase(database, cwd);
     if (loaded.ok) return loaded.value;
     throw new UsageError("invalid database:", loaded.problems);
   }
+
   const { file, tests, problems } = await readSuite(String(database));
   const loaded = tests[test]?.loaded;
   if (loaded === undefined || loaded === null) {
@@ -164,6 +172,7 @@ export async function loadOrigin({ database, cwd, test }: Origin): Promise<Loade
   return loaded;
 }
 
+/** Reads a suite and loads its tests, without planning them. `report` adds to its `problems`. */
 async function readSuite(given = ".") {
   const file = findSuiteFile(given);
   if (file === null) {
@@ -172,33 +181,32 @@ async function readSuite(given = ".") {
       "to write one for your store, run: npx kvtest init",
     ]);
   }
+
   const read = await readConfigFile(file);
   if ("problems" in read) throw new UsageError(`invalid suite ${file}:`, read.problems);
+
   const problems: string[] = [];
   // A file that exports one test is a suite too.
   const isOneTest = isSingleTest(read.data);
   const report: Report = (written, message) => {
     // The test that a suite without tests implies has no place in the file.
-    const path =
-      written[0] === "tests" && !isOneTest && !Object.hasOwn(Object(read.data), "tests")
-        ? written.slice(2)
-        : written;
+    const isImplied =
+      written[0] === "tests" && !isOneTest && !Object.hasOwn(Object(read.data), "tests");
+    const path = isImplied ? written.slice(2) : written;
     const line = read.lineOf(path.filter((part) => typeof part !== "symbol"));
-    const place = path
-      .map((part, i) =>
-        typeof part === "number" ? `[${part}]` : `${i === 0 ? "" : "."}${String(part)}`,
-      )
-      .join("");
-    problems.push(
-      `${line === null ? "" : `line ${line}: `}${place === "" ? "" : `${place}: `}${message}`,
-    );
+    const field = formatPath(path);
+    const linePrefix = line === null ? "" : `line ${line}: `;
+    const fieldPrefix = field === "" ? "" : `${field}: `;
+    problems.push(linePrefix + fieldPrefix + message);
   };
+
   const parsed = suiteSchema.safeParse(
     isOneTest
       ? { tests: [{ name: basename(file, extname(file)), database: read.data }] }
       : read.data,
   );
   for (const { path, message } of parsed.error?.issues ?? []) report(path, message);
+
   const cwd = resolve(dirname(file));
   const load = async (
     database: unknown,
@@ -206,23 +214,27 @@ async function readSuite(given = ".") {
   ): Promise<LoadedTest | null> => {
     const loaded = await loadDatabase(database, cwd, { locate: locateIn(file, read, path) });
     for (const problem of loaded.ok ? [] : loaded.problems) {
-      // Those of a definition begin with their field.
+      // The problems of a definition begin with their field.
       const [, field, message = problem] =
         typeof database === "object" ? (/^([\w.-]+): (.*)$/s.exec(problem) ?? []) : [];
       report([...path, ...(field?.split(".") ?? [])], message);
     }
     return loaded.ok ? loaded.value : null;
   };
+
   if (!parsed.success) {
+    // The problems of the database are reported together with those of the suite.
     const { database } = z.object({ database: shared.database }).safeParse(read.data).data ?? {};
     if (database !== undefined) await load(database, ["database"]);
     throw new UsageError(`invalid suite ${file}:`, problems);
   }
+
   const suite = parsed.data;
   const common = {
     loaded: await load(suite.database ?? REFERENCE, ["database"]),
     parts: readRun(suite.run, ["run"], report),
   };
+
   const listed: NonNullable<typeof suite.tests> = suite.tests ?? [implyTest(common.parts.options)];
   const tests = [];
   for (const [i, test] of listed.entries()) {
@@ -240,6 +252,7 @@ async function readSuite(given = ".") {
         `duplicate name ${JSON.stringify(name)} (already used by tests[${first}])`,
       );
     }
+
     const base =
       test.database === undefined
         ? common.loaded
@@ -272,7 +285,16 @@ async function readSuite(given = ".") {
   return { file, tests, problems, report };
 }
 
-/** The test of a suite that lists none. `options`: those of the suite. */
+/** Formats a path like `tests[0].run`. */
+function formatPath(path: Path): string {
+  const parts = path.map((part, i) => {
+    if (typeof part === "number") return `[${part}]`;
+    return i === 0 ? String(part) : `.${String(part)}`;
+  });
+  return parts.join("");
+}
+
+/** The test of a suite that lists none, given the options of the suite. */
 export const implyTest = (options: Given) =>
   PLAN_OPTIONS.some((name) => options[name] !== undefined)
     ? { name: "the test" }
@@ -292,6 +314,7 @@ const MISPLACED: ReadonlyMap<string, string> = new Map([
 
 function readRun(run: Given = {}, path: Path, report: Report): TestParts {
   for (const [name, place] of MISPLACED) if (name in run) report([...path, name], place);
+
   const problems: string[] = [];
   const parts = splitTest(omit(run, [...MISPLACED.keys()]), problems);
   for (const problem of problems) {
@@ -311,13 +334,12 @@ function readExpectations(
   if (expect.length === 0) report(path, "expected at least one claim or limit");
   const found = [expect].flat().flatMap((written, i) => {
     const one = parseExpectation(written);
-    if (one.kind !== "problem") {
-      return one.kind === "limit" && one.metric === "converges within"
-        ? ["converges", one.text]
-        : one.text;
+    if (one.kind === "problem") {
+      report(typeof expect === "string" ? path : [...path, i], one.problem);
+      return [];
     }
-    report(typeof expect === "string" ? path : [...path, i], one.problem);
-    return [];
+    const impliesConvergence = one.kind === "limit" && one.metric === "converges within";
+    return impliesConvergence ? ["converges", one.text] : one.text;
   });
   return [...new Set(found)];
 }

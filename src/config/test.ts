@@ -26,7 +26,7 @@ type Kebab<Name> = Name extends `${infer First}${infer Rest}`
   ? `${First extends Lowercase<First> ? First : `-${Lowercase<First>}`}${Kebab<Rest>}`
   : "";
 
-/** Of kvtest, or of Maelstrom for nodes that were written for it. */
+/** A workload of kvtest, or one of Maelstrom for nodes that were written for it. */
 type WorkloadName = Kebab<keyof typeof workloads> | MaelstromWorkloadName;
 /**
  * A database that kvtest knows, a program that was written for Maelstrom, or a file with a
@@ -65,7 +65,7 @@ export interface Test<F extends string = string>
    * `nemesis` then brings your own faults.
    */
   readonly faults?: string | readonly (DrawnKind | FaultSource)[];
-  /** Must find the history valid, in addition to what is expected. */
+  /** Checkers of your own. They must find the history valid, in addition to what is expected. */
   readonly checkers?: readonly Checker[];
 }
 
@@ -145,7 +145,7 @@ const ownParts = z.object({
 
 /** What a test has besides its database: its code, and its options as plain data. */
 export interface TestParts {
-  /** Absent: a workload of kvtest or of the database, which the options name. */
+  /** The user's own workload. Without one, the options name one of kvtest or of the database. */
   readonly workload?: Workload;
   readonly faults: readonly CustomFault[];
   readonly checkers: readonly Checker[];
@@ -166,11 +166,13 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
       return { faults: [], checkers: [], options: {} };
     }
   }
+
   const script = typeof given === "string" ? given : undefined;
   const kinds = [nemesis ?? [], typeof given === "string" ? [] : (given ?? [])].flat();
   const faults = kinds.filter((kind) => typeof kind === "object" && "inject" in kind);
   const call = findPresetCall(workload);
   const own = typeof workload === "object" && call === undefined ? workload : undefined;
+
   const issues =
     ownParts.safeParse({ workload: own, nemesis: faults, checkers: added }).error?.issues ?? [];
   problems.push(...issues.map(({ path, message }) => `${path.join(".")}: ${message}`));
@@ -180,17 +182,10 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
       problems.push(`${what}: two have the same name`);
     }
   }
-  const settings = new Map<string, unknown>();
-  for (const kind of kinds) {
-    for (const [key, value] of Object.entries(
-      (typeof kind === "object" && "set" in kind && kind.set) || {},
-    )) {
-      if (settings.has(key) && formatValue(settings.get(key)) !== formatValue(value)) {
-        problems.push(`nemesis: ${key} has different values (expected one)`);
-      }
-      settings.set(key, value);
-    }
-  }
+
+  const workloadSettings = Object.entries(call?.given ?? {}).map(
+    ([key, value]) => [WORKLOAD_PREFIX + toKebabCase(key), value] as const,
+  );
   const fromValues = {
     workload: call?.name ?? (own === undefined ? workload : undefined),
     faults: script,
@@ -198,16 +193,9 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
     ...(kinds.length > (script === undefined ? 0 : faults.length) && {
       nemesis: kinds.map((kind) => (typeof kind === "string" ? kind : kind.name)),
     }),
-    set: Object.assign(
-      Object.fromEntries(
-        Object.entries(call?.given ?? {}).map(([key, value]) => [
-          WORKLOAD_PREFIX + toKebabCase(key),
-          value,
-        ]),
-      ),
-      Object.fromEntries(settings),
-    ),
+    set: { ...Object.fromEntries(workloadSettings), ...collectFaultSettings(kinds, problems) },
   };
+
   const options = normalizeOptions(rest, (problem) => problems.push(problem));
   return {
     workload: own,
@@ -219,4 +207,23 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
       set: mergeOptions({ set: fromValues.set }, { set: options.set }).set,
     },
   };
+}
+
+/** Joins the settings that presets of faults were called with. */
+function collectFaultSettings(
+  kinds: readonly (string | FaultSource)[],
+  problems: string[],
+): { readonly [name: string]: unknown } {
+  const settings = new Map<string, unknown>();
+  for (const kind of kinds) {
+    if (typeof kind !== "object" || !("set" in kind)) continue;
+
+    for (const [key, value] of Object.entries(kind.set || {})) {
+      if (settings.has(key) && formatValue(settings.get(key)) !== formatValue(value)) {
+        problems.push(`nemesis: ${key} has different values (expected one)`);
+      }
+      settings.set(key, value);
+    }
+  }
+  return Object.fromEntries(settings);
 }

@@ -25,16 +25,18 @@ export type Controls = Pick<RunTestOptions, "signal" | "observer" | "pickTrial">
 
 export interface WorkerJob {
   readonly test: PortableTest;
-  /** Null: it is simulated in memory. */
+  /** The options of the run, or null if it is simulated in memory. */
   readonly options: Omit<RunTestOptions, keyof Controls> | null;
-  /** What is computed from the run and returned. Absent: the result of `runTest` is returned. */
+  /** What is computed from the run and returned. Default: the result of `runTest`. */
   readonly evaluation?: string;
   /**
    * Whether the run takes over the cluster of the job before, and leaves it running unless it finds
    * something. Default: no.
    */
   readonly keepsCluster?: boolean;
-  /** Whether that cluster is replaced first. The worker, which is slow to start, stays. Default: no. */
+  /**
+   * Whether that cluster is replaced first. The worker, which is slow to start, stays. Default: no.
+   */
   readonly needsNewCluster?: boolean;
 }
 
@@ -63,8 +65,8 @@ type LastMessage =
 
 interface WorkerOptions {
   /**
-   * With the environment that finds the programs of the database there. Null: it stays in the
-   * network of this process.
+   * The environment that finds the programs of the database in the worker's private network. If it
+   * is null, the worker stays in the network of this process.
    */
   readonly privateNetwork: PreparedPrograms["env"] | null;
   /** What becomes of the output of the user's code. */
@@ -74,12 +76,12 @@ interface WorkerOptions {
 }
 
 /**
- * It takes another job after a simulation, or if it keeps a cluster. Otherwise it ends, and with it
- * whatever a client has left open.
+ * A process that runs tests. It takes another job after a simulation, or if it keeps a cluster.
+ * Otherwise it ends, and with it whatever a client has left open.
  */
 export class TestWorker {
   readonly child: ChildProcess;
-  /** Resolves with why it has ended. */
+  /** Resolves with the reason why the process has ended. */
   readonly ended: Promise<string>;
 
   constructor({ privateNetwork, output, label = "" }: WorkerOptions) {
@@ -111,11 +113,14 @@ export class TestWorker {
     this.#send({ kind: "job", job, picksTrials: pickTrial !== undefined });
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
+
     const last = await new Promise<LastMessage | string>((resolve) => {
       this.child.on("message", (message: MessageFromWorker) => {
-        if (message.kind === "event") Reflect.apply(observer[message.name], observer, message.args);
-        else if (message.kind !== "pick") resolve(message);
-        else {
+        if (message.kind === "event") {
+          Reflect.apply(observer[message.name], observer, message.args);
+        } else if (message.kind !== "pick") {
+          resolve(message);
+        } else {
           void pickTrial?.(message.trials).then((index) => this.#send({ kind: "picked", index }));
         }
       });
@@ -123,6 +128,7 @@ export class TestWorker {
     });
     signal?.removeEventListener("abort", abort);
     this.child.removeAllListeners("message");
+
     if (typeof last === "string") {
       throw new Error(`the process of the run ended without a result (${last})`);
     }
@@ -139,7 +145,7 @@ export class TestWorker {
     await this.ended;
   }
 
-  /** A process that has ended reports that itself. */
+  /** Ignores errors of sending, because `ended` reports a process that has ended. */
   #send(message: MessageToWorker): void {
     this.child.send(message, () => undefined);
   }
