@@ -11,13 +11,16 @@ import type { PartitionShape } from "./schedule/grudge.js";
 import type { FaultLimits, FaultSupport } from "./fault-support.js";
 import type { InjectionResult, NodeName, NodeSelector, System, Target } from "./system.js";
 
-/** Method syntax, so that the record of one kind is assignable to `FaultDefinition`. */
+/**
+ * One kind of fault. Its functions have method syntax, so that the record of one kind is assignable
+ * to `FaultDefinition`.
+ */
 export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
   /** The schemas of the fields of the fault besides `f`. */
   readonly fields: F;
   /** Why the system does not support the kind, even with its default options; null if it does. */
   findMissingCapability(system: System): string | null;
-  /** Why the system does not support these options. Absent: it supports all. */
+  /** Why the system does not support these options. Without this method, it supports all. */
   findUnsupportedOption?(limits: FaultLimits, fault: Values<F>): string | null;
   /** What the parameters of drawn faults are limited to, because the system supports only this. */
   limitParams?(support: FaultSupport): FaultParams;
@@ -43,25 +46,26 @@ export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
 
   /** The settings that `draw` uses. */
   readonly params?: readonly Param[];
-  /** Draws whom a fault hits, and how hard. Absent: faults of this kind are not drawn. */
+  /** Draws whom a fault hits, and how hard. A kind without this method is not drawn. */
   draw?(context: DrawContext): Values<F>;
   /**
-   * Draws the fields with which a fault hits this client instead of nodes. Absent: drawn faults
-   * never do.
+   * Draws the fields with which a fault hits this client instead of nodes. Without this method,
+   * drawn faults never hit a client.
    */
   aimAtClient?(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Partial<Values<F>>;
   /** Faults of this kind take their nodes down. */
   readonly stopsNodes?: true;
 
   inject(context: InjectionContext, fault: Values<F>, begin: Begin): Promise<InjectionResult>;
-  /** `whom`: the nodes or the number of links. */
+  /** Describes a fault for people. `whom` names the nodes, or the number of links. */
   describe(fault: Values<F>, whom: string): string;
 }
 
 export interface StatementOptions {
   readonly nodes: readonly NodeName[];
-  /** For targets that are drawn: a shape, `one`, `minority`, `majority`. */
+  /** The seed for targets that are drawn: a shape, `one`, `minority` or `majority`. */
   readonly seed: number;
+  /** The number of the statement, so that each one has draws of its own. */
   readonly index: number;
 }
 
@@ -69,8 +73,9 @@ export interface StatementOptions {
 export interface DrawContext extends Draws {
   /** The kind of the fault, or the name of a user's fault. */
   readonly name: string;
-  /** The seed of the run, and the number of this draw in it. */
+  /** The seed of the run. */
   readonly seed: number;
+  /** The number of this draw in the run. */
   readonly turn: number;
   /** How long the fault will last. */
   readonly forMs: number;
@@ -94,25 +99,34 @@ export interface DrawContext extends Draws {
   readonly hub?: NodeName;
 }
 
-/** For kinds that call methods of nodes: method -> what it does, as in "no way to kill a node". */
+/**
+ * Creates `findMissingCapability` for a kind that calls methods of nodes. `methods` says what each
+ * of them does, as in "no way to kill a node".
+ */
 export const needNodeMethods =
   (methods: { readonly [method in keyof Target]?: string }) =>
   ({ targets }: System): string | null => {
-    const names = Object.keys(methods) as (keyof Target)[]; // see its type
+    // The type of `methods` allows no other keys.
+    const names = Object.keys(methods) as (keyof Target)[];
     const missing = names.find((name) => targets.some((target) => target[name] === undefined));
     return missing === undefined ? null : `no way to ${methods[missing]} a node`;
   };
 
-/** `supported`: undefined if all values are. `why`: the reason why this one is not. */
-export const explainUnsupportedValue = (
+/**
+ * Returns null if `value` is among the `supported` ones, which are undefined if all are. `why` is
+ * added to the explanation as its reason.
+ */
+export function explainUnsupportedValue(
   what: string,
   value: string,
   supported: readonly string[] | undefined,
   why?: string,
-): string | null =>
-  supported === undefined || supported.includes(value)
-    ? null
-    : `unsupported ${what}: ${value} (supported: ${supported.join(", ") || "none"})${why === undefined ? "" : ` (${why})`}`;
+): string | null {
+  if (supported === undefined || supported.includes(value)) return null;
 
-/** 0..1 -> `12.5 %`. */
+  const reason = why === undefined ? "" : ` (${why})`;
+  return `unsupported ${what}: ${value} (supported: ${supported.join(", ") || "none"})${reason}`;
+}
+
+/** Formats a share from 0 to 1, such as 0.125 as `12.5 %`. */
 export const formatShare = (share: number): string => `${Number((100 * share).toFixed(1))} %`;

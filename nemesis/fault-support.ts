@@ -14,16 +14,16 @@ import type {
 /** Limits on the options of faults. An absent list allows every value, unless it says otherwise. */
 export interface FaultLimits {
   readonly hasLeader: boolean;
-  /** Absent: only "drop". */
+  /** Without this list, only "drop" is supported. */
   readonly cutModes?: readonly CutMode[];
   readonly distributions?: readonly Distribution[];
   readonly packetEffects?: readonly (keyof PacketEffects)[];
-  /** False: what clients send cannot be delayed or limited. */
+  /** If this is false, what clients send cannot be delayed or limited. */
   readonly shapesClients?: boolean;
   readonly signals?: readonly Signal[];
   readonly diskFailures?: readonly DiskFailure["kind"][];
   readonly damages?: readonly Damage["kind"][];
-  /** The names of the user's faults. Absent: there are none. */
+  /** The names of the user's faults. Default: none. */
   readonly own?: readonly string[];
   /** Why a disk failure or a damage is missing from its list. */
   readonly optionReasons?: { readonly [kind in DiskFailure["kind"] | Damage["kind"]]?: string };
@@ -36,7 +36,7 @@ export interface FaultSupport extends FaultLimits {
    * options.
    */
   readonly kinds: readonly FaultKind[];
-  /** The kinds that can hit a single client. Absent: none. */
+  /** The kinds that can hit a single client. Default: none. */
   readonly clientKinds?: readonly FaultKind[];
   /** Why a kind is missing. Without an entry, a general reason is given. */
   readonly reasons?: { readonly [kind in FaultKind]?: string };
@@ -60,7 +60,7 @@ export function describeLimits(system: System): FaultLimits {
   };
 }
 
-/** Undefined stands for all values. */
+/** The values that all lists have. A list that is undefined stands for all values. */
 const intersect = <T>(lists: readonly (readonly T[] | undefined)[]): readonly T[] | undefined =>
   lists
     .find((list) => list !== undefined)

@@ -63,7 +63,7 @@ type Fields = { readonly [kind in FaultKind]: (typeof DEFINITIONS)[kind]["fields
 /** A fault as plain data: `f` is its kind, which determines the other fields. */
 export type Fault = { [kind in FaultKind]: { readonly f: kind } & Values<Fields[kind]> }[FaultKind];
 
-/** Its kind, or the name of a user's fault. */
+/** The kind of a fault, or its name if it is a user's. */
 export const nameFault = (fault: Fault): string => ("name" in fault ? fault.name : fault.f);
 
 /** The single clients that a fault hits. */

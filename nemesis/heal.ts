@@ -24,14 +24,19 @@ export interface HealResult {
  * successful entries as done. Idempotent. Killed nodes stay down, because only their owner knows
  * how to start them.
  *
- * Returns null while the process that wrote the journal is still running: it undoes its own faults.
+ * @param file the journal that `openUndoJournal` has written
+ * @returns null while the process that wrote the journal is still running, because that undoes its
+ * own faults
+ * @throws if the file cannot be read, or is no journal
  */
 export async function heal(file: string): Promise<HealResult | null> {
   const { owner, open } = readUndoJournal(file);
   if (owner !== null && owner.pid !== process.pid && (await isAlive(owner))) return null;
+
   const done: string[] = [];
   const broken: string[] = [];
   if (open.length === 0) return { done, broken };
+
   const journal = await openUndoJournal(file);
   try {
     for (const { n, undo } of [...open].reverse()) {
@@ -93,15 +98,20 @@ async function forEachAlive(
     if (await isAlive(process)) await act(process);
     else gone += 1;
   }
-  return gone === 0 ? "" : `: ${gone === processes.length ? "gone" : `${gone} of them gone`}`;
+  if (gone === 0) return "";
+  return gone === processes.length ? ": gone" : `: ${gone} of them gone`;
 }
+
+/** How long a signal may take to show in the state of a process. */
+const SIGNAL_MAX_MS = 2_000;
 
 /** Continues the whole group: a child forked between listing and SIGSTOP was stopped too. */
 async function continueGroup({ pid, startTicks }: ProcessId): Promise<void> {
   const pgid = (await readProcess(pid))?.pgid ?? 0;
   process.kill(pid, "SIGCONT");
   if (pgid > 1) process.kill(-pgid, "SIGCONT");
-  const runs = await poll(2_000, async () => {
+
+  const runs = await poll(SIGNAL_MAX_MS, async () => {
     const now = await readProcess(pid);
     return now === null || now.startTicks !== startTicks || !"Tt".includes(now.state) ? true : null;
   });
@@ -117,12 +127,12 @@ async function isPidInUse(pid: number): Promise<boolean> {
 async function killProcess(target: ProcessId): Promise<void> {
   const leads = (await readProcess(target.pid))?.pgid === target.pid;
   process.kill(leads ? -target.pid : target.pid, "SIGKILL");
-  if ((await poll(2_000, async () => ((await isAlive(target)) ? null : true))) === null) {
-    throw new Error(`process ${target.pid} is still running`);
-  }
+
+  const isGone = await poll(SIGNAL_MAX_MS, async () => ((await isAlive(target)) ? null : true));
+  if (isGone === null) throw new Error(`process ${target.pid} is still running`);
 }
 
-/** Returns false if there are none. */
+/** Removes the packet filters of kvtest. Resolves with false if there are none. */
 async function removeFilters(): Promise<boolean> {
   const nft = findExecutable("nft") ?? "nft";
   const tables = await runSystemTool(nft, ["list", "tables"]);

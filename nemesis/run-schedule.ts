@@ -16,10 +16,14 @@ import { REAL_TIME, type Time } from "./time.js";
 import { errorMessage } from "../checker/base/text.js";
 
 /**
- * Each fault has a begin and an end event. `value` at begin: what is actually done, with `after` if
- * it followed its event; at end: `{ effective, evidence }`, plus `errors` if the undo failed. A
- * fault that stops nodes, or a custom one, begins before it acts. `nothing` says why a fault was
- * not done: at begin, or at end if that turned out later, as for damage that finds no file.
+ * Each fault has a begin and an end event. A fault that stops nodes, or a custom one, begins before
+ * it acts.
+ *
+ * The `value` of a begin event says what is actually done, and has `after` if the fault followed
+ * its event. That of an end event is `{ effective, evidence }`, plus `errors` if the undo failed.
+ *
+ * `nothing` in the value says why a fault was not done. It is in the begin event, or in the end
+ * event if that turned out later, as for damage that finds no file.
  */
 export interface ScheduleEvent {
   /** Id of the scheduled fault. */
@@ -79,7 +83,7 @@ export interface ScheduleResult {
   readonly outcomes: readonly FaultOutcome[];
   /** Every failed undo, even if a later attempt succeeded. */
   readonly errors: readonly string[];
-  /** What could not be reverted. Empty: the system is back to normal. */
+  /** What could not be reverted. If it is empty, the system is back to normal. */
   readonly broken: readonly string[];
 }
 
@@ -105,6 +109,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   const errors: string[] = [];
   const thrown: unknown[] = [];
 
+  // An error of a callback ends the schedule, and is thrown when everything is reverted.
   const guard = <T>(callback: () => T): T | undefined => {
     try {
       return callback();
@@ -121,7 +126,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     for (const waiting of waitingForWrite) waiting.abort();
   });
 
-  /** False if no write was acknowledged in time. */
+  /** Resolves with false if no write was acknowledged in time. */
   const waitForWrite = async (untilMs: number): Promise<boolean> => {
     const written = new AbortController();
     waitingForWrite.add(written);
@@ -130,6 +135,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     return written.signal.aborted;
   };
 
+  // The controller of each removal of a member is aborted when that fault is over.
   const removals = new Map(
     schedule
       .filter(({ fault }) => fault.f === "remove")
@@ -150,14 +156,8 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     return null;
   };
 
-  const run = async ({
-    id,
-    atMs,
-    forMs,
-    after,
-    withinMs,
-    fault,
-  }: TimedFault): Promise<FaultOutcome> => {
+  const run = async (timed: TimedFault): Promise<FaultOutcome> => {
+    const { id, atMs, forMs, after, withinMs, fault } = timed;
     const f = nameFault(fault);
     const notBegun = (evidence: string): FaultOutcome => ({
       id,
@@ -166,6 +166,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       effective: false,
       evidence,
     });
+
     let hasBegun = false;
     let hasFollowed = false;
     const describeBegin = (value: FaultDetails): ScheduleEvent => ({
@@ -178,6 +179,8 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       if (!hasBegun) emit(describeBegin(value));
       hasBegun = true;
     };
+
+    // Gives a fault that cannot be injected its two events.
     const reject = (why: string, mayHaveChanged = false): FaultOutcome => {
       const isLate = hasBegun && !mayHaveChanged;
       begin({ nothing: why });
@@ -189,6 +192,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       });
       return notBegun(why);
     };
+
     if (!(await sleepUntil(startMs + atMs, ended, time))) {
       return notBegun("the run ended before the fault began");
     }
@@ -198,6 +202,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
         return reject(`skipped: the change of members ${overdue} has not ended`);
       }
     }
+
     if (after !== undefined) {
       const { isReported, what, missed } = {
         election: {
@@ -218,15 +223,18 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
         : waitForNewLeader(system, untilMs, ended, time));
       if (ended.aborted) return notBegun(`${missed} before the run ended`);
     }
+
     const beganMs = after === undefined || withinMs !== undefined ? startMs + atMs : time.nowMs();
     const injected = await injector.inject(fault, begin);
     if (injected.kind !== "done") {
       if (injected.kind === "failed") errors.push(`${id} ${f}: ${injected.why}`);
       return reject(`${injected.kind}: ${injected.why}`, injected.kind === "failed");
     }
+
     begin(injected.value);
     const onRevert = guard(() => options.onHold?.(describeBegin(injected.value)));
     await sleepUntil(beganMs + forMs, ended, time);
+
     guard(() => onRevert?.());
     const failed = await injected.undo().then(
       () => [],

@@ -5,7 +5,7 @@
 
 import type { JsonObject } from "../checker/base/json.js";
 
-/** Such as n1. */
+/** The name of a node, such as n1. */
 export type NodeName = string;
 
 /**
@@ -45,9 +45,12 @@ export const CUT_MODES = ["drop", "reset"] as const;
 export type CutMode = (typeof CUT_MODES)[number];
 
 /**
- * Distribution of the delay of a chunk of bytes, in ms. constant: `latencyMs`. uniform: `latencyMs`
- * ± `jitterMs`. normal: mean `latencyMs`, standard deviation `jitterMs`, never below 0.
- * exponential, pareto (Lomax, shape 3): `latencyMs` plus a long-tailed part with mean `jitterMs`.
+ * The distribution of the delay of a chunk of bytes, in ms:
+ *
+ * - constant: `latencyMs`.
+ * - uniform: `latencyMs` ± `jitterMs`.
+ * - normal: mean `latencyMs`, standard deviation `jitterMs`, never below 0.
+ * - exponential, pareto (Lomax, shape 3): `latencyMs` plus a long-tailed part with mean `jitterMs`.
  */
 export const DISTRIBUTIONS = ["constant", "uniform", "normal", "exponential", "pareto"] as const;
 export type Distribution = (typeof DISTRIBUTIONS)[number];
@@ -123,7 +126,7 @@ export interface ClockSetting {
 }
 
 export interface DamageResult {
-  /** What was damaged: file, position, bytes. Null: there was nothing to damage. */
+  /** The file, position and bytes that were damaged, or null if there was nothing to damage. */
   readonly description: string | null;
   /** Restores the original files. The node must be down. Idempotent. */
   readonly restore: () => Promise<void>;
@@ -189,8 +192,8 @@ export interface BypassWatch {
   /** Idempotent. */
   stop(): void;
   /**
-   * Why the nodes were not separated so far, or why that cannot be confirmed; null: they were.
-   * Never rejects.
+   * Resolves with why the nodes were not separated so far, or why that cannot be confirmed, and
+   * with null if they were. Never rejects.
    */
   explain(): Promise<string | null>;
 }
@@ -218,8 +221,8 @@ export interface System {
   /** Current members as reported by the system. */
   members?(): Promise<readonly NodeName[]>;
   /**
-   * Runs maintenance such as compaction on this node. Resolves to what it did; null: there was
-   * nothing to do.
+   * Runs maintenance such as compaction on this node. Resolves to what it did, or to null if there
+   * was nothing to do.
    */
   maintain?(node: NodeName): Promise<string | null>;
   /** Makes this node the leader through the system's own interface; resolves when it leads. */
@@ -238,7 +241,7 @@ export interface FaultEvidence {
    * that. Default: false.
    */
   readonly bypassed?: boolean;
-  /** It could not be undone, so the run had no time without it. */
+  /** The fault could not be undone, so the run had no time without it. */
   readonly stuck?: boolean;
 }
 
@@ -273,7 +276,8 @@ export type InjectionResult =
 export interface CustomFault {
   readonly name: string;
   /**
-   * `addressOf`: where a node listens, past any partition. `system`: what the other faults act on.
+   * Injects the fault into `nodes`. `addressOf` returns where a node listens, past any partition.
+   * `system` is what the other faults act on.
    */
   inject(context: {
     readonly nodes: readonly NodeName[];

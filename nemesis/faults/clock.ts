@@ -22,7 +22,7 @@ const DISTANCE = numberParam("clock.offset", [10, 300_000], { min: 1, unit: "ms"
 const PERIOD = numberParam("clock.period", [5, 500], { min: 1, unit: "ms" });
 const RATE = numberParam("clock.rate", [0.5, 2], { min: 0.001, max: 1000, digits: 4 });
 
-/** Ahead or, if it is negative, behind. */
+/** How far the clock is ahead. If it is negative, the clock is behind. */
 const offsetMs = z.number("a number of ms");
 
 const fields = {
@@ -82,6 +82,7 @@ async function setClocks(
 ): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainMissing(target, "setClock"));
   if ("why" in selected) return selected;
+
   const { targets } = selected;
   const clocks = targets.map((target) =>
     context.sharedFault<ClockSetting>(`clock of ${target.name}`, async (value) =>
@@ -90,15 +91,18 @@ async function setClocks(
   );
   const setting =
     skew.kind === "rate" ? { offsetMs: 0, rate: skew.rate } : { offsetMs: skew.offsetMs, rate: 1 };
+
   const startMs = Date.now();
   const applied = await context.apply(clocks, setting);
   const readOffsets = () => Promise.all(targets.map(readOffset));
   const observed = await readOffsets();
   if (skew.kind === "strobe") applied.flap({ onMs: skew.periodMs, offMs: skew.periodMs });
-  /** The offset of a clock with another rate grows, so it is read late. */
+
+  // The offset of a clock with another rate grows, so it is read late.
   const readDuring = async () => (skew.kind === "rate" ? readOffsets() : observed);
   let during: Offsets | null = null;
   let after: Offsets = [];
+
   return {
     kind: "done",
     value: { ...describeTargets(selected), skew },
@@ -128,7 +132,7 @@ interface Offset {
 }
 type Offsets = readonly (Offset | null)[];
 
-/** Null if the clock cannot be read. */
+/** Resolves with null if the clock cannot be read. */
 async function readOffset(target: Target): Promise<Offset | null> {
   const read = target.readClock?.bind(target);
   if (read === undefined) return null;
@@ -148,8 +152,8 @@ async function readOffset(target: Target): Promise<Offset | null> {
 }
 
 /**
- * Accepted difference between the requested and the measured clock offset, beside the duration of
- * the measurement.
+ * The measured offset of a clock may differ from the requested one by this share of it, plus
+ * `CLOCK_SLACK_MS` and the duration of the measurement.
  */
 const CLOCK_SHARE = 0.2;
 const CLOCK_SLACK_MS = 30;
@@ -170,14 +174,17 @@ function proveSkew(what: {
         description: `${name} does not report its clock, so there is no evidence`,
       };
     }
+
     const wantedMs =
       skew.kind === "rate" ? (skew.rate - 1) * (offset.atMs - startMs) : skew.offsetMs;
     const slackMs = CLOCK_SLACK_MS + CLOCK_SHARE * Math.abs(wantedMs);
     const isNear = offset.leastMs <= wantedMs + slackMs && offset.mostMs >= wantedMs - slackMs;
     // If the interval contains 0, the clock may be unchanged.
     const isSure = offset.leastMs > 0 || offset.mostMs < 0;
+
     const back = after[i] ?? null;
-    const description = `${name}'s clock was ${formatOffset(offset)}${back === null ? "" : `, then ${formatOffset(back)}`}`;
+    const afterwards = back === null ? "" : `, then ${formatOffset(back)}`;
+    const description = `${name}'s clock was ${formatOffset(offset)}${afterwards}`;
     return { effective: isNear && isSure, description };
   });
   return {

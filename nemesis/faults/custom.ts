@@ -28,11 +28,13 @@ export const CUSTOM: FaultDefinition<typeof fields> = {
     if (inject === undefined) return unsupported(`the test defines no fault ${name}`);
     const selected = await context.selectTargets(who, () => null);
     if ("why" in selected) return selected;
+
     begin(describeTargets(selected));
     const injected = await context.withTimeout(
       name,
       inject(selected.targets.map((target) => target.name)),
     );
+
     let undone: Promise<void> | null = null;
     return {
       kind: "done",

@@ -31,8 +31,7 @@ import type {
   Target,
   Damage,
 } from "../system.js";
-import { formatNumber } from "../../checker/base/text.js";
-import { errorMessage } from "../../checker/base/text.js";
+import { errorMessage, formatNumber } from "../../checker/base/text.js";
 import { drawKilledNodes } from "./kill.js";
 
 const KINDS = wordParam("damage.kinds", ["lose-unsynced", "torn", "flip", "truncate"]);
@@ -145,12 +144,15 @@ function drawNodeToDamage({ nodes, seed, pick }: DrawContext): readonly NodeName
   return [pickOne(order.slice(0, Math.max(1, minorityOf(nodes.length))), pick("who"))];
 }
 
-/** Holds only if changing the files fails, for example because a disk cannot be mounted again. */
+/**
+ * The reason why a node may exit while its files are changed. It stays in force only if that fails,
+ * for example because a disk cannot be mounted again.
+ */
 const NOT_CHANGED = "kvtest could not restore its disk";
 
 interface ChangedNode {
   readonly target: Target;
-  /** What was done to its files; null: there was nothing to change. */
+  /** What was done to the files of the node, or null if there was nothing to change. */
   readonly description: string | null;
   /** Why the node did not start with the changed files; null if it did. */
   startError: string | null;
@@ -164,6 +166,7 @@ interface FileChange {
   readonly begin: Begin;
 }
 
+/** Kills the nodes, calls `change` for each of them, and starts them again. */
 async function changeFiles(
   context: InjectionContext,
   { who, method, record, begin }: FileChange,
@@ -173,13 +176,16 @@ async function changeFiles(
     explainMissing(target, "kill", "start", method),
   );
   if ("why" in selected) return selected;
+
   // Two faults may have waited for the same restart, and must not change its files at once.
   const targets = selected.targets.filter(
     (target) => !context.nodeFault(target).isRequested("killed"),
   );
   if (targets.length === 0) return unsupported("another fault has just killed its nodes");
+
   const value = { ...describeTargets({ ...selected, targets }), ...record };
   begin(value);
+
   const reference = Symbol(method);
   const release = (): Promise<void> =>
     waitForAll(targets.map((target) => context.nodeFault(target).release(reference)));
@@ -187,27 +193,32 @@ async function changeFiles(
   const changeNode = async (target: Target): Promise<void> => {
     const state = context.nodeFault(target);
     await state.acquire(reference, "killed");
+
     target.allowExit?.(NOT_CHANGED, Infinity);
     const { description, restore } = await context.withTimeout(
       `${method} of ${target.name}`,
       change(target),
     );
     target.allowExit?.(NOT_CHANGED, 0);
+
     // A database must survive a power failure. It may refuse to work without data that it had
     // synced.
     if (description !== null && record.damage?.kind !== "lose-unsynced") {
       target.allowExit?.(`its files were ${method === "wipe" ? "deleted" : "damaged"}`, Infinity);
     }
+
     const node: ChangedNode = { target, description, startError: null, restore };
     changed.push(node);
     await state.release(reference).catch((error: unknown) => {
       node.startError = errorMessage(error);
     });
   };
+
   await context.applyOrRevert(waitForAll(targets.map(changeNode)), release);
   if (changed.every(({ description }) => description === null)) {
     return unsupported(`nothing to ${method}`);
   }
+
   return {
     kind: "done",
     value,

@@ -58,10 +58,7 @@ const fields = {
 
 type DiskFault = Values<typeof fields>;
 
-/**
- * The share of the slow disks that are those of the nodes that another fault kills, if there is
- * one.
- */
+/** If another fault kills nodes, this share of the slow disks are the disks of those nodes. */
 const BEFORE_KILL_SHARE = 0.9;
 
 export const DISK: FaultDefinition<typeof fields> = {
@@ -92,7 +89,8 @@ export const DISK: FaultDefinition<typeof fields> = {
       return `disk of ${nodes} takes ${formatNumber(failure.delayMs)} ms longer for every ${failure.on}`;
     }
     const { probability = 1, on } = failure;
-    return `disk of ${nodes} fails ${probability < 1 ? `${formatShare(probability)} of its` : "all"} ${on}s`;
+    const share = probability < 1 ? `${formatShare(probability)} of its` : "all";
+    return `disk of ${nodes} fails ${share} ${on}s`;
   },
 };
 
@@ -115,6 +113,7 @@ function drawDiskFault(context: DrawContext): DiskFault {
   return { who: precedesKill ? stopped : drawNodes(context, "minority"), failure };
 }
 
+/** How long after its disk works again a node may still exit because of it. */
 const NOTICED_WITHIN_MS = 2000;
 
 async function breakDisks(
@@ -125,6 +124,7 @@ async function breakDisks(
     mayBeDown: failure.kind === "slow",
   });
   if ("why" in selected) return selected;
+
   const { targets } = selected;
   const isFailing = new Set<Target>();
   const disks = targets.map((target) =>
@@ -139,12 +139,14 @@ async function breakDisks(
       if (hasFailed) await restartIfGone(context, target);
     }),
   );
+
   const countHits = (): Promise<readonly number[]> =>
     Promise.all(
       targets.map(async (target) => (await target.diskHits?.(failure.kind).catch(() => 0)) ?? 0),
     );
   const before = await countHits();
   const applied = await context.apply(disks, failure);
+
   let last: readonly number[] | null = null;
   let exited: readonly boolean[] = [];
   return {
@@ -162,18 +164,16 @@ async function breakDisks(
     evidence: async () => {
       const after = last ?? (await countHits());
       const gained = targets.map((_, i) => (after[i] ?? 0) - (before[i] ?? 0));
-      return {
-        effective: gained.every((hits) => hits > 0),
-        evidence: targets
-          .map((target, i) => {
-            const calls =
-              target.diskHits === undefined
-                ? "does not count disk faults"
-                : `had ${gained[i]} disk calls ${failure.kind === "slow" ? "delayed" : "affected"}`;
-            return `${target.name} ${calls}${exited[i] === true ? ", exited and was restarted" : ""}`;
-          })
-          .join("; "),
-      };
+      const effect = failure.kind === "slow" ? "delayed" : "affected";
+      const descriptions = targets.map((target, i) => {
+        const calls =
+          target.diskHits === undefined
+            ? "does not count disk faults"
+            : `had ${gained[i]} disk calls ${effect}`;
+        const restart = exited[i] === true ? ", exited and was restarted" : "";
+        return `${target.name} ${calls}${restart}`;
+      });
+      return { effective: gained.every((hits) => hits > 0), evidence: descriptions.join("; ") };
     },
   };
 }
@@ -183,6 +183,7 @@ async function restartIfGone(context: InjectionContext, target: Target): Promise
   const node = context.nodeFault(target);
   await node.waitUntilIdle();
   if (!node.isInactive || target.start === undefined || (await target.state?.()) !== "gone") return;
+
   // Through the shared state, so that no other fault changes the node at the same time.
   const reference = Symbol("restart");
   await node.acquire(reference, "killed");

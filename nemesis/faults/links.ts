@@ -26,7 +26,7 @@ interface LinkFault<F extends z.ZodRawShape>
   > {
   /** The method of the network that `apply` calls. */
   readonly method: keyof Network;
-  /** Null removes the effect. */
+  /** Puts the fault into effect on one link, or removes the effect if `fault` is null. */
   readonly apply: (
     network: Network,
     link: LinkName,
@@ -47,13 +47,14 @@ const defineLinkFault = <F extends z.ZodRawShape>({
     return network[method] === undefined ? "the network does not support this fault" : null;
   },
   parseSubject: parseLinks,
-  // What it receives, and in half of the faults also what it sends.
+  // A fault affects what the client receives, and in half of the cases also what it sends.
   aimAtClient: (client, nodes, pick) => {
-    const links = nodes.flatMap((node) => [
-      { from: node, to: client },
-      ...(pick("client/direction") < 0.5 ? [{ from: client, to: node }] : []),
-    ]);
-    return { links } as object; // every fault of links has this field
+    const links = nodes.flatMap((node) => {
+      const toClient = { from: node, to: client };
+      return pick("client/direction") < 0.5 ? [toClient, { from: client, to: node }] : [toClient];
+    });
+    // Every fault of links has this field.
+    return { links } as object;
   },
   inject: async (context, fault: Values<F> & { readonly links: readonly LinkName[] }) => {
     const { network } = context.system;
@@ -127,8 +128,11 @@ export const DELAY = defineLinkFault({
       },
     ),
   counts: [["delayedBytes", "bytes delayed"]],
-  describe: ({ latencyMs, jitterMs = 0, distribution = "uniform" }, links) =>
-    `${links} delayed by ${latencyMs}${jitterMs === 0 ? "" : ` ± ${jitterMs}`} ms${distribution === "uniform" ? "" : ` (${distribution})`}`,
+  describe: ({ latencyMs, jitterMs = 0, distribution = "uniform" }, links) => {
+    const jitter = jitterMs === 0 ? "" : ` ± ${jitterMs}`;
+    const shape = distribution === "uniform" ? "" : ` (${distribution})`;
+    return `${links} delayed by ${latencyMs}${jitter} ms${shape}`;
+  },
 });
 
 const BYTES = numberParam("bandwidth.bytes", [1_000, 100_000], { min: 1, unit: "bytes a second" });
@@ -153,7 +157,7 @@ const REORDER = shareParam("packet.reorder", [0.05, 0.4]);
 const EFFECTS = { loss: "lost", duplicate: "duplicated", reorder: "reordered" } as const;
 const EFFECT_NAMES = ["loss", "duplicate", "reorder"] as const;
 
-/** Needs links with message framing. */
+/** Loses, duplicates or reorders messages. It needs links that know where a message ends. */
 export const PACKET = defineLinkFault({
   fields: {
     links: LINKS,
@@ -198,10 +202,11 @@ export const PACKET = defineLinkFault({
     ["reorderedMessages", "reordered"],
   ],
   describe: ({ effects }, links) => {
-    const parts = EFFECT_NAMES.flatMap((effect) => {
-      const share = effects[effect] ?? 0;
-      return share > 0 ? [[formatShare(share), EFFECTS[effect]]] : [];
+    const active = EFFECT_NAMES.filter((effect) => (effects[effect] ?? 0) > 0);
+    const parts = active.map((effect, i) => {
+      const share = formatShare(effects[effect] ?? 0);
+      return `${share}${i === 0 ? " of the messages" : ""} ${EFFECTS[effect]}`;
     });
-    return `${links}: ${parts.map(([share, done], i) => `${share}${i === 0 ? " of the messages" : ""} ${done}`).join(", ")}`;
+    return `${links}: ${parts.join(", ")}`;
   },
 });

@@ -28,7 +28,7 @@ export const MAINTENANCE: FaultDefinition<typeof fields> = {
 /** Time between the end of one maintenance and the next one. */
 const INTERVAL_MS = 100;
 
-/** Runs it on one node after the other, as operators do, again and again until the fault ends. */
+/** Maintains one node after the other, as operators do, again and again until the fault ends. */
 async function repeatMaintenance(
   context: InjectionContext,
   { who }: Values<typeof fields>,
@@ -36,6 +36,7 @@ async function repeatMaintenance(
   const { system } = context;
   const selected = await context.selectTargets(who, () => findMissingCapability(system));
   if ("why" in selected) return selected;
+
   const nodes = selected.targets.map(({ name }) => ({ name, runs: 0, last: "did not finish" }));
   const repeater = context.repeat(
     nodes.map((node) => ({
@@ -55,6 +56,7 @@ async function repeatMaintenance(
       },
     })),
   );
+
   return {
     kind: "done",
     value: describeTargets(selected),

@@ -48,8 +48,10 @@ async function changeMembers(
   if (remove === undefined || add === undefined) {
     return unsupported("the system cannot change its members");
   }
+
   const resolved = await context.resolveNodes(who);
   if ("why" in resolved) return unsupported(resolved.why);
+
   const isMember = change === "remove";
   const members = async (): Promise<readonly NodeName[] | null> =>
     (await system.members?.().catch(() => null)) ?? null;
@@ -62,6 +64,7 @@ async function changeMembers(
       `${resolved.nodes.join(", ")}: ${isMember ? "not a member" : "already a member"}`,
     );
   }
+
   const states = nodes.map((node) =>
     // "remove" and "add" have separate states. Null means "is a member" for "remove" and "is no
     // member" for "add".
@@ -71,6 +74,7 @@ async function changeMembers(
   );
   const applied = await context.apply(states, true);
   const during = await members();
+
   let after: readonly NodeName[] | null = null;
   return {
     kind: "done",
@@ -79,12 +83,16 @@ async function changeMembers(
       await applied.undo();
       after = await members();
     },
-    evidence: async () => ({
-      effective: during !== null && nodes.every((node) => during.includes(node) !== isMember),
-      evidence:
-        during === null
-          ? "the system does not report its members, so there is no evidence"
-          : `members were ${during.join(", ")}${after === null ? "" : `, then ${after.join(", ")}`}`,
-    }),
+    evidence: async () => {
+      if (during === null) {
+        const evidence = "the system does not report its members, so there is no evidence";
+        return { effective: false, evidence };
+      }
+      const afterwards = after === null ? "" : `, then ${after.join(", ")}`;
+      return {
+        effective: nodes.every((node) => during.includes(node) !== isMember),
+        evidence: `members were ${during.join(", ")}${afterwards}`,
+      };
+    },
   };
 }

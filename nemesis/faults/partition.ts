@@ -104,7 +104,7 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   },
 };
 
-/** Data centres are written as groups of nodes. */
+/** The shapes that a statement can name. It writes data centres as groups of nodes. */
 const SHAPES = PARTITION_SHAPES.filter((shape) => shape !== "datacenter");
 
 function parsePartition(subject: string, options: StatementOptions): PartitionSubject {
@@ -113,11 +113,13 @@ function parsePartition(subject: string, options: StatementOptions): PartitionSu
   if (shape !== undefined) {
     return { shape, grudge: drawGrudge(shape, nodes, createDraw(seed, index, "script")) };
   }
+
   if (!subject.includes("|")) {
     throw new StatementError(
       `"partition ${subject}": expected groups such as n1 | n2,n3, or a shape: ${SHAPES.join(", ")}`,
     );
   }
+
   const groups = subject.split("|").map((group) => parseNames(group, options));
   const all = groups.flat();
   const double = all.find((node, i) => all.indexOf(node) !== i);
@@ -129,6 +131,7 @@ function parsePartition(subject: string, options: StatementOptions): PartitionSu
 
 function parseIsolation(subject: string, options: StatementOptions): PartitionSubject {
   if (subject === "leader") return { shape: "leader", grudge: "isolate-leader" };
+
   const alone = parseNames(subject, options);
   const rest = options.nodes.filter((node) => !alone.includes(node));
   const [only] = alone;
@@ -148,10 +151,8 @@ const separate = (groups: readonly (readonly string[])[]): Grudge =>
  */
 function drawClientGrudge(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Grudge {
   const order = shuffle(nodes, pick, "client/order");
-  const some = order.slice(
-    0,
-    interpolateInteger(1, Math.max(1, nodes.length - 1), pick("client/size")),
-  );
+  const size = interpolateInteger(1, Math.max(1, nodes.length - 1), pick("client/size"));
+  const some = order.slice(0, size);
   const minority = minorityOf(nodes.length);
   const grudges = [
     isolate(client, nodes),
@@ -164,7 +165,10 @@ function drawClientGrudge(client: string, nodes: readonly NodeName[], pick: Labe
 
 function createGrudge(links: readonly LinkName[]): Grudge {
   const grudge: Record<NodeName, NodeName[]> = {};
-  for (const { from, to } of links) (grudge[to] ??= []).push(from);
+  for (const { from, to } of links) {
+    grudge[to] ??= [];
+    grudge[to].push(from);
+  }
   return grudge;
 }
 
@@ -209,26 +213,23 @@ async function cutLinks(
     PARTITION.findMissingCapability(context.system) ??
     PARTITION.findUnsupportedOption?.(describeLimits(context.system), fault);
   if (network === undefined || typeof why === "string") return unsupported(`${why}`);
+
   const resolved =
     grudge === "isolate-leader" ? await context.resolveNodes("leader") : { nodes: [] };
   if ("why" in resolved) return unsupported(resolved.why);
   const [leader] = resolved.nodes;
-  const planned =
-    grudge !== "isolate-leader"
-      ? grudge
-      : isolate(
-          leader ?? "",
-          targets.map(({ name }) => name),
-        );
-  const isDrawn = shape !== "by-hand" && grudge !== "isolate-leader";
-  const actual = isDrawn
-    ? aimAtTraffic(
-        planned,
-        findBusyLinks(await context.withTimeout("counters", network.counters())),
-      )
-    : planned;
+  const names = targets.map(({ name }) => name);
+  const planned = grudge === "isolate-leader" ? isolate(leader ?? "", names) : grudge;
+
+  // A drawn partition is moved if it would cut no link with traffic.
+  let actual = planned;
+  if (shape !== "by-hand" && grudge !== "isolate-leader") {
+    const counters = await context.withTimeout("counters", network.counters());
+    actual = aimAtTraffic(planned, findBusyLinks(counters));
+  }
   const links = listCutLinks(actual);
   if (links.length === 0) return unsupported("this partition cuts no link");
+
   const cut = await breakLinks(context, {
     name: "cut",
     network,
@@ -252,6 +253,8 @@ async function cutLinks(
     },
   });
   if (cut.kind !== "done" || context.system.watchBypass === undefined) return cut;
+
+  // The counters prove nothing if the nodes have found another way to each other.
   const watch = context.system.watchBypass(links);
   return {
     ...cut,
@@ -304,20 +307,22 @@ const describeCutLinks = (grudge: Grudge): string => {
     if (group === undefined) groups.set(senders.join("\n"), { senders, receivers: [receiver] });
     else group.receivers.push(receiver);
   }
+
   const sentences: string[] = [];
   for (const { senders, receivers } of groups.values()) {
     const back = groups.get(receivers.join("\n"));
-    const mutual = back !== undefined && back.receivers.join("\n") === senders.join("\n");
-    if (!mutual) {
-      sentences.push(
-        `${formatList(receivers)} ${receivers.length === 1 ? "does" : "do"} not hear ${formatList(senders)}`,
-      );
+    const isMutual = back !== undefined && back.receivers.join("\n") === senders.join("\n");
+    if (!isMutual) {
+      const verb = receivers.length === 1 ? "does" : "do";
+      sentences.push(`${formatList(receivers)} ${verb} not hear ${formatList(senders)}`);
+      continue;
     }
-    // Describes a cut in both directions once, from the smaller side.
-    else if (
+
+    // A cut in both directions is described once, from the smaller side.
+    const isSmallerSide =
       receivers.length < senders.length ||
-      (receivers.length === senders.length && receivers[0] === first(receivers, senders))
-    ) {
+      (receivers.length === senders.length && receivers[0] === first(receivers, senders));
+    if (isSmallerSide) {
       sentences.push(`${formatList(receivers)} cut off from ${formatList(senders)}, both ways`);
     }
   }

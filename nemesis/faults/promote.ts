@@ -46,6 +46,7 @@ async function promoteNode(
   if (promote === undefined || system.leader === undefined) {
     return unsupported("the system cannot change its leader");
   }
+
   const before = await readLeader(context);
   const failures: string[] = [];
   for (const node of who) {
@@ -58,6 +59,7 @@ async function promoteNode(
   }
   return unsupported(failures.join("; "));
 }
+
 /** Waits for a known leader; null if there is none. */
 async function readLeader(context: InjectionContext): Promise<NodeName | null> {
   const resolved = await context.resolveNodes("leader");

@@ -57,8 +57,11 @@ export const CRASH_LOOP: FaultDefinition<typeof crashFields> = {
     downMs: DOWN.draw(context, "down"),
   }),
   inject: injectCrashLoop,
-  describe: ({ upMs, downMs, atSlowCalls }, nodes) =>
-    `SIGKILL ${nodes} repeatedly${atSlowCalls ? " during slow disk calls: at most" : ":"} ${formatNumber(upMs)} ms up, ${formatNumber(downMs)} ms down`,
+  describe: ({ upMs, downMs, atSlowCalls }, nodes) => {
+    const when = atSlowCalls ? " during slow disk calls: at most" : ":";
+    const times = `${formatNumber(upMs)} ms up, ${formatNumber(downMs)} ms down`;
+    return `SIGKILL ${nodes} repeatedly${when} ${times}`;
+  },
 };
 
 /** Runs an independent crash loop for each node. */
@@ -69,9 +72,11 @@ async function injectCrashLoop(
 ): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainUnusable(target, "killed"));
   if ("why" in selected) return selected;
+
   const { targets } = selected;
   const value = { ...describeTargets(selected), upMs, downMs, ...(atSlowCalls && { atSlowCalls }) };
   begin(value);
+
   const reference = Symbol("crash-loop");
   const crashes = new Map<string, number>();
   const crash = async (target: Target): Promise<void> => {
@@ -83,7 +88,9 @@ async function injectCrashLoop(
   const release = (): Promise<void> =>
     waitForAll(targets.map((target) => context.nodeFault(target).release(reference)));
   await context.applyOrRevert(waitForAll(targets.map(crash)), release);
-  // For other faults the node stays down meanwhile, because they would wait until it is ready.
+
+  // Starts the node and kills it during a slow call. For other faults the node counts as down
+  // meanwhile, because they would wait until it is ready.
   const interruptStart = async (target: Target): Promise<void> => {
     const countCalls = async (): Promise<number> =>
       (await target.diskHits?.("slow").catch(() => 0)) ?? 0;
@@ -94,6 +101,7 @@ async function injectCrashLoop(
     await starting;
     await crash(target);
   };
+
   const repeaters = targets.map((target) =>
     context.repeat(
       atSlowCalls
@@ -104,6 +112,7 @@ async function injectCrashLoop(
           ],
     ),
   );
+
   let after: readonly (string | null)[] = [];
   return {
     kind: "done",
@@ -134,6 +143,10 @@ const rollingFields = {
 
 /** Minimum time per node of a rolling restart: down, starting, and up for a moment. */
 const TURN_MS = 700;
+/** In a drawn rolling restart, a node is down for this share of its turn. */
+const DOWN_SHARE = 0.3;
+/** The share of a turn in which all nodes are up. */
+const GAP_SHARE = 0.1;
 
 /** Restarts the nodes one by one in the given order: down for `downMs`, then all up for `gapMs`. */
 export const ROLLING: FaultDefinition<typeof rollingFields> = {
@@ -149,8 +162,8 @@ export const ROLLING: FaultDefinition<typeof rollingFields> = {
     const who = shuffle(nodes, pick, "who").slice(0, count);
     return {
       who,
-      downMs: Math.ceil((0.3 * forMs) / count),
-      gapMs: Math.ceil((0.1 * forMs) / count),
+      downMs: Math.ceil((DOWN_SHARE * forMs) / count),
+      gapMs: Math.ceil((GAP_SHARE * forMs) / count),
     };
   },
   inject: injectRollingRestart,
@@ -161,16 +174,18 @@ export const ROLLING: FaultDefinition<typeof rollingFields> = {
 /** Resolves when the first node is down; the rest happens in the background. */
 async function injectRollingRestart(
   context: InjectionContext,
-  // As in an operator's rolling restart.
+  // The default signal is that of an operator's rolling restart.
   { who, downMs, gapMs, signal = "SIGTERM" }: Values<typeof rollingFields>,
   begin: Begin,
 ): Promise<InjectionResult> {
   const state = signal === "SIGKILL" ? "killed" : "terminated";
   const selected = await context.selectTargets(who, (target) => explainUnusable(target, state));
   if ("why" in selected) return selected;
+
   const { targets } = selected;
   const value = { ...describeTargets(selected), downMs, gapMs, signal };
   begin(value);
+
   const reference = Symbol("rolling");
   const seen: (ObservedState | null)[] = [];
   const down = async (target: Target): Promise<void> => {
@@ -181,6 +196,7 @@ async function injectRollingRestart(
     waitForAll(targets.map((target) => context.nodeFault(target).release(reference)));
   const [first, ...others] = targets;
   if (first !== undefined) await context.applyOrRevert(down(first), release);
+
   const up = (target: Target) => ({
     afterMs: downMs,
     act: () => context.nodeFault(target).release(reference),
@@ -191,6 +207,7 @@ async function injectRollingRestart(
   ]);
   const last = targets.at(-1);
   const repeater = context.repeat(last === undefined ? steps : [...steps, up(last)], true);
+
   let after: readonly (string | null)[] = [];
   return {
     kind: "done",

@@ -38,17 +38,20 @@ async function limitCpu(
     explainMissing(target, "starve", "starvedMs"),
   );
   if ("why" in selected) return selected;
+
   const { targets } = selected;
   const limits = targets.map((target) =>
     context.sharedFault<number>(`CPU limit of ${target.name}`, async (value) =>
       target.starve?.(value),
     ),
   );
+
   const starvedMs = (): Promise<readonly number[]> =>
     Promise.all(targets.map(async (target) => (await target.starvedMs?.().catch(() => 0)) ?? 0));
   const before = await starvedMs();
   const startMs = performance.now();
   const applied = await context.apply(limits, cpuShare);
+
   let last: readonly number[] | null = null;
   let tookMs = 0;
   return {

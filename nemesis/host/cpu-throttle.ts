@@ -45,6 +45,7 @@ export class CpuThrottle {
       this.#throttledMs += before.throttledMs();
       this.#active = null;
     }
+
     if (cpuShare === null) return;
     if (!(cpuShare > 0 && cpuShare < 1)) {
       throw new Error(`invalid cpuShare: ${cpuShare} (expected a number between 0 and 1)`);
@@ -64,11 +65,13 @@ export class CpuThrottle {
     let listedAtMs = performance.now();
     let throttledMs = 0;
     let stoppedAtMs: number | null = null;
+
     const resume = async (): Promise<void> => {
       if (!isPaused()) sendSignal(stopped, "SIGCONT");
       if (stoppedAtMs !== null) throttledMs += performance.now() - stoppedAtMs;
       stoppedAtMs = null;
     };
+
     const repeater = new Repeater([
       {
         afterMs: cpuShare * PERIOD_MS,
@@ -78,6 +81,7 @@ export class CpuThrottle {
             listedAtMs = performance.now();
           }
           if (isPaused()) return;
+
           const askedAtMs = performance.now();
           sendSignal(stopped, "SIGSTOP");
           // A signal takes effect a little later, so the time counts only if the stop was seen.
@@ -91,6 +95,7 @@ export class CpuThrottle {
       },
       { afterMs: (1 - cpuShare) * PERIOD_MS, act: resume },
     ]);
+
     return {
       throttledMs: () => throttledMs,
       end: async () => {

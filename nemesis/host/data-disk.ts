@@ -15,8 +15,8 @@ export interface DataDisk {
   /** Writes everything to the disk. */
   sync(): Promise<void>;
   /**
-   * No program may use the directory. `release` ends other mounts of it. Resolves with a
-   * description of the loss.
+   * Loses what was not synced. No program may use the directory meanwhile. `release` ends other
+   * mounts of it. Resolves with a description of the loss.
    */
   cutPower(release?: () => Promise<void>): Promise<string>;
   /** Unmounts the file system, which deletes its contents. */
@@ -26,7 +26,7 @@ export interface DataDisk {
 /** The image occupies only what is written to it. */
 const IMAGE_BYTES = 16 * 2 ** 30;
 
-/** Why no data disk can be opened here; null: it can. */
+/** Why no data disk can be opened here, or null if one can. */
 export function explainNoDataDisk(): string | null {
   if (process.getuid?.() !== 0) return "losing unsynced writes requires root";
   const missing = ["mkfs.ext4", "losetup", "perl"].filter(
@@ -49,7 +49,10 @@ export function explainNoDataDisk(): string | null {
 const SHUT_DOWN =
   'open(my $d, "<", $ARGV[0]) or die $!; my $f = pack("L", 2); ioctl($d, 0x8004587d, $f) or die $!';
 
-/** Mounts it at `path`, which is created. */
+/**
+ * Creates a data disk and mounts it at `path`, which is created too.
+ * @throws if a system tool fails, as it does without root or loop devices
+ */
 export async function openDataDisk(path: string): Promise<DataDisk> {
   mkdirSync(path, { recursive: true });
   const image = `${path}.img`;
@@ -61,25 +64,29 @@ export async function openDataDisk(path: string): Promise<DataDisk> {
     await runSystemTool("mkfs.ext4", ["-q", "-m", "0", "-J", "size=16", image]);
     device = (await runSystemTool("losetup", ["--find", "--show", image])).trim();
     held = openSync(device, "r");
-    // It is detached when it is no longer used, neither by a mount nor by this process.
+    // The device is detached when it is no longer used, neither by a mount nor by this process.
     await runSystemTool("losetup", ["--detach", device]);
   } finally {
     rmSync(image);
   }
+
   const unmounting = runAtEnd('umount -l "$1"', path);
   await runSystemTool("mount", [device, path]);
   rmdirSync(join(path, "lost+found"));
+
   return {
     sync: async () => void (await runSystemTool("sync", ["-f", path])),
     async cutPower(release) {
       const before = describeFiles(path);
       await runSystemTool("perl", ["-e", SHUT_DOWN, path]);
       await release?.();
+
       await runSystemTool("umount", [path]);
       // Removing a mount point unmounts it in the namespaces of the other nodes too.
       rmdirSync(path);
       mkdirSync(path);
       await runSystemTool("mount", [device, path]);
+
       const after = new Set(describeFiles(path));
       const changed = before.filter((line) => !after.has(line));
       return `power failure: ${changed.length} of ${formatCount(before.length, "file")} lost changes that were not synced`;

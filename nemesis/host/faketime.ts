@@ -32,21 +32,24 @@ export function findFaketime(): string | null {
 }
 
 /**
- * `file`: where the offset is written; its folder is created. `pid`: returns the current process,
- * or null while it is down; needed because libfaketime applies a rate from the start of the
- * process.
+ * Creates a clock for one program, which shows the true time at first.
  *
+ * @param file where the offset is written; its folder is created
+ * @param pid returns the current process, or null while it is down. libfaketime applies a rate from
+ * the start of the process.
  * @throws if libfaketime is not installed
  */
 export function createFakeClock(file: string, pid: () => number | null): FakeClock {
   const library = findFaketime();
   if (library === null) throw new Error("libfaketime is not installed");
+
   mkdirSync(dirname(file), { recursive: true });
   const write = (text: string): void => {
     replaceFile(`${file}.new`, `${text}\n`);
     renameSync(`${file}.new`, file);
   };
   write(TRUE_TIME);
+
   return {
     env: {
       LD_PRELOAD: library,

@@ -31,8 +31,9 @@ import { findExecutable } from "./run-program.js";
 export type FaultyDisk = Required<Pick<Target, "setDisk" | "diskHits">>;
 
 /**
- * With `?`, strace accepts a call that this processor does not have. strace cannot tell the file of
- * an `io_submit`, so that counts as a sync: databases use it to write past the page cache.
+ * The system calls of each kind. With `?`, strace accepts a call that this processor does not have.
+ * strace cannot see the file of an `io_submit`, so that counts as a sync: databases use it to write
+ * past the page cache.
  */
 const CALLS = {
   read: "read,readv,pread64,preadv,?preadv2",
@@ -43,7 +44,7 @@ const CALLS = {
 /** What strace does for a failure. */
 interface Injection {
   readonly on: keyof typeof CALLS;
-  /** In the words of the option `inject`. */
+  /** The action, in the syntax of strace's option `inject`. */
   readonly action: string;
   /** What strace prints once for each call that it affects. */
   readonly hit: RegExp;
@@ -66,6 +67,7 @@ function planInjection(failure: DiskFailure): Injection {
       delayMs,
     };
   }
+
   const { on, probability = 1 } = failure.kind === "errors" ? failure : { on: "write" as const };
   // strace draws no random numbers, so every n-th call of each thread fails.
   const step = Math.min(STEP_MAX, Math.round(1 / probability));
@@ -86,16 +88,18 @@ const FILES_MAX = 4_000;
 /** After SIGTERM, strace may wait forever for a killed process with several threads. */
 const DETACH_MAX_MS = 250;
 
-/** strace then ends with this process, even after SIGKILL, and the program continues. */
+/** The arguments of setpriv that end strace with this process, even after SIGKILL. */
 const STRACE = ["--pdeathsig", "KILL", "strace"];
 
+/** The result of trying strace, which is done once. */
 let obstacle: { readonly why: string | null } | null = null;
 
-/** Why no disk can be made slow or failing here; null: it can. */
+/** Why no disk can be made slow or failing here, or null if one can. */
 export function explainNoDiskFaults(): string | null {
   if (process.platform !== "linux") return "disk faults require Linux";
   const missing = ["strace", "setpriv"].find((program) => findExecutable(program) === null);
   if (missing !== undefined) return `disk faults require ${missing}, which is not installed`;
+
   if (obstacle === null) {
     const args = [
       ...STRACE,
@@ -122,10 +126,12 @@ function explainFailure(printed: string): string {
 
 /**
  * Affects all syncs, or the reads or writes of files below `folder`, also of later files and of
- * processes that start later. Sockets, pipes and the standard output are left alone. `processes`:
- * those that run for the node now. `alias`: a second path under which they may open a file, if they
- * have mounts of their own.
+ * processes that start later. Sockets, pipes and the standard output are left alone.
  *
+ * @param folder the data of the node
+ * @param processes returns the processes that run for the node now
+ * @param alias returns a second path under which they may open a file, if they have mounts of their
+ * own
  * @throws (`setDisk`) if strace is missing or may not attach
  */
 export function createFaultyDisk(
@@ -140,8 +146,10 @@ export function createFaultyDisk(
     async setDisk(failure) {
       await end();
       if (failure === null) return;
+
       const why = explainNoDiskFaults();
       if (why !== null) throw new Error(why);
+
       const files = new DataFiles(realpathSync(folder));
       const injection = planInjection(failure);
       let tracer: Tracer | null = null;
@@ -151,6 +159,8 @@ export function createFaultyDisk(
         hits[failure.kind] += count;
         if (count > 0 && failure.kind === "slow") heldAtMs = performance.now();
       };
+
+      // Replaces strace if it misses a process or a file.
       const refresh = async (): Promise<void> => {
         const running = await processes();
         // Only files can be synced, so that needs no names.
@@ -159,6 +169,7 @@ export function createFaultyDisk(
           [...new Set(paths.flatMap((path) => [path, alias(path)]))],
           running,
         );
+
         const nowMs = performance.now();
         if (tracer?.follows(running) === true) {
           const isComplete = tracer.knows(names);
@@ -166,16 +177,19 @@ export function createFaultyDisk(
           const isHolding = nowMs < heldAtMs + injection.delayMs + REFRESH_MS;
           if (isComplete || (isHolding && nowMs < completeAtMs + NEW_FILES_MAX_MS)) return;
         }
+
         completeAtMs = nowMs;
         await tracer?.detach();
         tracer = null;
         if (running.length > 0) tracer = await attach(running, names, injection, onHit);
       };
+
       // A failure while the node starts or ends says nothing about the next attempt.
       const step = { afterMs: REFRESH_MS, act: () => refresh().catch(() => undefined) };
       const refreshing = refresh().then(() => new Repeater([step]));
       end = async () => {
-        await (await refreshing.catch(() => null))?.stop();
+        const repeater = await refreshing.catch(() => null);
+        await repeater?.stop();
         files.close();
         await tracer?.detach();
       };
@@ -185,14 +199,18 @@ export function createFaultyDisk(
 }
 
 interface Tracer {
-  /** Whether it has all threads of these processes. */
+  /** Whether strace traces all threads of these processes. */
   follows(processes: readonly ProcessId[]): boolean;
+  /** Whether strace was given all of these names of files. */
   knows(names: readonly string[]): boolean;
   /** Calls that are held continue at once. Idempotent. */
   detach(): Promise<void>;
 }
 
-/** Without `names`, all calls are affected. Null if the processes have ended meanwhile. */
+/**
+ * Attaches strace to the processes. Without `names`, all calls are affected. Resolves with null if
+ * the processes have ended meanwhile.
+ */
 async function attach(
   processes: readonly ProcessId[],
   names: readonly string[],
@@ -212,6 +230,7 @@ async function attach(
     env: { PATH: process.env["PATH"] },
     detached: true,
   });
+
   let printed = "";
   let isRunning = true;
   const ended = new Promise<false>((resolve) => {
@@ -228,12 +247,14 @@ async function attach(
       else printed = line;
     });
   });
+
   if (!(await Promise.race([attached, ended]))) {
     if ((await Promise.all(processes.map(isAlive))).includes(true)) {
       throw new Error(explainFailure(printed));
     }
     return null;
   }
+
   const known = new Set(names);
   return {
     // strace follows new threads and children by itself. It would let killed ones end only when
@@ -255,7 +276,7 @@ async function attach(
   };
 }
 
-/** Their folders in /proc. */
+/** The folders in /proc of the threads of these processes. */
 const listThreads = (processes: readonly ProcessId[]): readonly string[] =>
   processes.flatMap(
     ({ pid }) =>
@@ -267,7 +288,7 @@ const readStatus = (thread: string): string =>
 
 const isUntraced = (thread: string): boolean => /^TracerPid:\s0$/m.test(readStatus(thread));
 
-/** Whether the ninth bit of the pending signals is set. */
+/** Whether SIGKILL is pending, which is the ninth bit of the pending signals. */
 const isKilled = ({ pid }: ProcessId): boolean =>
   /^ShdPnd:\s\w+[13579bdf]\w\w$/m.test(readStatus(`/proc/${pid}`));
 
@@ -281,7 +302,7 @@ function omitOutputs(names: readonly string[], processes: readonly ProcessId[]):
   return names.filter((name) => !outputs.has(name));
 }
 
-/** Created, renamed and created again. */
+/** A name is in regular use after so many events: it was created, renamed and created again. */
 const REUSED_EVENTS = 3;
 
 /** The names that the files of a folder have had since the fault began. */
@@ -296,7 +317,7 @@ class DataFiles {
     this.#folder = folder;
   }
 
-  /** Never empty: without a name, strace would affect all calls. */
+  /** The list is never empty. Without a name, strace would affect all calls. */
   list(): readonly string[] {
     this.#addFolder(this.#folder);
     return [...this.#names].slice(-FILES_MAX);
@@ -333,7 +354,7 @@ class DataFiles {
   }
 }
 
-/** Null if it fails: files and processes may disappear at any time. */
+/** Returns null if `read` fails, because files and processes may disappear at any time. */
 function unlessGone<T>(read: () => T): T | null {
   try {
     return read();

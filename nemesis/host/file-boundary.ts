@@ -21,14 +21,14 @@ import { listUserOptions, USER_ID } from "./privileges.js";
 import { findExecutable } from "./run-program.js";
 
 export interface FileBoundary {
-  /** Takes all changes. It must be on a local file system that is no overlay. */
+  /** The folder that takes all changes. It must be on a local file system that is no overlay. */
   readonly folder: string;
   /**
    * Folders that make up the root directory, the highest first. The program may change them
    * anywhere. Default: this machine.
    */
   readonly layers?: readonly string[];
-  /** Later ones cover earlier ones. Their paths are absolute and without links. */
+  /** Later mounts cover earlier ones. Their paths are absolute and without links. */
   readonly mounts: readonly Mount[];
   /** The working directory inside. */
   readonly cwd: string;
@@ -40,16 +40,21 @@ export interface FileBoundary {
   /** The sockets of this machine stay reachable, except in copies. Default: false. */
   readonly keepsSockets?: boolean;
   /**
-   * mapped: the program sees itself as `USER_ID`. changed: it is that user, which needs root.
-   * Default: the current user.
+   * With "mapped", the program sees itself as `USER_ID`. With "changed", it is that user, which
+   * needs root. Default: the current user.
    */
   readonly user?: "mapped" | "changed";
 }
 
 /**
- * empty: a folder of its own. absent: a file is left out. The others show `from` of this machine,
- * by default at the same path. copy: changes stay private. read: it cannot be changed. write:
- * changes are real, and so are sockets.
+ * What the program sees at `path`. The last three kinds show `from` of this machine, by default at
+ * the same path.
+ *
+ * - empty: a folder of its own.
+ * - absent: a file is left out.
+ * - copy: changes stay private.
+ * - read: nothing can be changed.
+ * - write: changes are real, and so are sockets.
  */
 export interface Mount {
   readonly kind: "empty" | "absent" | "copy" | "read" | "write";
@@ -108,8 +113,10 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const root = join(folder, "root");
   const owner = user === "changed" ? USER_ID : undefined;
   for (const path of ["files", "root", "work/table"]) createFolder(folder, `/${path}`, owner);
-  // It may have copies of private files.
+  // The folder may have copies of private files.
   fs.chmodSync(files, 0o700);
+
+  // These functions add the mounts of the root directory to `table`.
   const table: MountLine[] = [];
   const bind = (from: string, path: string, how = "rbind") =>
     table.push([from, join(root, path), "none", `${how},X-mount.mkdir`]);
@@ -119,6 +126,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     shown.push(source);
     bind(join(MACHINE, source), path);
   };
+
   const overlay = (lowers: readonly string[], path: string): void => {
     // The options of a mount cannot have every character of a path. No link may lead out of the
     // folder, because people copy it.
@@ -126,6 +134,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     createFolder(folder, join("/", "work", id, "work"));
     const upper = join(folder, "work", id, "upper");
     if (!exists(upper)) fs.symlinkSync(join("../../files", path), upper);
+
     const names = lowers.map((lower, i) => {
       table.push([lower, join(folder, "work/table", `${id}-${i}`), "none", "bind,X-mount.mkdir"]);
       return `table/${id}-${i}`;
@@ -138,24 +147,29 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
       isVolatile ? `volatile,${options}` : options,
     ]);
   };
+
   // Mount points are made in `files`, where they replace the links of an image and those of an
   // earlier start.
   const add = ({ kind, path, from = path }: Mount): void => {
     const own = join(files, path);
     const isFile = kind === "absent" || (kind !== "empty" && !isFolder(from));
     createFolder(files, isFile ? dirname(path) : path, owner);
-    // A "whiteout" of overlayfs.
+
+    // The device 0, 0 is a "whiteout" of overlayfs, which hides a file.
     if (kind === "absent") return void (exists(own) || execFileSync("mknod", [own, "c", "0", "0"]));
     if (isFile && fs.lstatSync(own, { throwIfNoEntry: false })?.isFile() !== true) {
       fs.rmSync(own, { force: true, recursive: true });
       fs.writeFileSync(own, "");
     }
+
     if (kind === "empty") return void bind(own, path, "bind");
     if (kind === "write") return void bind(from, path);
     if (kind === "read" || isFile || fs.lstatSync(from).isSymbolicLink()) return show(from, path);
+
     fs.chmodSync(own, fs.statSync(from).mode | 0o700);
     const below = points.filter((point) => point !== from && isWithin(point, from));
     if (below.length === 0) return overlay([from], path);
+
     // The kernel makes no overlay of a folder with mounts below it.
     add({ kind: "empty", path });
     for (const name of fs.readdirSync(from)) {
@@ -163,15 +177,18 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
       if (isOpen(entry.from)) add({ kind: below.includes(entry.from) ? "read" : "copy", ...entry });
     }
   };
+
   // Disks of nodes are next to the folder, and no obstacle.
   const points = listMountPoints().filter((point) => !isWithin(point, dirname(folder)));
-  if (layers === undefined) show("/", "/");
-  else overlay(layers, "/");
-  const system =
-    layers === undefined ? [] : ["/dev", "/proc", "/sys", "/etc/hosts"].filter(fs.existsSync);
-  for (const path of system) add({ kind: "read", path });
-  for (const from of layers === undefined ? [] : listEnvFiles()) {
-    add({ kind: "read", from, path: join(OWN_PROGRAMS, basename(from)) });
+  if (layers === undefined) {
+    show("/", "/");
+  } else {
+    overlay(layers, "/");
+    const system = ["/dev", "/proc", "/sys", "/etc/hosts"].filter(fs.existsSync);
+    for (const path of system) add({ kind: "read", path });
+    for (const from of listEnvFiles()) {
+      add({ kind: "read", from, path: join(OWN_PROGRAMS, basename(from)) });
+    }
   }
   table.push(["kvtest", join(root, "dev/shm"), "tmpfs", "nosuid"]);
   for (const mount of boundary.mounts) add(mount);
@@ -200,6 +217,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     ENTER,
     "kvtest-files",
   ];
+
   const opened = [folder, ...writable.filter((path) => !isWithin(path, folder))];
   const covers =
     boundary.keepsSockets === true
@@ -220,19 +238,21 @@ const formatMount = (fields: MountLine): string =>
     .join(" ");
 
 /**
- * The mounts on `MACHINE` after which no socket at or below `path` can be reached. `points`: all
+ * The mounts on `MACHINE` after which no socket at or below `path` can be reached. `points` are all
  * mount points.
  */
 function hideSockets(path: string, points: readonly string[]): readonly MountLine[] {
   const target = join(MACHINE, path);
   // The kernel fills these folders, and devices do not work in an overlay.
   if (/^\/(?:proc|sys)(?:\/|$)/.test(path)) return [];
+
   if (!isFolder(path)) {
     return attempt(() => fs.statSync(path).isSocket(), false)
       ? [["/dev/null", target, "none", "bind"]]
       : [];
   }
   if (path.startsWith("/dev/")) return [];
+
   // A sandbox covers /etc/hosts later.
   const below = [...points, "/etc/hosts"].filter(
     (point) => point !== path && isWithin(point, path),
@@ -242,6 +262,7 @@ function hideSockets(path: string, points: readonly string[]): readonly MountLin
     const lowers = `lowerdir=${path.replace(/[\\:,]/g, "\\$&")}:table/empty`;
     return [["kvtest", target, "overlay", `ro,userxattr,${lowers}`]];
   }
+
   // The kernel makes no overlay of a folder with mounts below it.
   return attempt(() => fs.readdirSync(path, { withFileTypes: true }), [])
     .filter(
@@ -253,7 +274,7 @@ function hideSockets(path: string, points: readonly string[]): readonly MountLin
 /**
  * Keeps the mounts of a process after its end, until the result is closed. Unmounting an overlay
  * syncs the whole file system, which would delay a kill, and leave nothing for a power failure to
- * lose. Null: the process has ended.
+ * lose. Resolves with null if the process has ended.
  */
 export const keepMounts = (pid: number): Promise<FileHandle | null> =>
   fs.promises.open(`/proc/${pid}/ns/mnt`).catch(() => null);
@@ -274,13 +295,14 @@ export function locateInRoot(folder: string, path: string): string {
 const OWN_PROGRAMS = "/.kvtest-env";
 let envFiles: readonly string[] | undefined;
 
-/** The program, and its libraries with the dynamic linker. */
+/** The program `env`, and its libraries with the dynamic linker. */
 function listEnvFiles(): readonly string[] {
+  if (envFiles !== undefined) return envFiles;
+
   const env = findExecutable("env") ?? "/usr/bin/env";
-  return (envFiles ??= [
-    env,
-    ...(spawnSync("ldd", [env], { encoding: "utf8" }).stdout?.match(/\/\S+/g) ?? []),
-  ]);
+  const libraries = spawnSync("ldd", [env], { encoding: "utf8" }).stdout?.match(/\/\S+/g) ?? [];
+  envFiles = [env, ...libraries];
+  return envFiles;
 }
 
 /** The words that run `env` of this machine inside. */
@@ -323,7 +345,7 @@ const exists = (path: string): boolean =>
 export const isWithin = (path: string, folder: string): boolean =>
   !/^\.\.(?:\/|$)/.test(relative(folder, path));
 
-/** Without those that are in another one. */
+/** Leaves out the paths that lie within another one. */
 export const omitNested = (paths: readonly string[]): readonly string[] =>
   [...new Set(paths)].filter(
     (path) => !paths.some((other) => other !== path && isWithin(path, other)),
@@ -332,7 +354,7 @@ export const omitNested = (paths: readonly string[]): readonly string[] =>
 export const resolveLinks = (path: string): string =>
   fs.existsSync(path) ? fs.realpathSync(path) : resolve(path);
 
-/** Files may disappear at any time, or belong to others. */
+/** Returns `otherwise` if `read` fails: files may disappear at any time, or belong to others. */
 export function attempt<T>(read: () => T, otherwise: T): T {
   try {
     return read();
@@ -344,7 +366,7 @@ export function attempt<T>(read: () => T, otherwise: T): T {
 export const isFolder = (path: string): boolean =>
   attempt(() => fs.statSync(path).isDirectory(), false);
 
-/** Whether it exists, and this user may read it. */
+/** Whether the path exists, and this user may read it. */
 export function isOpen(path: string): boolean {
   try {
     fs.accessSync(path, fs.constants.R_OK);

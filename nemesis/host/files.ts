@@ -43,7 +43,7 @@ export interface DamageOptions {
    * Folder for copies of the original files. Must be outside the node's data and have enough space.
    */
   readonly copies: string;
-  /** How many bytes of the file are synced; null: unknown, so that lose-unsynced is impossible. */
+  /** How many bytes of the file are synced. If that is unknown, lose-unsynced is impossible. */
   readonly syncedBytes?: (file: string) => number | null;
   /** Random numbers in [0, 1) that choose the file and the bits. */
   readonly draw: () => number;
@@ -57,32 +57,38 @@ export const FILE_DAMAGES = [
   "truncate",
 ] as const satisfies readonly Damage["kind"][];
 
+/** The number of files that this process has copied, which makes the names of copies unique. */
 let copied = 0;
 
 /**
- * The node must be down. Zeros at the end of a file count as unused: databases preallocate their
- * logs, and damage there would change nothing.
+ * Damages one of the files of a node, which must be down. Zeros at the end of a file count as
+ * unused: databases preallocate their logs, and damage there would change nothing.
+ *
+ * @returns what was damaged, and a function that restores the file
+ * @throws if the file has become a link, or cannot be copied or written
  */
 export function damageFiles(damage: Damage, options: DamageOptions): DamageResult {
   const { draw, copies, journal = NO_UNDO_JOURNAL } = options;
   const candidates = listCandidates(options);
   const chosen = candidates[Math.floor(draw() * candidates.length)];
   if (chosen === undefined) return { description: null, restore: () => Promise.resolve() };
+
   const { file, records } = chosen;
   const path = join(realpathSync(dirname(file)), basename(file));
   mkdirSync(copies, { recursive: true });
-  const copy = join(copies, `${process.pid}-${++copied}`);
+  copied++;
+  const copy = join(copies, `${process.pid}-${copied}`);
   copyFileSync(path, copy);
+
   const n = journal.begin({ undo: "file", path, copy: resolve(copy) });
   const facts = { syncedBytes: options.syncedBytes?.(file) ?? null, records, draw };
   const done = changeOwnFile(path, (fd) => DAMAGES[damage.kind](fd, damage, facts));
   // The damage is meant to stay, so nothing is left to undo after a crash.
   journal.end(n);
+
+  const remark = records.length > 0 ? " (the file has keys of the test)" : "";
   return {
-    description:
-      done === null
-        ? null
-        : `${file}: ${done}${records.length > 0 ? " (the file has keys of the test)" : ""}`,
+    description: done === null ? null : `${file}: ${done}${remark}`,
     restore: async () => restoreFile(path, copy),
   };
 }
@@ -98,6 +104,7 @@ function changeOwnFile<T>(path: string, change: (fd: number) => T): T {
   const refuse = () => new Error(`${path} is a link or behind one (expected a file of the node)`);
   if (realpathSync(dirname(path)) !== dirname(path)) throw refuse();
   if (lstatSync(path, { throwIfNoEntry: false }) !== undefined && !isOwnFile(path)) throw refuse();
+
   const fd = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_NOFOLLOW);
   try {
     return change(fd);
@@ -122,12 +129,17 @@ export function replaceFile(path: string, text: string, { mode = 0o666 } = {}): 
   writeFileSync(path, text, { flag: "wx", mode });
 }
 
-/** The rest goes to any file and any byte, because headers, indexes and votes matter too. */
+/**
+ * This share of the damage aims at the records of the test. The rest goes to any file and any byte,
+ * because headers, indexes and votes matter too.
+ */
 const AIMED_SHARE = 0.8;
 /** A key and its value are usually within so many bytes from the marker on. */
 const RECORD_BYTES = 32;
 
-/** `records`: the positions of the marker, ascending. */
+/**
+ * Lists the files that may be damaged, each with the positions of the marker in ascending order.
+ */
 function listCandidates({
   files,
   marker,
@@ -153,7 +165,8 @@ export function findAll(file: string, text: string): readonly number[] {
   const positions: number[] = [];
   const fd = openSync(file, "r");
   try {
-    for (let from = 0, { size } = fstatSync(fd); from < size; from += step) {
+    const { size } = fstatSync(fd);
+    for (let from = 0; from < size; from += step) {
       const part = chunk.subarray(0, readSync(fd, chunk, 0, chunk.length, from));
       for (let at = part.indexOf(text); at >= 0; at = part.indexOf(text, at + 1)) {
         positions.push(from + at);
@@ -171,6 +184,7 @@ interface FileFacts {
   readonly draw: () => number;
 }
 
+/** Returns a description of the damage, or null if there was nothing to damage. */
 type ApplyDamage = (fd: number, damage: Damage, facts: FileFacts) => string | null;
 
 const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
@@ -189,6 +203,7 @@ const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
       ftruncateSync(fd, kept);
       return `tore the last write: lost ${size - kept} of its ${size - syncedBytes} bytes`;
     }
+
     const last = lastLine(fd, size);
     if (last.length < 2) return null;
     const part = last.subarray(0, 1 + Math.floor(draw() * (last.length - 1)));
@@ -198,6 +213,7 @@ const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
   flip: (fd, damage, { records, draw }) => {
     const size = findUsedSize(fd);
     if (size === 0) return null;
+
     const bits = damage.kind === "flip" ? (damage.bits ?? 1) : 1;
     const byte = Buffer.alloc(1);
     const places: number[] = [];
@@ -207,9 +223,8 @@ const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
         records.length === 0
           ? undefined
           : records.at(-1 - Math.floor(draw() ** 2 * records.length));
-      const [from, length] =
-        record === undefined ? [0, size] : [record, Math.min(RECORD_BYTES, size - record)];
-      const at = from + Math.floor(draw() * length);
+      const length = record === undefined ? size : Math.min(RECORD_BYTES, size - record);
+      const at = (record ?? 0) + Math.floor(draw() * length);
       readSync(fd, byte, 0, 1, at);
       byte[0] = (byte[0] ?? 0) ^ (1 << Math.floor(draw() * 8));
       writeSync(fd, byte, 0, 1, at);
@@ -230,7 +245,8 @@ const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
 function findUsedSize(fd: number): number {
   const chunk = Buffer.alloc(2 ** 16);
   const zeros = Buffer.alloc(chunk.length);
-  for (let end = fstatSync(fd).size; end > 0; ) {
+  let end = fstatSync(fd).size;
+  while (end > 0) {
     const from = Math.max(0, end - chunk.length);
     const part = chunk.subarray(0, readSync(fd, chunk, 0, end - from, from));
     if (!part.equals(zeros.subarray(0, part.length))) {
@@ -263,7 +279,7 @@ export function listOwnFiles(folder: string): readonly string[] {
   return isOwnFolder(folder) ? list(folder).toSorted() : [];
 }
 
-/** With a second name, it may be a file of the user. */
+/** Whether it is a regular file with one name. With a second name, it may be a file of the user. */
 function isOwnFile(path: string): boolean {
   const status = lstatSync(path, { throwIfNoEntry: false });
   return status?.isFile() === true && status.nlink === 1;

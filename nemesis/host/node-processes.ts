@@ -29,7 +29,7 @@ export interface NodeIdentity {
   readonly first: ProcessId;
   /** Whether `first` is the init process of a sandbox, and no member itself. Default: false. */
   readonly isInit?: boolean;
-  /** Value of `NODE_MARKER` in the environment of the first process; null: it has none. */
+  /** The value of `NODE_MARKER` in the environment of the first process, if it has one. */
   readonly marker: string | null;
   /** Members that were found before. */
   readonly known: readonly ProcessId[];
@@ -65,6 +65,7 @@ export class NodeProcesses {
       // A process that forks and ends during the search hides its child.
       return inside.length > 0 ? inside : listInside(first);
     }
+
     const all = await listProcesses();
     const candidates = all.filter(
       (one) => one.startTicks >= first.startTicks && one.pid !== process.pid,
@@ -73,6 +74,7 @@ export class NodeProcesses {
     const hasGroup = !all.some(
       ({ pid, startTicks }) => pid === first.pid && startTicks !== first.startTicks,
     );
+
     const members = new Set<number>();
     for (const one of candidates) {
       const isMember =
@@ -82,6 +84,7 @@ export class NodeProcesses {
       if (isMember) members.add(one.pid);
     }
     addDescendants(members, candidates);
+
     const found = candidates.filter((one) => members.has(one.pid) && !hasEnded(one));
     this.#known.clear();
     for (const { pid, startTicks } of found) this.#known.set(pid, startTicks);
@@ -112,7 +115,7 @@ async function listInside(init: ProcessId): Promise<readonly ProcessInfo[]> {
   return candidates.filter((one) => members.has(one.pid) && !hasEnded(one));
 }
 
-/** Null if the process has ended or belongs to another user. */
+/** Returns null if the process has ended or belongs to another user. */
 function readPidNamespace(pid: number): string | null {
   try {
     return readlinkSync(`/proc/${pid}/ns/pid`);
@@ -121,7 +124,10 @@ function readPidNamespace(pid: number): string | null {
   }
 }
 
-/** A variable of its environment. Null if it has none, has ended or belongs to another user. */
+/**
+ * Reads a variable from the environment of a process. Returns null if the process does not have it,
+ * has ended, or belongs to another user.
+ */
 export function readVariable(pid: number, name: string): string | null {
   try {
     const variables = readFileSync(`/proc/${pid}/environ`, "latin1").split("\0");

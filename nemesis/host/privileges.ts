@@ -3,8 +3,8 @@
 import { existsSync, readFileSync } from "node:fs";
 
 /**
- * "daemon" or "bin" on every Linux. PostgreSQL requires that the user has a name, and "nobody" is
- * shared by too many.
+ * The user that runs untrusted programs, which is "daemon" or "bin" on every Linux. PostgreSQL
+ * requires that the user has a name, and "nobody" is shared by too many.
  */
 export const USER_ID = 1;
 
@@ -17,7 +17,9 @@ export const AS_USER = [
   "--no-new-privs",
 ];
 
-/** False for an ordinary user, also for one who is called root in a user namespace of their own. */
+/**
+ * This is false for an ordinary user, also for one who is root in a user namespace of their own.
+ */
 export const canChangeUser = (): boolean =>
   process.getuid?.() === 0 && !/^\s*0\s+\d+\s+1\s*$/.test(readIfPresent("/proc/self/uid_map"));
 

@@ -53,10 +53,12 @@ const END_MAX_MS = 10_000;
 
 /**
  * Kills, terminates, pauses, resumes and throttles the process group and all its descendants, which
- * may have groups of their own, such as PostgreSQL's backends. The owner adds `start` and returns
- * the new group from `pgid`: `{ ...createProcessGroupTarget("n1", () => group), start
- * }`. While `pgid` returns null, the group counts as gone.
+ * may have groups of their own, such as PostgreSQL's backends. The owner adds `start`:
+ * `{ ...createProcessGroupTarget("n1", () => group), start }`.
  *
+ * @param name the name of the node
+ * @param pgid the group, or a function that returns the current one. While that returns null, the
+ * group counts as gone.
  * @throws (each method) if the number is not that of another group: signals to 0, 1 and -1 would
  * reach far more processes
  */
@@ -72,6 +74,7 @@ export function createProcessGroupTarget(
       throw new Error(`invalid process group: ${group} (expected an integer above 1)`);
     }
     if (group === (await readOwnGroup())) throw new Error(`process group ${group} is kvtest's own`);
+
     const others = (await listProcesses()).filter(({ pid }) => pid !== process.pid);
     const members = new Set(others.flatMap(({ pid, pgid: own }) => (own === group ? [pid] : [])));
     addDescendants(members, others);
@@ -80,7 +83,12 @@ export function createProcessGroupTarget(
   return createProcessTarget(name, list, options);
 }
 
-/** `list`: returns the current processes. */
+/**
+ * Kills, terminates, pauses, resumes and throttles any set of processes.
+ *
+ * @param name the name of the node
+ * @param list returns the processes that run for the node now
+ */
 export function createProcessTarget(
   name: NodeName,
   list: () => Promise<readonly ProcessInfo[]>,
@@ -91,11 +99,12 @@ export function createProcessTarget(
     known = await list();
     return known;
   };
-  // Looking at all processes of the machine takes long.
+  // This is quicker than `listAll`, which looks at all processes of the machine.
   const listKnown = async (): Promise<readonly ProcessInfo[]> =>
     (await readProcesses(known.map(({ pid }) => pid))).filter((one) =>
       known.some(({ pid, startTicks }) => pid === one.pid && startTicks === one.startTicks),
     );
+
   const state = async (): Promise<ProcessState> => {
     const now = await listKnown();
     // The strace of a disk fault stops a process at each of its system calls.
@@ -106,10 +115,12 @@ export function createProcessTarget(
   };
   const processes = async (): Promise<readonly ProcessId[]> =>
     (await listAll()).map(({ pid, startTicks }) => ({ pid, startTicks }));
+
   // Pause and CPU throttle both use SIGSTOP and SIGCONT: a paused node must stay stopped.
   let isPaused = false;
   const { journal = NO_UNDO_JOURNAL } = options;
   const throttle = new CpuThrottle({ processes, isPaused: () => isPaused, journal });
+
   const kill = async (): Promise<void> => {
     isPaused = false;
     const stops = recordStops(journal);
@@ -118,15 +129,17 @@ export function createProcessTarget(
       tryTo(() => stops.add(found));
       return found;
     };
+
     // A kill that follows a write must leave no time to finish it.
     const first = record(await listKnown());
     sendSignal(first, "SIGSTOP");
-    // Some of them may have left the set.
+    // Some of the first processes may have left the set, and must not stay stopped.
     await killProcesses(async () => record(await listAll())).finally(() =>
       sendSignal(first, "SIGCONT"),
     );
     tryTo(() => stops.end());
   };
+
   return {
     name,
     kill,

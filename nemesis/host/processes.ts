@@ -34,7 +34,7 @@ const TICK_MS = 10;
  */
 const MISSING = new Set(["ENOENT", "ESRCH", "EACCES", "EPERM"]);
 
-/** Null if the process is gone, or if there is no /proc. */
+/** Resolves with null if the process is gone, or if there is no /proc. */
 export const readProcess = async (pid: number): Promise<ProcessInfo | null> => readStat(pid);
 
 function readStat(pid: number): ProcessInfo | null {
@@ -52,8 +52,8 @@ function readStat(pid: number): ProcessInfo | null {
 }
 
 /**
- * The process with its start time, which tells it from a later process with the same number; null
- * if it is gone.
+ * The process with its start time, which distinguishes it from a later process with the same
+ * number. Resolves with null if it is gone.
  */
 export async function readProcessId(pid: number): Promise<ProcessId | null> {
   const [member] = await readProcesses([pid]);
@@ -92,8 +92,9 @@ export const listGroupProcesses = async (pgid: number): Promise<readonly Process
 
 /** Adds the children of members, their children and so on. */
 export function addDescendants(members: Set<number>, candidates: readonly ProcessInfo[]): void {
-  for (let before = -1; before !== members.size; ) {
-    before = members.size;
+  let sizeBefore = -1;
+  while (sizeBefore !== members.size) {
+    sizeBefore = members.size;
     for (const { pid, ppid } of candidates) if (members.has(ppid)) members.add(pid);
   }
 }
@@ -119,23 +120,9 @@ export async function readProcesses(pids: readonly number[]): Promise<readonly P
 }
 
 async function listProcessesWithPs(): Promise<readonly ProcessInfo[]> {
-  const { stdout } = await promisify(execFile)("ps", [
-    "-A",
-    "-o",
-    "pid=",
-    "-o",
-    "ppid=",
-    "-o",
-    "pgid=",
-    "-o",
-    "sess=",
-    "-o",
-    "state=",
-    "-o",
-    "lstart=",
-    "-o",
-    "comm=",
-  ]);
+  const columns = ["pid", "ppid", "pgid", "sess", "state", "lstart", "comm"];
+  const args = ["-A", ...columns.flatMap((column) => ["-o", `${column}=`])];
+  const { stdout } = await promisify(execFile)("ps", args);
   return parsePsTable(stdout);
 }
 

@@ -4,13 +4,13 @@ import { type ChildProcess, spawn } from "node:child_process";
 import type { Writable } from "node:stream";
 
 export interface EndCommand {
-  /** It waits for the end. */
+  /** The shell that waits for the end of this process. */
   readonly shell: ChildProcess;
   runNow(): void;
   cancel(): void;
 }
 
-/** `args`: $1, $2, ... of the command. */
+/** The command gets `args` as $1, $2 and so on. */
 export function runAtEnd(command: string, ...args: readonly string[]): EndCommand {
   // The input of the shell closes with this process. A line of input cancels the command.
   const shell = spawn("sh", ["-c", `read -r cancel || { ${command}\n}`, "sh", ...args], {
@@ -19,7 +19,8 @@ export function runAtEnd(command: string, ...args: readonly string[]): EndComman
   });
   shell.stdin.on("error", () => undefined);
   shell.unref();
-  // It is a socket, which keeps this process running.
+
+  // The input is a socket, which would keep this process running.
   const input: Writable & { unref?(): void } = shell.stdin;
   input.unref?.();
   return {

@@ -7,7 +7,10 @@ import { delimiter, join } from "node:path";
 /** Timeout for every tool, ms. */
 const PROGRAM_MAX_MS = 10_000;
 
-/** Resolves to the standard output. @throws with the standard error if the tool fails */
+/**
+ * Runs a tool and resolves with its standard output.
+ * @throws with the standard error if the tool fails
+ */
 export function runSystemTool(
   program: string,
   args: readonly string[],
@@ -19,14 +22,12 @@ export function runSystemTool(
       [...args],
       { timeout: PROGRAM_MAX_MS },
       (error, stdout, stderr) => {
-        if (error === null) resolve(stdout);
-        else {
-          reject(
-            new Error(`${program} ${args.join(" ")}: ${stderr.trim() || error.message}`, {
-              cause: error,
-            }),
-          );
+        if (error === null) {
+          resolve(stdout);
+          return;
         }
+        const why = stderr.trim() || error.message;
+        reject(new Error(`${program} ${args.join(" ")}: ${why}`, { cause: error }));
       },
     );
     child.stdin?.on("error", () => undefined);

@@ -40,13 +40,14 @@ export interface ProgramOptions {
   /** Words that run the program as another user, inside of everything else. Default: none. */
   readonly asUser?: readonly string[];
   /**
-   * Added to the environment of this process, unless the boundary has layers. Only the program gets
-   * them.
+   * Variables that only the program gets. They are added to the environment of this process, unless
+   * the boundary has layers.
    */
   readonly env?: { readonly [name: string]: string };
   readonly cwd?: string;
-  /** Standard input is a pipe. A number is a file descriptor. */
+  /** A pipe or a file descriptor. The standard input is always a pipe. */
   readonly stdout: "pipe" | number;
+  /** A pipe or a file descriptor. */
   readonly stderr: "pipe" | number;
   /** Default: none; the processes are then recognised by their descent. */
   readonly sandbox?: Sandbox;
@@ -55,14 +56,17 @@ export interface ProgramOptions {
 }
 
 export interface StartedProgram {
-  /** Leads a process group of its own, which Ctrl-C does not reach. Ends like the program. */
+  /**
+   * The child leads a process group of its own, which Ctrl-C does not reach. It ends with the
+   * status or signal of the program.
+   */
   readonly child: ChildProcess;
   readonly exited: Promise<{
     readonly code: number | null;
     readonly signal: NodeJS.Signals | null;
   }>;
   /**
-   * Resolves when the program runs; null: it has ended already.
+   * Resolves when the program runs, or with null if it has ended already.
    * @throws NodeJS.ErrnoException if it cannot be executed
    */
   readonly members: Promise<NodeProcesses | null>;
@@ -115,12 +119,14 @@ export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">) 
   const inherited =
     boundary?.layers === undefined ? { ...process.env, ...(boundary && { TMPDIR: "/tmp" }) } : {};
   const env: NodeJS.ProcessEnv = { ...inherited, ...options.env };
+
   // An ordinary user has capabilities only to set up the namespaces. A boundary drops them itself.
   const dropCapabilities =
     sandbox === undefined || process.getuid?.() === 0 ? [] : ["setpriv", "--inh-caps=-all"];
   const files = boundary === undefined ? dropCapabilities : enterBoundary(boundary);
   const wrappers = [...prefix, ...(sandbox ? enterSandbox(sandbox) : []), ...files, ...asUser];
   if (wrappers.length === 0) return { words, env };
+
   // Under other names the variables do not affect the wrappers, and are on no command line, which
   // every user can read.
   const renamed = Object.entries(env)
@@ -131,7 +137,7 @@ export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">) 
     "-S",
     ["-i --", ...renamed.map(([name]) => `\${${name}}`)].join(" "),
   ];
-  // `env` would take such a program for a variable.
+  // `env` would take a program with "=" in its name for a variable.
   const program = words[0]?.includes("=") === true ? ["nice", "-n0", ...words] : words;
   return {
     words: [...wrappers, ...restore, ...program],
@@ -152,6 +158,7 @@ export function startProgram(options: ProgramOptions): StartedProgram {
     stdio: ["pipe", stdout, stderr, sandbox === undefined ? "ignore" : "pipe"],
     detached: true,
   });
+
   // Writing to a program that has just ended fails with EPIPE.
   child.stdin?.on("error", () => undefined);
   // Pipes after the third are sockets.
@@ -160,12 +167,14 @@ export function startProgram(options: ProgramOptions): StartedProgram {
   const exited: StartedProgram["exited"] = new Promise((resolve) => {
     child.once("exit", (code, signal) => resolve({ code, signal }));
   });
+
   const findMembers = async (): Promise<NodeProcesses | null> => {
     if (child.pid === undefined) throw (await once(child, "error"))[0];
     if (lifeline === null) {
       const first = await readProcessId(child.pid);
       return first === null ? null : new NodeProcesses({ first, marker, known: [] });
     }
+
     const pid = await new Promise<number | null>((resolve) => {
       lifeline.once("data", (line: Buffer) => resolve(Number(line.toString())));
       // The sandbox could not be set up, unless the line arrives in the next turn.
@@ -183,8 +192,8 @@ export function startProgram(options: ProgramOptions): StartedProgram {
 const SANDBOX_PROGRAMS = ["unshare", "setpriv", "nsenter", "mount", "timeout"];
 
 /**
- * Why programs cannot be started in a sandbox, or in what `describe` returns; null: they can.
- * `whileRunning` gets the process that tries it.
+ * Why programs cannot be started in a sandbox, or in what `describe` returns. Resolves with null if
+ * they can. `whileRunning` gets the process that tries it.
  */
 export async function explainNoSandbox(
   describe = (): Pick<ProgramOptions, "sandbox" | "boundary"> => ({ sandbox: { hostName: "n1" } }),
@@ -193,6 +202,7 @@ export async function explainNoSandbox(
   if (process.platform !== "linux") return "namespaces require Linux";
   const missing = SANDBOX_PROGRAMS.find((program) => findExecutable(program) === null);
   if (missing !== undefined) return `${missing} is not installed`;
+
   let probe: StartedProgram | undefined;
   try {
     probe = startProgram({
@@ -201,6 +211,7 @@ export async function explainNoSandbox(
       stderr: "pipe",
       ...describe(),
     });
+
     const { child, exited, members } = probe;
     const visit = async (): Promise<void> => {
       await once(child.stdout!, "readable");

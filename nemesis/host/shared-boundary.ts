@@ -23,8 +23,8 @@ export interface SharedBoundary {
 }
 
 /**
- * `describe`: returns a boundary without layers and without another user. A string says why there
- * can be none.
+ * `describe` returns a boundary without layers and without another user. If it cannot be opened,
+ * the result is a string that says why.
  */
 export async function openSharedBoundary(
   describe: () => FileBoundary,

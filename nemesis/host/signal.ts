@@ -5,8 +5,8 @@ import type { ProcessInfo } from "./processes.js";
 import type { UndoJournal } from "./undo-journal.js";
 
 /**
- * Records processes before they are stopped, so that `heal` continues them after a crash. `end`:
- * none is stopped any more.
+ * Records processes before they are stopped, so that `heal` continues them after a crash. Call
+ * `end` of the result when none of them is stopped any more.
  */
 export function recordStops(journal: UndoJournal) {
   const recorded = new Set<string>();

@@ -11,15 +11,15 @@ export interface SocketInfo {
   readonly protocol: "TCP" | "UDP";
   /** The host is `ANY_HOST` for a socket that receives on all addresses. */
   readonly local: Address;
-  /** Null: the socket listens, or is not connected. */
+  /** The other end, or null if the socket listens or is not connected. */
   readonly remote: Address | null;
 }
 
 export const ANY_HOST = "*";
 
 /**
- * The sockets that each group of processes has open. Null if they cannot be seen, for example those
- * of another user. `inNetworkOf`: a process in their network namespace.
+ * The sockets that each group of processes has open, or null if they cannot be seen, like those of
+ * another user. `inNetworkOf` is a process in their network namespace.
  */
 export async function listSockets(
   groups: readonly (readonly number[])[],
@@ -33,7 +33,7 @@ export async function listSockets(
 }
 
 export interface TableEntry extends SocketInfo {
-  /** 0: the connection was closed, and the kernel remembers it for a minute. */
+  /** The inode is 0 if the connection was closed, and the kernel remembers it for a minute. */
   readonly inode: number;
 }
 
@@ -109,6 +109,7 @@ function parseHexAddress(text: string): Address {
   const bytes = Buffer.from(hex, "hex");
   if (endianness() === "LE") bytes.swap32();
   if (bytes.every((byte) => byte === 0)) return { host: ANY_HOST, port };
+
   const digits = bytes.toString("hex");
   if (bytes.length === 4 || /^0{20}ffff/.test(digits)) {
     return { host: bytes.subarray(-4).join("."), port };
@@ -116,15 +117,15 @@ function parseHexAddress(text: string): Address {
   return { host: new URL(`http://[${digits.replaceAll(/(.{4})(?!$)/g, "$1:")}]`).hostname, port };
 }
 
-/** Contains null if the descriptors of the process are hidden. */
+/** The list contains null if the descriptors of the process are hidden. */
 function listSocketInodes(pid: number): readonly (number | null)[] {
   const inodes: (number | null)[] = [];
   const attempt = (read: () => void): void => {
     try {
       read();
     } catch (error) {
-      // Otherwise the process has ended, or has closed the descriptor. The kernel hides those of a
-      // process that is ending.
+      // Other errors mean that the process has ended, or has closed the descriptor. The kernel also
+      // hides the descriptors of a process that is ending, which has no memory any more.
       if ((error as NodeJS.ErrnoException).code === "EACCES" && hasMemory(pid)) inodes.push(null);
     }
   };
@@ -151,6 +152,7 @@ export async function listSocketsWithLsof(
   const lsof = findExecutable("lsof");
   if (lsof === null) return null;
   if (groups.flat().length === 0) return groups.map(() => []);
+
   const args = ["-nPw", "-a", "-i", "-p", groups.flat().join(), "-F", "Pn"];
   const output = await new Promise<string | null>((resolve) => {
     // It exits with 1 if one of the processes has no socket.
@@ -159,6 +161,7 @@ export async function listSocketsWithLsof(
     );
   });
   if (output === null) return null;
+
   // Each line is a field: p process, P protocol, n addresses.
   const processes = output.split(/^p/m).map((text) => ({
     pid: Number.parseInt(text, 10),

@@ -54,8 +54,11 @@ export interface UndoJournal {
 }
 
 /**
- * Opens the journal for appending; keeps existing entries. `run`: a directory that the entries
- * belong to.
+ * Opens a journal for appending, and keeps its existing entries.
+ *
+ * @param file the journal, which is created if it does not exist
+ * @param options `run` is a directory that the entries belong to
+ * @throws if the file cannot be opened, or is no journal
  */
 export async function openUndoJournal(
   file: string,
@@ -64,6 +67,7 @@ export async function openUndoJournal(
   const read = existsSync(file) ? readUndoJournal(file) : null;
   const fd = openSync(file, "a");
   let last = read?.last ?? 0;
+
   // Not synced: the file survives a crash of the harness, and a crash of the machine reverts most
   // faults anyway.
   const write = (line: object): void => {
@@ -76,10 +80,12 @@ export async function openUndoJournal(
       throw error;
     }
   };
+
   if (read !== null && !read.isComplete) writeSync(fd, "\n");
   const own = await readProcessId(process.pid);
   let isOpen = true;
   write({ journal: 1, owner: { pid: process.pid, startTicks: own?.startTicks ?? 0 }, run });
+
   return {
     begin(undo) {
       if (!isOpen) throw new Error(`${file} is closed`);
@@ -109,7 +115,7 @@ export const NO_UNDO_JOURNAL: UndoJournal = {
 export interface UndoJournalContents {
   /** The process that wrote last; null for an empty file. */
   readonly owner: ProcessId | null;
-  /** The directory that the entries belong to; null: none was given. */
+  /** The directory that the entries belong to, or null if none was given. */
   readonly run: string | null;
   /** Entries not yet undone, oldest first. */
   readonly open: readonly { readonly n: number; readonly undo: Undo }[];
@@ -126,10 +132,12 @@ export function readUndoJournal(file: string): UndoJournalContents {
   const text = readFileSync(file, "utf8");
   const isComplete = text === "" || text.endsWith("\n");
   const lines = text.split("\n");
+
   const open = new Map<number, Undo>();
   let owner: ProcessId | null = null;
   let run: string | null = null;
   let last = 0;
+
   lines.forEach((line, i) => {
     if (line === "") return;
     const entry = parseLine(line);
@@ -139,6 +147,7 @@ export function readUndoJournal(file: string): UndoJournalContents {
       if (i === lines.length - 1 || parseLine(lines[i + 1] ?? "")?.owner !== undefined) return;
       throw new Error(`${file}:${i + 1}: not an entry of an undo journal: ${line.slice(0, 80)}`);
     }
+
     if (entry.owner !== undefined) owner = entry.owner;
     if (entry.run !== undefined) run = entry.run;
     if (entry.n === undefined) return;

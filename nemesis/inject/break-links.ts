@@ -16,12 +16,13 @@ export interface LinkBreak<V> {
   readonly value: V;
   readonly apply: (link: LinkName, value: V | null) => Promise<void> | undefined;
   readonly flap?: Flap | undefined;
-  /** The evidence has all of these. */
+  /** The counters that the evidence always shows. */
   readonly counts: readonly Count[];
-  /** The evidence has these if they are not zero. */
+  /** The counters that the evidence shows if they are not zero. */
   readonly otherCounts?: readonly Count[];
-  /** The end of the evidence. */
+  /** A remark for the end of the evidence. */
   readonly remark?: string | undefined;
+  /** What the history records about the fault. */
   readonly record: JsonObject;
 }
 
@@ -45,12 +46,14 @@ export async function breakLinks<V>(
       apply(link, setting),
     ),
   );
+
   const wanted = [...counts, ...otherCounts].map(([counter]) => counter);
   const read = (): Promise<readonly LinkCounters[]> =>
     context.withTimeout("counters", network.counters(wanted));
   const before = await read();
   const applied = await context.apply(states, value);
   if (flap !== undefined) applied.flap(flap);
+
   let last: readonly LinkCounters[] | null = null;
   return {
     kind: "done",
@@ -68,12 +71,13 @@ export async function breakLinks<V>(
         links.reduce((sum, link) => sum + gained(link, count), 0);
       const shown = [...counts, ...otherCounts.filter((count) => total(count) > 0)];
       const affected = links.filter((link) => shown.some((count) => gained(link, count) > 0));
+
+      const totals = shown.map((count) => `${total(count)} ${count[1]}`).join(", ");
+      const where = `on ${affected.length} of ${links.length} links${formatLinks(affected)}`;
+      const ending = remark === undefined ? "" : `; ${remark}`;
       return {
         effective: affected.length > 0,
-        evidence:
-          `${shown.map((count) => `${total(count)} ${count[1]}`).join(", ")} ` +
-          `on ${affected.length} of ${links.length} links${formatLinks(affected)}${applied.describeFlapping()}` +
-          (remark === undefined ? "" : `; ${remark}`),
+        evidence: `${totals} ${where}${applied.describeFlapping()}${ending}`,
       };
     },
   };
@@ -85,9 +89,13 @@ const readCounter = (
   counter: keyof LinkCounters,
 ): number => Number(all.find((link) => link.from === from && link.to === to)?.[counter] ?? 0);
 
-/** Lists at most six links. */
+/** The evidence names at most this many links. */
+const LINKS_SHOWN = 6;
+
 function formatLinks(links: readonly LinkName[]): string {
-  const names = links.map(({ from, to }) => `${from} > ${to}`);
-  if (names.length === 0) return "";
-  return names.length > 6 ? ` (${names.slice(0, 6).join(", ")}, ...)` : ` (${names.join(", ")})`;
+  if (links.length === 0) return "";
+
+  const names = links.slice(0, LINKS_SHOWN).map(({ from, to }) => `${from} > ${to}`);
+  if (links.length > LINKS_SHOWN) names.push("...");
+  return ` (${names.join(", ")})`;
 }

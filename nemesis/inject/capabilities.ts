@@ -39,15 +39,18 @@ export function explainUnsupported(
   support: FaultSupport,
   { fault, after }: Pick<TimedFault, "fault" | "after">,
 ): string | null {
-  const leader = after === "election" || ("who" in fault && fault.who === "leader");
-  if (leader && !support.hasLeader) return "the system does not report its leader";
+  const needsLeader = after === "election" || ("who" in fault && fault.who === "leader");
+  if (needsLeader && !support.hasLeader) return "the system does not report its leader";
   if (BUILT_IN_KINDS.some((kind) => kind === fault.f) && !support.kinds.includes(fault.f)) {
     return support.reasons?.[fault.f] ?? explainMissingKind(fault.f, support.kinds);
   }
+
   const [client] = listClients(fault);
   const { clientKinds = [] } = support;
   if (client !== undefined && !clientKinds.includes(fault.f)) {
-    return `it cannot hit ${client} (for a single client, expected ${clientKinds.join(", ") || "no fault here"}${fault.f === "pause" ? "; only a client program can be paused" : ""})`;
+    const expected = clientKinds.join(", ") || "no fault here";
+    const hint = fault.f === "pause" ? "; only a client program can be paused" : "";
+    return `it cannot hit ${client} (for a single client, expected ${expected}${hint})`;
   }
   return definitionOf(fault.f).findUnsupportedOption?.(support, fault) ?? null;
 }

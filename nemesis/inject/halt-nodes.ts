@@ -44,15 +44,18 @@ export async function haltNodes(
     prolongs: state === "paused" ? undefined : state,
   });
   if ("why" in selected) return selected;
+
   const { targets } = selected;
   const nodes = targets.map((target) => context.nodeFault(target));
   const value = { ...describeTargets(selected), ...record, ...(flap && { flap }) };
   begin(value);
+
   const applied = await context.apply(nodes, state);
   const observed = await Promise.all(
     targets.map((target) => waitForState(target, STATES[state][2], context.time).catch(() => null)),
   );
   if (flap !== undefined) applied.flap(flap);
+
   let after: readonly (string | null)[] = [];
   return {
     kind: "done",
@@ -68,7 +71,7 @@ export async function haltNodes(
   };
 }
 
-/** `after`: what became of the nodes when the fault ended, if it has. */
+/** `after` says what became of each node when the fault ended, and is empty before that. */
 export const proveStates = (
   targets: readonly Target[],
   observed: readonly (ObservedState | null)[],

@@ -45,8 +45,8 @@ export interface AppliedFault {
 }
 
 /**
- * Records the begin of a fault before it acts, so that nothing that it causes comes first.
- * Otherwise the result is recorded.
+ * Records the beginning of a fault before it acts, so that nothing that it causes comes first in
+ * the history. For a fault that does not call it, the result of the injection is recorded.
  */
 export type Begin = (value: FaultDetails) => void;
 
@@ -91,6 +91,7 @@ export class InjectionContext {
   nodeFault(target: Target): SharedFault<NodeFault> {
     const known = this.#nodes.get(target.name);
     if (known !== undefined) return known;
+
     const created = createNodeFault(target, {
       operationTimeoutMs: this.operationTimeoutMs,
       journal: this.journal,
@@ -133,6 +134,7 @@ export class InjectionContext {
     const release = (): Promise<void> =>
       waitForAll(states.map((state) => state.release(reference)));
     await this.applyOrRevert(acquire(), release);
+
     let repeater: Repeater | null = null;
     return {
       flap: ({ onMs, offMs }) => {
@@ -170,6 +172,7 @@ export class InjectionContext {
     if (who !== "leader") return { nodes: who };
     const leader = this.system.leader?.bind(this.system);
     if (leader === undefined) return { why: "the system does not report its leader" };
+
     const question = poll(this.#leaderTimeoutMs, () => leader().catch(() => null), this.time);
     const name = await withTimeout(
       2 * this.#leaderTimeoutMs,
@@ -183,7 +186,7 @@ export class InjectionContext {
 
   /**
    * Selects the nodes for which `explain` returns null, and that are up unless they `mayBeDown`.
-   * `prolongs`: a node that another fault keeps in this state is selected too.
+   * A node that another fault keeps in the state `prolongs` is selected too.
    */
   async selectTargets(
     who: NodeSelector,
@@ -192,30 +195,36 @@ export class InjectionContext {
   ): Promise<SelectedTargets | Unsupported> {
     const resolved = await this.resolveNodes(who);
     if ("why" in resolved) return unsupported(resolved.why);
+
     const skipped: string[] = [];
     const targets: Target[] = [];
     for (const name of resolved.nodes) {
       const target = [...this.system.targets, ...(this.system.clients ?? [])].find(
         (one) => one.name === name,
       );
-      const why =
-        target === undefined
-          ? `unknown node "${name}"`
-          : (explain(target) ?? (mayBeDown ? null : await this.#isGone(target, prolongs)));
-      if (target === undefined || why !== null) skipped.push(`${why}`);
-      else targets.push(target);
+      if (target === undefined) {
+        skipped.push(`unknown node "${name}"`);
+        continue;
+      }
+
+      const why = explain(target) ?? (mayBeDown ? null : await this.#explainGone(target, prolongs));
+      if (why === null) targets.push(target);
+      else skipped.push(why);
     }
+
     if (targets.length === 0) return unsupported(skipped.join("; "));
     const [leader] = who === "leader" ? resolved.nodes : [];
-    return { targets, skipped, ...(leader === undefined ? {} : { leader }) };
+    return { targets, skipped, leader };
   }
 
-  async #isGone(target: Target, prolongs?: NodeFault): Promise<string | null> {
+  /** Why a node is not up, or null if it is or counts as such. */
+  async #explainGone(target: Target, prolongs?: NodeFault): Promise<string | null> {
     const node = this.nodeFault(target);
     if (prolongs !== undefined && node.isRequested(prolongs)) return null;
     if (node.isRequested("killed") || node.isRequested("terminated")) {
       return `${target.name} is down already`;
     }
+
     // Another fault may be restarting it, or letting it leave or join.
     await this.#sharedFaults.get(nameChange("remove", target.name))?.waitUntilIdle();
     await node.waitUntilIdle();

@@ -14,7 +14,13 @@ import { errorMessage } from "../../checker/base/text.js";
 
 export type { InjectorOptions };
 
-/** For single faults without a schedule: `inject(fault)` returns what was done, with its undo. */
+/**
+ * Creates an injector for single faults without a schedule. Its `inject(fault)` resolves with what
+ * was done, and with the function that undoes it.
+ *
+ * @param system what the faults act on
+ * @param options timeouts in ms, the undo journal and the clock
+ */
 export const createInjector = (system: System, options: InjectorOptions = {}): Injector =>
   new Injector(system, options);
 

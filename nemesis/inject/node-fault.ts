@@ -34,11 +34,13 @@ export function createNodeFault(
     if (operation === undefined) throw new Error(`${target.name} does not support "${name}"`);
     return withTimeout(operationTimeoutMs, `${name} of ${target.name}`, operation());
   };
+
   const stops = recordStops(journal);
   const pause = async (): Promise<void> => {
     stops.add((await target.processes?.()) ?? []);
     await run("pause");
   };
+
   return new SharedFault<NodeFault>({
     select: (values) => DOWN.find((down) => values.includes(down)) ?? values[0] ?? null,
     async apply(value, before) {
@@ -52,6 +54,7 @@ export function createNodeFault(
         stops.end();
         return;
       }
+
       const kind = await findCurrentFault(target, before);
       if (isDown(kind)) await run("start");
       if (value === "paused") await pause();
@@ -79,8 +82,8 @@ async function findCurrentFault(
 }
 
 /**
- * Polls the state until it is the wanted one or the timeout expires. Null if the node cannot report
- * its state.
+ * Polls the state until it is the wanted one or the timeout expires. Resolves with null if the node
+ * cannot report its state.
  */
 export async function waitForState(
   target: Target,
@@ -89,6 +92,7 @@ export async function waitForState(
 ): Promise<ObservedState | null> {
   const state = target.state?.bind(target);
   if (state === undefined) return null;
+
   const start = time.nowMs();
   let last = "unread";
   const seen = await poll(

@@ -76,6 +76,7 @@ export class SharedFault<V> {
     const value = this.#options.select([...this.#references.values()]);
     const before = this.#state;
     if (before.isKnown && before.value === value) return;
+
     const earlier = before.isKnown ? [before.value] : before.tried;
     this.#state = { isKnown: false, tried: [...earlier, value].filter((tried) => tried !== null) };
     await this.#options.apply(value, before);

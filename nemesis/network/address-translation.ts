@@ -17,7 +17,7 @@ import type { InterceptedNode, Links } from "./relay.js";
 
 interface AddressTranslationOptions {
   readonly nodes: readonly InterceptedNode[];
-  /** The address of the clients; null: the rules of their namespace must not be changed. */
+  /** The address of the clients, or null if the rules of their namespace must not be changed. */
   readonly clientsHost: string | null;
   /** The port of each node. */
   readonly ports: readonly number[] | null;
@@ -27,13 +27,16 @@ interface AddressTranslationOptions {
 }
 
 const LOOPBACK = "127.0.0.1";
+/** How often listeners are looked for until a node has opened its own port. */
 const STARTING_INTERVAL_MS = 20;
+/** How often they are looked for after that. */
 const STARTED_INTERVAL_MS = 250;
 /**
  * How long after its own port a node may open others. Looking for them takes time from the clients.
  */
 const WATCH_MS = 5_000;
 
+/** The number of tables that this process has created, which makes their names unique. */
 let tables = 0;
 
 export class AddressTranslation {
@@ -41,8 +44,11 @@ export class AddressTranslation {
   readonly #table = `ip kvtest_nat${++tables}`;
   /** By node and port: the addresses at which it has been seen listening. */
   readonly #listeners = new Map<NodeName, Map<number, Set<string>>>();
+  /** The current watch of each node. An earlier one ends when it is replaced. */
   readonly #watches = new Map<NodeName, () => Promise<void>>();
+  /** The rules that were last loaded for each node, and for the clients. */
   readonly #loaded = new Map<NodeName, string>();
+  /** Resolves when the latest update is over. Updates run one at a time. */
   #updated: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
@@ -60,6 +66,7 @@ export class AddressTranslation {
   watchListeners(name: NodeName): void {
     const { nodes, ports } = this.#options;
     if (ports === null || this.#isClosed) return;
+
     const index = nodes.findIndex((node) => node.name === name);
     const listeners = this.#listeners.get(name)!;
     let remainingMs = WATCH_MS;
@@ -69,8 +76,9 @@ export class AddressTranslation {
         for (const { host, port } of await listListeners(nodes[index]!.pid)) {
           listeners.set(port, (listeners.get(port) ?? new Set()).add(host));
         }
-        // The next look tries again.
+        // If the update fails, the next look tries again.
         if (isCurrent()) this.#update().catch(() => undefined);
+
         const hasStarted = listeners.has(ports[index]!);
         if (hasStarted) remainingMs -= STARTED_INTERVAL_MS;
         await sleep(hasStarted ? STARTED_INTERVAL_MS : STARTING_INTERVAL_MS, undefined, {
@@ -78,6 +86,7 @@ export class AddressTranslation {
         });
       }
     };
+
     this.#watches.set(name, look);
     void look();
   }
@@ -98,14 +107,13 @@ export class AddressTranslation {
       await nft(end, rules);
       this.#loaded.set(end, rules);
     };
-    const updated = this.#updated.then(() =>
-      Promise.all([
-        ...nodes.map((node) => load(node.name, this.#formatNodeRules(node))),
-        ...(clientsHost === null || ports === null
-          ? []
-          : [load(CLIENTS, this.#formatClientRules(clientsHost))]),
-      ]),
-    );
+    const updated = this.#updated.then(() => {
+      const loads = nodes.map((node) => load(node.name, this.#formatNodeRules(node)));
+      if (clientsHost !== null && ports !== null) {
+        loads.push(load(CLIENTS, this.#formatClientRules(clientsHost)));
+      }
+      return Promise.all(loads);
+    });
     this.#updated = updated.catch(() => undefined);
     return updated;
   }
@@ -116,6 +124,7 @@ export class AddressTranslation {
     const relayed = links === null ? [] : nodes.filter((other) => other.name !== name);
     const reach = (other: InterceptedNode): string =>
       links === null ? other.host : `${other.alias}:${links.address(name, other.name).port}`;
+
     const listOnlyAt = (at: string, notAt: string): readonly number[] =>
       [...this.#expectListeners(name)].flatMap(([port, hosts]) =>
         hosts.has(at) && !hosts.has(notAt) && !hosts.has(ANY_HOST) ? [port] : [],
@@ -123,6 +132,7 @@ export class AddressTranslation {
     const inwards = listOnlyAt(LOOPBACK, host).map(
       (port) => `ip daddr ${host} tcp dport ${port} dnat to ${LOOPBACK}`,
     );
+
     return this.#formatTable(host, {
       prerouting: inwards,
       input: [
@@ -155,6 +165,7 @@ export class AddressTranslation {
     const { nodes, ports } = this.#options;
     const seen = this.#listeners.get(name)!;
     if (ports === null) return seen;
+
     const usual =
       nodes.map((node, i) => this.#listeners.get(node.name)!.get(ports[i]!)).find(Boolean) ??
       new Set<string>();
@@ -162,8 +173,8 @@ export class AddressTranslation {
   }
 
   /**
-   * Only the ports of the nodes: links listen on 127.0.0.1 too, at ports that a node may use as
-   * well.
+   * With links, the rules of the clients cover only the main port of each node. Links listen on
+   * 127.0.0.1 too, at ports that a node may use as well.
    */
   #formatClientRules(host: string): string {
     const output = this.#listOwnedPorts()
@@ -181,6 +192,7 @@ export class AddressTranslation {
   #listOwnedPorts(): readonly (readonly [number, InterceptedNode])[] {
     const { nodes, ports } = this.#options;
     if (ports === null) return [];
+
     const listenersOf = ({ name }: InterceptedNode) => this.#listeners.get(name)!;
     const areAllUp = nodes.every((node, i) => listenersOf(node).has(ports[i]!));
     return nodes.flatMap((node, i) => {
@@ -202,12 +214,13 @@ export class AddressTranslation {
     const postrouting = [
       `ip saddr ${LOOPBACK} ip daddr ${host.replace(/\d+$/, "0/24")} ip daddr != ${host} snat to ${host}`,
     ];
+    // Destinations are translated before the filters see a packet, and sources afterwards.
+    const priorityOf = (hook: string) => (hook === "input" || hook === "postrouting" ? 100 : -100);
     return [
       `add table ${this.#table}`,
       `flush table ${this.#table}`,
       ...Object.entries({ ...chains, postrouting }).flatMap(([hook, rules]) => [
-        // Destinations are translated before the filters see a packet, and sources afterwards.
-        `add chain ${this.#table} ${hook} { type nat hook ${hook} priority ${hook === "input" || hook === "postrouting" ? 100 : -100}; }`,
+        `add chain ${this.#table} ${hook} { type nat hook ${hook} priority ${priorityOf(hook)}; }`,
         ...rules.map((rule) => `add rule ${this.#table} ${hook} ${rule}`),
       ]),
       "",

@@ -22,24 +22,30 @@ export interface WatchedNode {
   processes(): Promise<readonly ProcessId[]>;
 }
 
+interface SampledNode extends WatchedNode {
+  readonly sockets: readonly SocketInfo[];
+}
+
 const SAMPLE_INTERVAL_MS = 400;
 /** Linux chooses ports from here upwards, other systems even higher ones. */
 const EPHEMERAL_PORT_MIN = 32_768;
 
 /**
- * Returns `System.watchBypass` for nodes on this machine. `advice`: what the user should do about a
- * bypass.
+ * Returns `System.watchBypass` for nodes on this machine. `advice` says what the user should do
+ * about a bypass.
  */
 export function createBypassWatcher(
   nodes: readonly WatchedNode[],
   advice: string,
 ): (links: readonly LinkName[]) => BypassWatch {
-  // By pair. Nodes that were seen talking once may do so between any two samples.
+  // How each pair of nodes was seen talking. Nodes that did so once may do so between any two
+  // samples.
   const seen = new Map<string, string>();
   return (links) => {
     const isNode = (name: NodeName): boolean => nodes.some((node) => node.name === name);
     const pairs = links.filter(({ from, to }) => isNode(from) && isNode(to));
     if (pairs.length === 0) return { stop: () => undefined, explain: () => Promise.resolve(null) };
+
     const watch = new Watch(nodes, pairs, seen);
     return {
       stop: () => watch.stop(),
@@ -53,7 +59,7 @@ export function createBypassWatcher(
 
 const pairKey = (a: NodeName, b: NodeName): string => [a, b].sort().join(" ");
 const format = ({ host, port }: Address): string => `${host}:${port}`;
-/** The same for both ends. */
+/** Identifies a connection in the same way at both of its ends. */
 const connectionKey = ({ local, remote }: SocketInfo): string =>
   [local.port, remote?.port ?? 0].sort((a, b) => a - b).join();
 
@@ -72,7 +78,9 @@ class Watch {
   readonly #innocentPorts = new Set<number>();
   /** By port: connections that were closed before their dialler was seen. */
   readonly #unexplained = new Map<number, string>();
+  /** Whether a sample has failed to see the sockets of the nodes. */
   #isBlind = false;
+  /** Resolves when the latest sample is over. */
   #sampled: Promise<void>;
   #isStopped = false;
 
@@ -106,6 +114,7 @@ class Watch {
     if (talking !== undefined) {
       return `the nodes were not separated, because ${talking}, past the links`;
     }
+
     const doubt = this.#isBlind
       ? "the connections of the nodes cannot be seen on this machine (it needs /proc or lsof, and nodes of the same user)"
       : [...this.#unexplained].find(([port]) => !this.#innocentPorts.has(port))?.[1];
@@ -113,7 +122,7 @@ class Watch {
   }
 
   readonly #noteOwnSocket = (message: unknown): void => {
-    // As Node.js documents the channel.
+    // The message has the form that Node.js documents for this channel.
     const { socket } = message as { readonly socket: Socket };
     socket.once("connect", () => this.#innocentPorts.add(socket.remotePort ?? 0));
   };
@@ -121,7 +130,9 @@ class Watch {
   #requestSample(): void {
     this.#sampled = this.#sampled
       .then(() => this.#sample())
-      .catch(() => void (this.#isBlind = true));
+      .catch(() => {
+        this.#isBlind = true;
+      });
   }
 
   async #sample(): Promise<void> {
@@ -133,54 +144,69 @@ class Watch {
       this.#isBlind = true;
       return;
     }
+
     const nodes = this.#nodes.map((node, i) => ({ ...node, sockets: sockets[i]! }));
-    // Unknown without /proc.
+    // Without /proc, datagrams cannot be counted, so there may have been some.
     const hasDatagrams =
       this.#datagramsBefore === null || countDatagrams() !== this.#datagramsBefore;
     for (const from of nodes) {
       for (const to of nodes) {
-        const dialled = from.sockets.filter((socket) =>
-          to.sockets.some((other) => leadsTo(socket, other)),
-        );
-        for (const socket of dialled) {
-          this.#explained.add(connectionKey(socket));
-          const { protocol, local, remote } = socket;
-          if (from === to) this.#innocentPorts.add(remote!.port);
-          else {
-            this.#note(
-              from,
-              to,
-              `${from.name} had a ${protocol} connection to ${to.name} (${format(local)} > ${format(remote!)})`,
-            );
-          }
-        }
-        const port = to.sockets.find(
-          (socket) => isOpenUdp(socket) && socket.local.port < EPHEMERAL_PORT_MIN,
-        )?.local.port;
-        if (from !== to && port !== undefined && hasDatagrams && from.sockets.some(isOpenUdp)) {
-          this.#note(from, to, `${from.name} and ${to.name} use UDP (port ${port} of ${to.name})`);
-        }
+        this.#findOpenConnections(from, to);
+        if (from !== to && hasDatagrams) this.#findUdp(from, to);
       }
     }
+    this.#findClosedConnections(nodes);
+  }
+
+  #findOpenConnections(from: SampledNode, to: SampledNode): void {
+    const dialled = from.sockets.filter((socket) =>
+      to.sockets.some((other) => leadsTo(socket, other)),
+    );
+    for (const socket of dialled) {
+      this.#explained.add(connectionKey(socket));
+      const { protocol, local, remote } = socket;
+      if (from === to) {
+        this.#innocentPorts.add(remote!.port);
+      } else {
+        const ends = `${format(local)} > ${format(remote!)}`;
+        this.#note(from, to, `${from.name} had a ${protocol} connection to ${to.name} (${ends})`);
+      }
+    }
+  }
+
+  /** UDP needs no connection, so two nodes with open sockets count as talking. */
+  #findUdp(from: SampledNode, to: SampledNode): void {
+    const server = to.sockets.find(
+      (socket) => isOpenUdp(socket) && socket.local.port < EPHEMERAL_PORT_MIN,
+    );
+    if (server === undefined || !from.sockets.some(isOpenUdp)) return;
+
+    const { port } = server.local;
+    this.#note(from, to, `${from.name} and ${to.name} use UDP (port ${port} of ${to.name})`);
+  }
+
+  /** The kernel remembers closed connections for a while, but not who has dialled them. */
+  #findClosedConnections(nodes: readonly SampledNode[]): void {
     const closed = readSocketTable("self", ["TCP"]).filter(
       (one) => one.inode === 0 && !this.#explained.has(connectionKey(one)),
     );
-    for (const { name, port, sockets: own } of nodes) {
+    const hasAccepted = (listener: SocketInfo): boolean =>
+      closed.some(
+        ({ local, remote }) =>
+          receivesAt(listener, local) || (remote !== null && receivesAt(listener, remote)),
+      );
+
+    for (const { name, port, sockets } of nodes) {
       if (!this.#pairs.some(({ from, to }) => from === name || to === name)) continue;
-      for (const listener of own.filter(
+
+      const unlinked = sockets.filter(
         (one) => one.protocol === "TCP" && one.remote === null && one.local.port !== port,
-      )) {
-        if (
-          closed.some(
-            ({ local, remote }) =>
-              receivesAt(listener, local) || (remote !== null && receivesAt(listener, remote)),
-          )
-        ) {
-          this.#unexplained.set(
-            listener.local.port,
-            `${name} accepted short connections on ${format(listener.local)}, which no link leads to`,
-          );
-        }
+      );
+      for (const { local } of unlinked.filter(hasAccepted)) {
+        this.#unexplained.set(
+          local.port,
+          `${name} accepted short connections on ${format(local)}, which no link leads to`,
+        );
       }
     }
   }

@@ -36,6 +36,7 @@ export class Connection implements LinkObserver {
     this.#forward = new Pipe(forward, dialler, options.pipes);
     dialler.on("end", () => this.#cancelDial());
     dialler.on("close", () => this.#handleClose());
+
     if (forward.isHolding) forward.count.heldConnections += 1;
     if (backward.isHolding) backward.count.heldConnections += 1;
     forward.addObserver(this);
@@ -47,18 +48,21 @@ export class Connection implements LinkObserver {
   linkChanged(): void {
     const { forward, backward, upstream, pipes } = this.#options;
     if (this.#node !== null || this.#dialler.destroyed) return;
+
     const resetting = [forward, backward].find((link) => link.state.cut === "reset");
     if (resetting !== undefined) {
       this.resetBoth(resetting);
       return;
     }
     if (forward.isHolding || backward.isHolding) return;
+
     this.#stopObserving();
     const address = upstream();
     if (address === null) {
       this.#dialler.reset();
       return;
     }
+
     const node = LinkEndpoint.dial(address);
     this.#node = node;
     // A refused connection is reported to the dialler immediately, as by the host of a node that is
@@ -66,6 +70,7 @@ export class Connection implements LinkObserver {
     const refused = (): void => this.#dialler.reset();
     node.on("error", refused);
     node.on("connect", () => node.off("error", refused));
+
     this.#backward = new Pipe(backward, node, pipes);
     node.on("close", () => this.#handleClose());
     this.#forward.connectTo(node);

@@ -10,13 +10,13 @@
 import { addTo } from "../../checker/base/lists.js";
 import { listensAt, readTcpTable, type TableEntry } from "../host/sockets.js";
 
-/** By local port. */
+/** The sockets of a node by their local port. */
 type Sockets = ReadonlyMap<number, readonly TableEntry[]>;
 
 export class Destinations {
   readonly #tables: readonly (() => Promise<Sockets>)[];
 
-  /** `pid`: a process in the network namespace of the node. */
+  /** `pid` is a process in the network namespace of the node. */
   constructor(pid: number) {
     this.#tables = (["", "6"] as const).map((version) =>
       shareCalls(async () => {
@@ -29,7 +29,9 @@ export class Destinations {
     );
   }
 
-  /** The port of `host` that the node has dialled from `localPort`. Null: that socket is gone. */
+  /**
+   * The port of `host` that the node has dialled from `localPort`, or null if that socket is gone.
+   */
   async findPort(host: string, localPort: number): Promise<number | null> {
     const sockets: TableEntry[] = [];
     const isToHost = ({ remote }: TableEntry): boolean =>

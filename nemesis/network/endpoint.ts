@@ -70,7 +70,6 @@ export class LinkEndpoint {
     return this.#socket.destroyed;
   }
 
-  /** All data and the end of the stream have arrived. */
   /** Bytes written but not yet sent. They are still in the writer's buffer. */
   get writableLength(): number {
     return this.#socket.writableLength;

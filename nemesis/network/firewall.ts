@@ -7,7 +7,7 @@ import type { CutMode } from "../system.js";
 
 /** Filter for the packets of one directed link, where one end of it runs. */
 export interface LinkFilter {
-  /** Unique there; also the suffix of the counters' names. */
+  /** A name that is unique where the filter runs. The names of its counters end with it. */
   readonly name: string;
   /** nft expression that selects the packets, such as `iifname "eth0"`. */
   readonly match: string;
@@ -41,28 +41,26 @@ export const formatFilterTable = (filters: readonly LinkFilter[]): string =>
   ].join("\n");
 
 /**
- * Replaces all rules in one transaction. Counters keep their values. `controlPort`: a TCP port that
- * is never filtered.
+ * Replaces all rules in one transaction. Counters keep their values. `controlPort` is a TCP port
+ * that is never filtered.
  */
-export const formatFilterRules = (
+export function formatFilterRules(
   filters: readonly LinkFilter[],
   classes: readonly PacketClass[],
   controlPort: number | null,
-): string =>
-  [
-    `flush chain inet ${TABLE} in`,
-    `flush chain inet ${TABLE} out`,
-    ...(controlPort === null
-      ? []
-      : [
-          `add rule inet ${TABLE} in tcp dport ${controlPort} accept`,
-          `add rule inet ${TABLE} out tcp sport ${controlPort} accept`,
-        ]),
-    ...classes.map(
-      (one) => `add rule inet ${TABLE} out ${one.match} meta priority set ${one.class}`,
-    ),
-    ...filters.flatMap(formatLinkRules),
-  ].join("\n");
+): string {
+  const rules = [`flush chain inet ${TABLE} in`, `flush chain inet ${TABLE} out`];
+  if (controlPort !== null) {
+    rules.push(
+      `add rule inet ${TABLE} in tcp dport ${controlPort} accept`,
+      `add rule inet ${TABLE} out tcp sport ${controlPort} accept`,
+    );
+  }
+  for (const one of classes) {
+    rules.push(`add rule inet ${TABLE} out ${one.match} meta priority set ${one.class}`);
+  }
+  return [...rules, ...filters.flatMap(formatLinkRules)].join("\n");
+}
 
 function formatLinkRules(filter: LinkFilter): readonly string[] {
   const { name, match, way, cut, loss } = filter;
@@ -70,24 +68,23 @@ function formatLinkRules(filter: LinkFilter): readonly string[] {
   const count = (counter: FilterCounter): string => `counter name ${counter}_${name}`;
   const dial = "tcp flags & (syn | ack) == syn";
   const lossPerMille = Math.round(1000 * loss);
-  return [
-    // Lets resets through that answer our own rejects: they tell the local end of the connection.
-    ...(cut === "reset"
-      ? [
-          `${all} tcp flags rst accept`,
-          `${all} meta l4proto tcp ${count("reset")} reject with tcp reset`,
-        ]
-      : []),
-    ...(cut === null ? [] : [`${all} ${dial} ${count("dials")}`, `${all} ${count("held")} drop`]),
-    ...(lossPerMille > 0
-      ? [`${all} numgen random mod 1000 < ${lossPerMille} ${count("lost")} drop`]
-      : []),
-    `${all} ${count("passed")}`,
-  ];
+
+  const rules: string[] = [];
+  if (cut === "reset") {
+    // The resets that answer our own rejects must pass, because they close the local end.
+    rules.push(`${all} tcp flags rst accept`);
+    rules.push(`${all} meta l4proto tcp ${count("reset")} reject with tcp reset`);
+  }
+  if (cut !== null) rules.push(`${all} ${dial} ${count("dials")}`, `${all} ${count("held")} drop`);
+  if (lossPerMille > 0) {
+    rules.push(`${all} numgen random mod 1000 < ${lossPerMille} ${count("lost")} drop`);
+  }
+  rules.push(`${all} ${count("passed")}`);
+  return rules;
 }
 
 export interface Admission {
-  /** TCP and UDP. */
+  /** The ports that are protected, for TCP and UDP. */
   readonly ports: readonly number[];
   /** The machines that may connect, this one included. */
   readonly addresses: readonly string[];
@@ -126,7 +123,7 @@ export function formatAdmissionRules({ ports, addresses, users }: Admission): st
 }
 
 interface UserRules {
-  /** Of the table, and the beginning of the names of the devices that lead to the nodes. */
+  /** The name of the table. The names of the devices that lead to the nodes begin with it. */
   readonly name: string;
   readonly subnet: string;
   /** Ports on 127.0.0.1 that lead to the nodes. */
@@ -159,9 +156,11 @@ export type FilterCounts = {
 
 /** Parses `nft -j list counters` into counts per filter name. */
 export function parseFilterCounts(json: string): ReadonlyMap<string, FilterCounts> {
+  // The output of nft is trusted to have this form.
   const { nftables } = JSON.parse(json) as {
     readonly nftables: readonly { readonly counter?: NftCounter }[];
-  }; // nft's own
+  };
+
   const counts = new Map<string, FilterCounts>();
   const none = { packets: 0, bytes: 0 };
   for (const { counter } of nftables) {

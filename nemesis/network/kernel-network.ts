@@ -6,7 +6,6 @@
 import { CLIENTS, CUT_MODES, type CutMode, type NodeName, type PacketEffects } from "../system.js";
 import type { LinkCounters, LinkDelay, Network } from "../system.js";
 import {
-  type FilterCounts,
   formatFilterRules,
   formatFilterTable,
   type LinkFilter,
@@ -30,7 +29,7 @@ export interface KernelNetworkOptions {
    * nft expression for the packets that arrive at `node` from `other` (in) or leave for it (out).
    */
   readonly match: (node: NodeName, other: NodeName, way: "in" | "out") => string;
-  /** Runs the program where the node runs; tc also for CLIENTS, if `shapesClients`. */
+  /** Runs nft or tc where the node runs. With `shapesClients`, tc is also run for CLIENTS. */
   readonly run: (
     node: NodeName,
     program: "nft" | "tc",
@@ -92,6 +91,7 @@ export class KernelNetwork implements Network {
           reshaped: Promise.resolve(),
         })),
     );
+
     if (options.findPackets === undefined) return;
     this.bandwidth = (from, to, bytesPerSecond) => this.#reshape(from, to, { bytesPerSecond });
     if (options.hasNetem) this.delay = (from, to, delay) => this.#delay(from, to, delay);
@@ -122,18 +122,12 @@ export class KernelNetwork implements Network {
   }
 
   async counters(): Promise<readonly LinkCounters[]> {
-    const lists = await Promise.all(
-      this.#options.nodes.map(
-        async (node): Promise<readonly [NodeName, ReadonlyMap<string, FilterCounts>]> => {
-          return [
-            node,
-            parseFilterCounts(await this.#options.run(node, "nft", ["-j", "list", "counters"])),
-          ];
-        },
-      ),
-    );
-    const countsByNode = new Map(lists);
+    const { nodes, run } = this.#options;
+    const readCounts = async (node: NodeName) =>
+      [node, parseFilterCounts(await run(node, "nft", ["-j", "list", "counters"]))] as const;
+    const countsByNode = new Map(await Promise.all(nodes.map(readCounts)));
     const shapeCounts = await Promise.all(this.#links.map((link) => this.#countShaped(link)));
+
     return this.#links.map(({ from, to }, i) => {
       const counts = countsByNode.get(to === CLIENTS ? from : to)?.get(this.#nameOf(from, to));
       return {
@@ -198,6 +192,7 @@ export class KernelNetwork implements Network {
     const node = to === CLIENTS ? from : to;
     const latest = this.#changes.get(node);
     if (latest !== undefined && !latest.hasStarted) return latest.done;
+
     const before = latest?.done.catch(() => undefined) ?? Promise.resolve();
     const change = {
       hasStarted: false,
@@ -242,15 +237,10 @@ export class KernelNetwork implements Network {
 
   async #countShaped(link: KernelLink): Promise<ShapeCounters> {
     if (!link.isShaped) return link.shaped;
+
     const packets = this.#findPackets(link);
-    const listed = await this.#options.run(link.from, "tc", [
-      "-s",
-      "-j",
-      "qdisc",
-      "show",
-      "dev",
-      packets.device,
-    ]);
+    const args = ["-s", "-j", "qdisc", "show", "dev", packets.device];
+    const listed = await this.#options.run(link.from, "tc", args);
     const { delayedBytes, throttledBytes } = parseShapeCounters(listed, packets);
     return {
       delayedBytes: link.shaped.delayedBytes + delayedBytes,

@@ -41,7 +41,7 @@ export class Link {
   readonly from: NodeName;
   readonly to: NodeName;
   readonly count = zeroCounters();
-  /** Written only by `set`. Plain fields, because they are read for every chunk. */
+  /** Only `set` writes this and the next three. They are plain fields, read for every chunk. */
   state: LinkState = NO_FAULTS;
   /** No fault is active: chunks pass immediately and unchanged. */
   isUnaffected = true;
@@ -81,16 +81,17 @@ export class Link {
     for (const observer of this.#observers) observer.linkChanged();
   }
 
-  /** Not seeded: the order of bytes in a real network is not reproducible either. */
+  /** Draws without a seed, because the order of bytes in a real network is not reproducible. */
   readonly draw = (): number => Math.random();
 
   /**
-   * When these bytes arrive if they are sent now; 0: immediately. Reserves their share of the
-   * bandwidth.
+   * When these bytes arrive if they are sent now, or 0 if they do so immediately. Reserves their
+   * share of the bandwidth.
    */
   dueMs(bytes: number): number {
     const { latency, bytesPerSecond } = this.state;
     if (latency === null && bytesPerSecond === null) return 0;
+
     const nowMs = performance.now();
     let sentMs = nowMs;
     if (bytesPerSecond !== null) {
@@ -98,6 +99,7 @@ export class Link {
       this.#freeAtMs = sentMs;
       if (sentMs - nowMs >= 1) this.count.throttledBytes += bytes;
     }
+
     if (latency === null) return sentMs;
     this.count.delayedBytes += bytes;
     return sentMs + sampleDelayMs(latency, this.draw);

@@ -24,7 +24,9 @@ async function handleRequest(relay: Relay, request: WorkerRequest): Promise<void
   try {
     if (request.call === "messages") {
       reply({ kind: "messages", id: request.id, messages: await relay.messages(request.sinceMs) });
-    } else reply({ kind: "done", id: request.id, counters: await applyRequest(relay, request) });
+    } else {
+      reply({ kind: "done", id: request.id, counters: await applyRequest(relay, request) });
+    }
   } catch (error) {
     reply({ kind: "wrong", id: request.id, why: errorMessage(error) });
   }

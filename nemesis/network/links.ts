@@ -4,8 +4,7 @@
  */
 
 import { Worker } from "node:worker_threads";
-import type { NodeName } from "../system.js";
-import type { LinkCounters } from "../system.js";
+import type { LinkCounters, NodeName } from "../system.js";
 import type { WorkerReply, WorkerCall, LinkAddress } from "./worker-protocol.js";
 import type { Address } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
@@ -58,8 +57,11 @@ class WorkerLinks extends LinkEffects implements Links {
         if (reply.kind === "open") {
           this.#addresses = reply.addresses;
           resolve();
-        } else if (reply.kind === "failed") reject(new Error(reply.why));
-        else this.#settle(reply);
+        } else if (reply.kind === "failed") {
+          reject(new Error(reply.why));
+        } else {
+          this.#settle(reply);
+        }
       });
       worker.once("error", (error) =>
         this.#fail(new Error(`the link worker failed: ${error.message}`, { cause: error })),
@@ -115,7 +117,8 @@ class WorkerLinks extends LinkEffects implements Links {
       }
       const id = this.#nextId++;
       this.#pending.set(id, { resolve, reject });
-      // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread is no window: it has no origin
+      // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread is no
+      // window: it has no origin
       this.#worker.postMessage({ ...call, id });
     });
   }

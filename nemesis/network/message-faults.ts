@@ -1,7 +1,7 @@
 /**
  * Message faults for one direction of one connection: loss, duplication and reordering.
  *
- * TCP is a byte stream, so messages can be told apart only with framing. A message that has partly
+ * TCP is a byte stream, so messages can be separated only with framing. A message that has partly
  * passed when the faults begin is left alone, and a partly received one is released when they end.
  */
 
@@ -65,6 +65,7 @@ export class MessageFaults {
   /** Applies the faults and returns the bytes to forward. */
   alter(bytes: Buffer): readonly Buffer[] {
     if (this.#framing === null) return [bytes];
+
     const out: Buffer[] = [];
     const all = this.#partial === null ? bytes : Buffer.concat([this.#partial, bytes]);
     this.#partial = null;
@@ -73,12 +74,15 @@ export class MessageFaults {
       this.#alterMessage(all.subarray(at, end + 1), out);
       at = end + 1;
     }
+
     const rest = all.subarray(at);
     if (rest.length === 0) return out;
     if (this.#isMidway || rest.length > MESSAGE_BYTES_MAX) {
       out.push(rest);
       this.#isMidway = true;
-    } else this.#partial = rest;
+    } else {
+      this.#partial = rest;
+    }
     return out;
   }
 
@@ -105,6 +109,7 @@ export class MessageFaults {
       out.push(message);
       return;
     }
+
     const { count, draw, state } = this.#link;
     const { loss = 0, duplicate = 0, reorder = 0 } = state.packet ?? {};
     if (draw() < loss) {
@@ -115,11 +120,13 @@ export class MessageFaults {
       this.#held = message;
       return;
     }
+
     out.push(message);
     if (draw() < duplicate) {
       count.duplicatedMessages += 1;
       out.push(message);
     }
+
     if (this.#held === null) return;
     count.reorderedMessages += 1;
     out.push(this.#held);

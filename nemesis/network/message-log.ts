@@ -26,7 +26,7 @@ export interface LinkMessage {
   readonly to: NodeName;
   /** When the message reached the link, ms on the clock of `process.hrtime`. */
   readonly sentMs: number;
-  /** When the link forwarded it; null: not forwarded. */
+  /** When the link forwarded the message, or null if it did not. */
   readonly arrivedMs: number | null;
   /** Length without the line feed. */
   readonly bytes: number;
@@ -55,7 +55,7 @@ export class MessageLog {
   readonly textBytesMax: number;
   readonly #size: number;
   readonly #sentMs: Float64Array;
-  /** NaN: not arrived. */
+  /** NaN stands for a message that has not arrived. */
   readonly #arrivedMs: Float64Array;
   readonly #bytes: Uint32Array;
   readonly #connection: Uint32Array;
@@ -152,7 +152,7 @@ export class MessageLog {
     return message >= this.#count - this.#size;
   }
 
-  /** Position of its text in `#texts`. */
+  /** The position of the text of a message in `#texts`. */
   #slot(message: number): readonly [from: number, length: number] {
     const row = message % this.#size;
     return [row * this.textBytesMax, Math.min(this.#bytes[row] ?? 0, this.textBytesMax)];
@@ -165,6 +165,7 @@ export class MessageRecorder {
   readonly #origin: Origin;
   readonly #in: LineSplitter;
   readonly #out: LineSplitter;
+  /** The numbers of the messages that were received and not yet delivered. */
   #pending: number[] = [];
 
   constructor(log: MessageLog, { from, to }: LinkEnds, connection: number) {
@@ -181,6 +182,7 @@ export class MessageRecorder {
       this.recordDelivered(bytes);
       return;
     }
+
     // Everything before these bytes was delivered or lost.
     if (this.#pending.length > 0) this.#pending = [];
     const nowMs = this.#log.now();
@@ -205,8 +207,8 @@ export class MessageRecorder {
   recordDelivered(bytes: Buffer): void {
     const nowMs = this.#log.now();
     this.#out.add(bytes, (head, at, length) => {
-      // Matches by text, then by length (a bit may have been flipped). No match: it is the copy of
-      // a duplicated message.
+      // A message is matched by its text, or else by its length, because a bit may have been
+      // flipped. One without a match is the copy of a duplicated message.
       const same = this.#pending.findIndex((message) =>
         this.#log.matches(message, length, head, at),
       );
@@ -243,7 +245,9 @@ class LineSplitter {
         this.#keep(bytes, at, end);
         line(this.#head, 0, this.#length);
         this.#length = 0;
-      } else if (end > at) line(bytes, at, end - at);
+      } else if (end > at) {
+        line(bytes, at, end - at);
+      }
       at = end + 1;
     }
     if (at < bytes.length) this.#keep(bytes, at, bytes.length);

@@ -61,7 +61,8 @@ export interface Namespaces {
    */
   commandPrefix(node: NodeName): readonly string[];
   /**
-   * The links that clients must use, so that all faults affect them; null: they connect directly.
+   * The links that clients must use, so that all faults affect them, or null if they connect
+   * directly.
    */
   readonly links: Pick<Links, "address" | "setUpstream"> | null;
   /** With `loopbackPorts`, call this when the program of a node is started. */
@@ -80,9 +81,10 @@ const SUBNETS = 512;
 const NODES_MAX = 100;
 const formatSubnet = (n: number): string => `198.${18 + Math.floor(n / 256)}.${n % 256}`;
 const subnetsInUse = new Set<string>();
+/** The number of networks that this process has opened, which goes into the names of devices. */
 let opened = 0;
 
-/** The address of a node, from 0, of the first network of a process with `isPrivate`. */
+/** The address of the node with this index in the first network of a process with `isPrivate`. */
 export const privateHostOf = (index: number): string => `${formatSubnet(0)}.${index + 1}`;
 
 /** Explains why this process cannot create namespaces; null if it can. Leaves nothing behind. */
@@ -110,19 +112,24 @@ export async function openNamespaces(options: NamespacesOptions): Promise<Namesp
       throw new Error(`network namespaces need ${program}, which is not installed`);
     }
   }
+
   const subnet = findFreeSubnet(isPrivate ? 0 : process.pid * 7);
   subnetsInUse.add(subnet);
+
+  // Everything that is set up adds its closer. They run once, in reverse order.
   const closers: (() => unknown)[] = [() => subnetsInUse.delete(subnet)];
+  const runClosers = async (): Promise<void> => {
+    for (const closer of closers.toReversed()) await closer();
+  };
   let closed: Promise<void> | null = null;
-  const close = (): Promise<void> =>
-    (closed ??= (async () => {
-      for (const closer of closers.toReversed()) await closer();
-    })());
+  const close = (): Promise<void> => {
+    closed ??= runClosers();
+    return closed;
+  };
+
   try {
-    return {
-      ...(await connectNodes(options, subnet, (closer) => void closers.push(closer))),
-      close,
-    };
+    const connected = await connectNodes(options, subnet, (closer) => void closers.push(closer));
+    return { ...connected, close };
   } catch (error) {
     await close();
     throw new Error(`cannot create network namespaces: ${errorMessage(error)}`, { cause: error });
@@ -141,6 +148,7 @@ async function connectNodes(
     ...holders.map(({ pid }) => pid),
   ]);
   const layout = new Layout(nodes, subnet, pids);
+
   const run = (
     end: NodeName,
     program: string,
@@ -156,39 +164,39 @@ async function connectNodes(
   };
   const batch = (end: NodeName, lines: readonly string[]) =>
     run(end, "ip", ["-batch", "-"], `${lines.join("\n")}\n`);
-  // The kernel would delete them a little later.
+
+  // The kernel would delete the devices of the clients by itself, but only a little later.
   const deletions = nodes.map((node) => `link delete ${layout.deviceOf(CLIENTS, node)}`);
   onClose(() => batch(CLIENTS, deletions).catch(() => undefined));
   await batch(CLIENTS, ["link set lo up", ...layout.formatVethPairs()]);
   await Promise.all(nodes.map((node) => batch(node, layout.formatRoutes(node))));
+
   const intercepted = nodes.map((name, i) => ({
     name,
     pid: pids[i]!,
     host: layout.hostOf(name),
     alias: layout.aliasOf(name),
   }));
-  const links = distributions.some(
+  const needsLinks = distributions.some(
     (one) => noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === one),
-  )
-    ? await openLinks({ nodes, intercepted })
-    : null;
+  );
+  const links = needsLinks ? await openLinks({ nodes, intercepted }) : null;
   onClose(() => links?.close());
+
   if (!isPrivate) {
     const linkPorts = links === null ? [] : nodes.map((node) => links.address(CLIENTS, node).port);
-    onClose(
-      await holdRules(
-        formatUserRules({
-          name: layout.prefix,
-          subnet: `${subnet}.0/24`,
-          linkPorts,
-          user: process.getuid!(),
-        }),
-      ),
-    );
+    const rules = formatUserRules({
+      name: layout.prefix,
+      subnet: `${subnet}.0/24`,
+      linkPorts,
+      user: process.getuid!(),
+    });
+    onClose(await holdRules(rules));
   }
+
   const kernel = new KernelNetwork({
     nodes,
-    // Not by device: what links relay arrives at the device of the clients.
+    // Packets are not matched by device, because what links relay arrives at that of the clients.
     match: (_, other, way) =>
       `ip ${way === "in" ? "saddr" : "daddr"} { ${layout.listAddresses(other).join(", ")} }`,
     findPackets: (from, to) => ({ device: layout.deviceOf(from, to), class: null }),
@@ -205,6 +213,7 @@ async function connectNodes(
   });
   onClose(() => translation.close());
   await Promise.all([kernel.open(), translation.open()]);
+
   return {
     faults: links === null ? kernel : combineNetworks(kernel, links),
     hostOf: (node) => layout.hostOf(node),
@@ -238,7 +247,8 @@ const holdNamespace = (): Holder =>
  * that ends that process.
  */
 async function holdRules(rules: string): Promise<Holder["release"]> {
-  // Without a home it keeps no history of commands. After an error it would wait for the next one.
+  // Without a home, nft keeps no history of commands. After an error it would wait for the next
+  // command, so its input is closed then.
   const nft = spawn(findExecutable("nft")!, ["--echo", "--interactive"], {
     detached: true,
     env: { HOME: "/nonexistent" },
@@ -272,13 +282,13 @@ function hold(holder: ChildProcess): Holder {
   };
 }
 
-/** Names and addresses. */
+/** The addresses of the nodes and clients, and the names of their devices. */
 class Layout {
   readonly #nodes: readonly NodeName[];
   readonly #subnet: string;
   /** A process in the namespace of each node. */
   readonly #pids: readonly number[];
-  /** Of the names of devices and tables in the namespace of the clients. */
+  /** The beginning of the names of devices and tables in the namespace of the clients. */
   readonly prefix = `kvt${process.pid}${String.fromCodePoint(97 + (opened++ % 26))}`;
 
   constructor(nodes: readonly NodeName[], subnet: string, pids: readonly number[]) {
@@ -365,12 +375,9 @@ function findFreeSubnet(first: number): string {
   );
   for (let i = 0; i < SUBNETS; i++) {
     const subnet = formatSubnet((first + i) % SUBNETS);
-    if (
-      !subnetsInUse.has(subnet) &&
-      !addresses.some((address) => address.startsWith(`${subnet}.`))
-    ) {
-      return subnet;
-    }
+    const isTaken =
+      subnetsInUse.has(subnet) || addresses.some((address) => address.startsWith(`${subnet}.`));
+    if (!isTaken) return subnet;
   }
   throw new Error("no free subnet for network namespaces in 198.18.0.0/15");
 }

@@ -23,18 +23,19 @@ const SLICE_MS = 20;
 const SWAP_MAX_MS = 100;
 
 interface Waiting {
-  /** Null: end of the stream or reset, see `ending`. */
+  /** The bytes to deliver, or null if this is an `ending` of the stream. */
   readonly bytes: Buffer | null;
   readonly ending: "end" | "reset" | null;
-  /** When to deliver it; 0: immediately. */
+  /** When to deliver it, or 0 for immediately. */
   dueMs: number;
+  /** Whether it has been counted as held by a cut. */
   isHeld: boolean;
 }
 
 export interface PipeOptions {
   readonly bufferBytesMax: number;
   readonly framing: Framing | null;
-  /** Null: messages are not logged. */
+  /** The log of the messages, if they are logged. */
   readonly messageLog: MessageLog | null;
   /** Number of the connection in the message log. */
   readonly connection: number;
@@ -100,6 +101,7 @@ export class Pipe implements LinkObserver {
     const { isHolding, isAltering, state } = this.#link;
     if (isHolding) for (const item of this.#queue) this.#hold(item);
     if (!isAltering) for (const bytes of this.#messageFaults.release()) this.#enqueue(bytes);
+
     const { latency, bytesPerSecond } = state;
     if (bytesPerSecond === null) {
       // Without a bandwidth limit, queued chunks need not wait longer than a new chunk would.
@@ -119,18 +121,19 @@ export class Pipe implements LinkObserver {
     const link = this.#link;
     const sink = this.#sink;
     if (this.#isDiscarding) return false;
-    if (
+
+    const canPassAtOnce =
       link.isUnaffected &&
       this.#queue.length === 0 &&
-      sink !== null &&
       !this.#isSinkFull &&
-      !this.#messageFaults.isHolding
-    ) {
+      !this.#messageFaults.isHolding;
+    if (canPassAtOnce && sink !== null) {
       this.#messageFaults.trackUnaltered(chunk);
       this.#recorder?.recordPassed(chunk);
       this.#write(sink, chunk);
       return sink.writableLength > 0;
     }
+
     // Copies queued bytes, so that they do not occupy a whole read buffer.
     const bytes = Buffer.from(chunk);
     this.#recorder?.recordReceived(bytes);
@@ -217,8 +220,11 @@ export class Pipe implements LinkObserver {
     if (bytes !== null) {
       this.#recorder?.recordDelivered(bytes);
       this.#write(sink, bytes);
-    } else if (ending === "end") sink.end();
-    else sink.reset();
+    } else if (ending === "end") {
+      sink.end();
+    } else {
+      sink.reset();
+    }
   }
 
   #write(sink: LinkEndpoint, bytes: Buffer): void {

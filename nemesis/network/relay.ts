@@ -8,8 +8,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
-import { CLIENTS, type NodeName } from "../system.js";
-import type { LinkCounters, Network } from "../system.js";
+import { CLIENTS, type LinkCounters, type Network, type NodeName } from "../system.js";
 import { Connection } from "./connection.js";
 import { Destinations } from "./destinations.js";
 import { PortListener } from "./listener.js";
@@ -70,7 +69,7 @@ export interface Links
    * nodes restart.
    */
   address(from: NodeName, to: NodeName): Address;
-  /** Sets the address of a node for new connections. Null: new connections are reset. */
+  /** Sets the address of a node for new connections. With null, new connections are reset. */
   setUpstream(node: NodeName, upstream: Address | null): Promise<void>;
   /**
    * Logged messages sent since `sinceMs` (ms on the clock of `process.hrtime`). Default: all that
@@ -107,10 +106,8 @@ export class Relay extends LinkEffects implements Links {
 
   constructor(options: LinksOptions) {
     super(options.framing ?? null);
-    this.#messageLog =
-      (options.messageLog ?? null) === null || (options.framing ?? null) === null
-        ? null
-        : new MessageLog(options.messageLog ?? {});
+    const { framing = null, messageLog = null } = options;
+    this.#messageLog = messageLog === null || framing === null ? null : new MessageLog(messageLog);
     this.#options = {
       host: "127.0.0.1",
       unixSockets: false,
@@ -122,6 +119,7 @@ export class Relay extends LinkEffects implements Links {
     this.#destinations = new Map(
       this.#options.intercepted.map(({ name, pid }) => [name, new Destinations(pid)]),
     );
+
     for (const [from, to] of listPairs(options.nodes, options.clients)) {
       this.#links.set(linkKey(from, to), new Link(from, to));
     }
@@ -205,7 +203,7 @@ export class Relay extends LinkEffects implements Links {
     else this.#connect(LinkEndpoint.fromAccepted(accepted), source.name, name, destination);
   }
 
-  /** `destination`: default: the upstream address of `to`. */
+  /** Without a `destination`, the connection leads to the upstream address of `to`. */
   #connect(
     dialler: LinkEndpoint,
     from: NodeName,

@@ -32,6 +32,7 @@ export async function openSharedDevices(
           "(expected the default of the kernel)",
       );
     }
+
     const entry = journal.begin({ undo: "traffic-control", device });
     try {
       await runTc(["qdisc", "add", "dev", device, "root", "handle", SHARED_ROOT, "htb"]);
@@ -43,13 +44,12 @@ export async function openSharedDevices(
   return devices;
 }
 
-/** Returns false if there is nothing to remove. */
+/** Removes the queueing discipline of kvtest. Resolves with false if the device has none. */
 export async function closeSharedDevice(device: string): Promise<boolean> {
-  if (
-    !(await listDisciplines()).some(({ dev, handle }) => dev === device && handle === SHARED_ROOT)
-  ) {
+  const disciplines = await listDisciplines();
+  if (!disciplines.some(({ dev, handle }) => dev === device && handle === SHARED_ROOT))
     return false;
-  }
+
   await runTc(["qdisc", "del", "dev", device, "root", "handle", SHARED_ROOT]);
   return true;
 }
@@ -77,7 +77,8 @@ const listDisciplines = async () => parseDisciplines(await runTc(["-j", "qdisc",
 
 async function findDevice(address: string): Promise<string> {
   const routes = await runSystemTool(findExecutable("ip") ?? "ip", ["-j", "route", "get", address]);
-  const [route] = JSON.parse(routes) as readonly { readonly dev: string }[]; // ip's own
+  // The output of ip is trusted to have this form.
+  const [route] = JSON.parse(routes) as readonly { readonly dev: string }[];
   if (route === undefined) throw new Error(`no route to ${address}`);
   return route.dev;
 }

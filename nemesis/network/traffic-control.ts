@@ -20,7 +20,7 @@ export const NETEM_DISTRIBUTIONS: readonly Distribution[] = [
 /** The packets that are shaped. */
 export interface ShapedPackets {
   readonly device: string;
-  /** Class of the packets below `SHARED_ROOT`; null: all packets of the device. */
+  /** The class of the packets below `SHARED_ROOT`, or null for all packets of the device. */
   readonly class: number | null;
 }
 
@@ -33,8 +33,8 @@ export const SHARED_ROOT = "6b76:";
 export const formatClass = (number: number): string => SHARED_ROOT + number.toString(16);
 
 /**
- * Arguments of the `tc` commands, in order. An empty shape removes everything. `isShaped`: there is
- * a shape now.
+ * The arguments of the `tc` commands that set a shape, in order. An empty shape removes everything.
+ * `isShaped` says whether there is a shape now.
  */
 export function formatTcCommands(
   { device, class: number }: ShapedPackets,
@@ -42,27 +42,27 @@ export function formatTcCommands(
   isShaped: boolean,
 ): readonly (readonly string[])[] {
   const own = number === null ? null : formatClass(number);
-  const [upper, lower] = listHandles(number);
-  const disciplines = [
-    ...(delay === null ? [] : [["netem", "limit", "10000", "delay", ...formatDelay(delay)]]),
-    ...(bytesPerSecond === null ? [] : [formatTbf(bytesPerSecond)]),
-  ];
-  const remove =
-    own === null
-      ? ["qdisc", "del", "dev", device, "root"]
-      : ["class", "del", "dev", device, "classid", own];
-  // An HTB class must have a rate, and warns about the default quantum at this one.
-  const create = ["class", "add", "dev", device, "parent", SHARED_ROOT, "classid", own ?? ""];
-  const parents = [own === null ? ["root"] : ["parent", own], ["parent", `${upper}1`]];
-  return [
-    ...(isShaped ? [remove] : []),
-    ...(own === null || disciplines.length === 0
-      ? []
-      : [[...create, "htb", "rate", "10gbit", "quantum", "60000"]]),
-    ...disciplines.map((discipline, i) =>
-      ["qdisc", "add", "dev", device].concat(parents[i]!, "handle", [upper, lower][i]!, discipline),
-    ),
-  ];
+  const disciplines: (readonly string[])[] = [];
+  if (delay !== null) disciplines.push(["netem", "limit", "10000", "delay", ...formatDelay(delay)]);
+  if (bytesPerSecond !== null) disciplines.push(formatTbf(bytesPerSecond));
+
+  const commands: (readonly string[])[] = [];
+  if (isShaped && own === null) commands.push(["qdisc", "del", "dev", device, "root"]);
+  if (isShaped && own !== null) commands.push(["class", "del", "dev", device, "classid", own]);
+  if (own !== null && disciplines.length > 0) {
+    // An HTB class must have a rate, and warns about the default quantum at this one.
+    const htb = ["htb", "rate", "10gbit", "quantum", "60000"];
+    commands.push(["class", "add", "dev", device, "parent", SHARED_ROOT, "classid", own, ...htb]);
+  }
+
+  // A second discipline hangs below the first.
+  const handles = listHandles(number);
+  const parents = [own === null ? ["root"] : ["parent", own], ["parent", `${handles[0]}1`]];
+  for (const [i, discipline] of disciplines.entries()) {
+    const place = ["dev", device, ...parents[i]!, "handle", handles[i]!];
+    commands.push(["qdisc", "add", ...place, ...discipline]);
+  }
+  return commands;
 }
 
 const listHandles = (number: number | null): readonly [upper: string, lower: string] => {
@@ -126,6 +126,6 @@ interface QueueingDiscipline {
   readonly overlimits?: number;
 }
 
-/** Parses `tc -j qdisc show`. */
+/** Parses `tc -j qdisc show`, whose output is trusted to have this form. */
 export const parseDisciplines = (json: string): readonly QueueingDiscipline[] =>
-  JSON.parse(json === "" ? "[]" : json) as readonly QueueingDiscipline[]; // tc's own
+  JSON.parse(json === "" ? "[]" : json) as readonly QueueingDiscipline[];

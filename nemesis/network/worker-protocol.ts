@@ -1,7 +1,6 @@
 /** Messages between `openLinks` and its worker. */
 
-import type { NodeName } from "../system.js";
-import type { LinkCounters } from "../system.js";
+import type { LinkCounters, NodeName } from "../system.js";
 import type { Address } from "./endpoint.js";
 import type { LinkState } from "./link.js";
 import type { LinkMessage } from "./message-log.js";

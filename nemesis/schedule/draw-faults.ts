@@ -44,6 +44,8 @@ export const stopsNodes = (name: string): boolean =>
 /**
  * Draws one fault for each name, in the same order. At most one of them should stop nodes: the
  * others avoid its nodes.
+ * @param names built-in kinds, or the names of a user's faults
+ * @param options the cluster, the settings, and the seed and number of this draw
  *
  * @example
  * const options = { nodes: ["n1", "n2", "n3"], shapes: ["one"], params: {}, hasLeader: false, forMs: 1000 } as const;
@@ -62,10 +64,12 @@ function drawFault(name: string, options: DrawOptions, stopped: NodeSelector): F
   const definition = definitionOf(kind);
   const pick = createDraw(seed, turn, name);
   const fields = definition.draw!({ ...options, pick, name, stopped });
+
   // The only node has no links to others, but it can be paused.
   const share = nodes.length === 1 && kind !== "pause" ? 1 : (clients?.share ?? 0);
   const hitsClient = clients?.kinds.includes(kind) === true && pick("client") < share;
   const aimed =
     hitsClient && definition.aimAtClient?.(pickOne(clients.names, pick("client/who")), nodes, pick);
-  return { f: kind, ...fields, ...aimed } as Fault; // the fields are those of this kind
+  // The fields are those of this kind.
+  return { f: kind, ...fields, ...aimed } as Fault;
 }

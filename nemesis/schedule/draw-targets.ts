@@ -8,11 +8,9 @@ import { minorityOf } from "./grudge.js";
 
 /** The share of the faults that hit the leader, if the system names one. */
 const LEADER_SHARE = 0.4;
-/**
- * Of the other faults: the shares that hit a minority and a majority instead of one node, where the
- * kind allows that.
- */
+/** The share of the other faults that hit a minority instead of one node, if the kind allows it. */
 const MINORITY_SHARE = 0.3;
+/** The share of the other faults that hit a majority, if the kind allows it. */
 const MAJORITY_SHARE = 0.1;
 
 /**
@@ -25,6 +23,7 @@ export function drawNodes(
 ): NodeSelector {
   // If other nodes are stopped, the leader may be among them.
   if (hasLeader && stopped.length === 0 && pick("leader") < LEADER_SHARE) return "leader";
+
   const running = stopped === "leader" ? nodes : nodes.filter((node) => !stopped.includes(node));
   const order = shuffle(running.length === 0 ? nodes : running, pick, "who");
   const share = pick("what");
@@ -45,5 +44,8 @@ export function drawLinks({ nodes, pick }: DrawContext): readonly LinkName[] {
   const all = nodes.flatMap((from) =>
     nodes.filter((to) => to !== from).map((to) => ({ from, to })),
   );
-  return all.filter(({ from, to }) => what >= 0.75 || from === node || (what < 0.5 && to === node));
+  if (what >= 0.75) return all;
+
+  const includesIncoming = what < 0.5;
+  return all.filter(({ from, to }) => from === node || (includesIncoming && to === node));
 }

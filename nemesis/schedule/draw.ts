@@ -31,8 +31,9 @@ export function shuffle<T>(items: readonly T[], pick: LabelledDraw, label: strin
   items.forEach((item, i) => {
     const j = interpolateInteger(0, i, pick(`${label}/${i}`));
     const moved = out[j];
-    if (j === i || moved === undefined) out.push(item);
-    else {
+    if (j === i || moved === undefined) {
+      out.push(item);
+    } else {
       out.push(moved);
       out[j] = item;
     }

@@ -37,8 +37,8 @@ export const oneOf = <const Word extends string>(words: readonly Word[]) =>
 type NumberRange = readonly [low: number, high: number];
 
 /**
- * By the names of `--set`: the ranges and words that replace those from which values are drawn by
- * default.
+ * The ranges and words that values are drawn from instead of the default ones, by their names in
+ * `--set`.
  */
 export type FaultParams = { readonly [param: string]: NumberRange | readonly string[] | undefined };
 
@@ -54,8 +54,8 @@ export type Param = { readonly name: string } & (
 );
 
 /**
- * With `digits`, values are drawn linearly and have so many decimal places; otherwise they are
- * integers.
+ * Declares a setting that is a number, which is drawn from `usual` by default. With `digits`,
+ * values are drawn linearly and have so many decimal places. Otherwise they are integers.
  */
 export function numberParam(
   name: string,
@@ -75,6 +75,7 @@ export function numberParam(
 export const shareParam = (name: string, usual: NumberRange) =>
   numberParam(name, usual, { max: 1, digits: 3 });
 
+/** Declares a setting that is one of some words, which is drawn from `usual` by default. */
 export function wordParam<const Word extends string>(
   name: string,
   among: readonly Word[],

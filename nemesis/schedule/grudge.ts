@@ -189,9 +189,10 @@ function cutClients(cut: readonly NodeName[], pick: LabelledDraw): Grudge {
  */
 export function aimAtTraffic(grudge: Grudge, busy: readonly LinkName[]): Grudge {
   const cut = listCutLinks(grudge);
-  if (busy.some((link) => cut.some(({ from, to }) => from === link.from && to === link.to))) {
-    return grudge;
-  }
+  const isCut = (link: LinkName) =>
+    cut.some(({ from, to }) => from === link.from && to === link.to);
+  if (busy.some(isCut)) return grudge;
+
   for (const link of busy) {
     const like = cut.find(({ from, to }) => isSameKind(from, link.from) && isSameKind(to, link.to));
     if (like === undefined) continue;

@@ -5,15 +5,15 @@ import type { NodeName } from "../system.js";
 import type { Grudge } from "./grudge.js";
 import { areClients } from "./target-fields.js";
 
-/** Old name -> new name, of the remaining nodes. */
+/** The new name of each node that remains, by its old name. */
 type Names = ReadonlyMap<NodeName, NodeName>;
 
 const rename = (nodes: readonly NodeName[], names: Names): readonly NodeName[] =>
   nodes.flatMap((node) => (areClients(node) ? [node] : (names.get(node) ?? [])));
 
 /**
- * Renames its nodes, and drops those without a new name. Returns null if the fault has no effect on
- * the remaining nodes.
+ * Renames the nodes of a fault, and drops those without a new name. Returns null if the fault has
+ * no effect on the remaining nodes.
  */
 export function restrictFault(fault: Fault, names: Names): Fault | null {
   if (fault.f === "partition") {
@@ -22,6 +22,7 @@ export function restrictFault(fault: Fault, names: Names): Fault | null {
     const left = restrictGrudge(grudge, names);
     return Object.keys(left).length === 0 ? null : { ...fault, grudge: left };
   }
+
   if ("links" in fault) {
     const links = fault.links.flatMap(({ from, to }) => {
       const a = rename([from], names)[0];
@@ -30,6 +31,7 @@ export function restrictFault(fault: Fault, names: Names): Fault | null {
     });
     return links.length === 0 ? null : { ...fault, links };
   }
+
   if (fault.who === "leader") return fault;
   const who = rename(fault.who, names);
   return who.length === 0 ? null : { ...fault, who };

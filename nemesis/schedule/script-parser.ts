@@ -32,9 +32,11 @@ export function parseFault(verb: string, rest: string, options: StatementOptions
       problem: `unknown fault "${verb}" (expected one of ${[...VERBS.keys(), "heal"].join(", ")})`,
     };
   }
+
   const { kind, parse } = statement;
   const parameters = new Map(Object.entries(definitionOf(kind).words ?? {}));
   const words = rest.split(/\s+/).filter((word) => word !== "");
+  // The subject ends at the first word that is a parameter.
   const first = words.findIndex((word) => word.includes("=") || parameters.has(word));
   const count = first < 0 ? words.length : first;
   try {
@@ -57,10 +59,10 @@ function parseParameters(
     const [name = "", ...value] = word.split("=");
     const parse = parameters.get(name);
     if (parse === undefined) {
-      throw new StatementError(
-        `unknown parameter "${name}" (expected ${parameters.size === 0 ? "none" : [...parameters.keys()].join(", ")})`,
-      );
+      const expected = parameters.size === 0 ? "none" : [...parameters.keys()].join(", ");
+      throw new StatementError(`unknown parameter "${name}" (expected ${expected})`);
     }
+
     const texts = value.length === 0 ? [] : value.join("=").split("/");
     for (const [field, parsed] of Object.entries(parseValue(word, () => parse(...texts)))) {
       // Several parameters may each set a part of one object, as `loss` and `reorder` do.

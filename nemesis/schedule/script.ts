@@ -32,12 +32,12 @@ export interface ScriptOptions {
    * an end.
    */
   readonly durationMs?: number;
-  /** For targets that are drawn: a shape, `one`, `minority`. Default 0. */
+  /** The seed for targets that are drawn: a shape, `one` or `minority`. Default 0. */
   readonly seed?: number;
 }
 
 interface ScriptProblem {
-  /** Starts at 1. */
+  /** The first line has the number 1. */
   readonly line: number;
   readonly text: string;
 }
@@ -76,6 +76,7 @@ function readYaml(text: string, reader: ScriptReader): void {
     reader.report(lines.linePos(pos[0]).line, message);
   }
   if (document.errors.length > 0) return;
+
   const top = document.contents;
   const list = isMap(top) ? top.get("faults", true) : top;
   if (!isSeq(list)) {
@@ -85,12 +86,16 @@ function readYaml(text: string, reader: ScriptReader): void {
     );
     return;
   }
+
   for (const item of list.items) {
     const line = lineOf(item);
-    if (isScalar(item) && typeof item.value === "string") reader.readStatements(item.value, line);
-    else if (isMap(item)) {
+    if (isScalar(item) && typeof item.value === "string") {
+      reader.readStatements(item.value, line);
+    } else if (isMap(item)) {
       reader.readFields(item.toJSON(), line, (path) => lineOf(nodeAt(item, path)));
-    } else reader.report(line, 'expected "at 2s kill leader", or { at: 2s, kill: leader }');
+    } else {
+      reader.report(line, 'expected "at 2s kill leader", or { at: 2s, kill: leader }');
+    }
   }
 }
 
@@ -108,11 +113,13 @@ function nodeAt(item: Node, path: readonly PropertyKey[]): unknown {
 /** A fault and its end, if its own statement gives one. */
 type ScriptFault = UnnumberedFault & { readonly line: number; readonly endMs: number | null };
 
+/** A statement that ends faults, such as `heal` or `start n1`. */
 interface Ending {
   readonly atMs: number;
   readonly line: number;
-  /** Ends all faults, those of a kind, or those on these nodes. */
+  /** The kind of the faults that it ends, or null for any kind. */
   readonly kind: FaultKind | null;
+  /** The nodes whose faults it ends, or null for any nodes. */
   readonly nodes: readonly NodeName[] | null;
   readonly text: string;
 }
@@ -146,6 +153,7 @@ class ScriptReader {
       if (read !== null) this.#addFault(read, read.atMs + read.forMs, line);
       return;
     }
+
     const { at, for: lasting, after, ...acts } = fields;
     const [[verb, rest] = ["", ""], ...more] = Object.entries(acts);
     if (more.length > 0 || verb === "") {
@@ -155,6 +163,7 @@ class ScriptReader {
       );
       return;
     }
+
     const waits = after === undefined ? "" : `after ${formatField(after)} `;
     const ends = lasting === undefined ? "" : ` for ${formatField(lasting)}`;
     this.#statement(`at ${formatField(at)} ${waits}${verb} ${formatField(rest)}${ends}`, line);
@@ -167,6 +176,7 @@ class ScriptReader {
       this.report(line, `"${text}": expected at TIME FAULT, such as "at 2s kill leader for 1s"`);
       return;
     }
+
     const atMs = this.#time(when, line);
     const forMs = lasting === undefined ? null : this.#time(lasting, line);
     if (atMs === null || (lasting !== undefined && forMs === null)) return;
@@ -175,6 +185,7 @@ class ScriptReader {
       this.#addEnding(verb, rest.trim(), atMs, line);
       return;
     }
+
     const index = this.#faults.length;
     const parsed = parseFault(verb, rest, {
       nodes: this.#options.nodes,
@@ -185,9 +196,11 @@ class ScriptReader {
       this.report(line, parsed.problem);
       return;
     }
+
     const { value: fault, problems } = validate(describeFault(this.#options.nodes), parsed.fault);
     for (const problem of problems) this.report(line, problem.text);
     if (fault === null) return;
+
     const after = TRIGGERS.find((trigger) => trigger === waits?.toLowerCase());
     if (waits !== undefined && after === undefined) {
       this.report(line, `unknown event "${waits}" (expected after ${TRIGGERS.join(" or after ")})`);
@@ -217,13 +230,14 @@ class ScriptReader {
       kind !== null && verb === "heal"
         ? []
         : rest.split(/[\s,]+/).filter((name) => name !== "" && name !== "all");
+
     const unknown = names.filter((name) => !this.#options.nodes.includes(name) && !isClient(name));
     if (unknown.length > 0) {
-      this.report(
-        line,
-        `${verb} ${rest}: expected some of ${this.#options.nodes.join(", ")}${verb === "heal" ? ", or a kind of fault" : ""}`,
-      );
+      const nodes = this.#options.nodes.join(", ");
+      const orKind = verb === "heal" ? ", or a kind of fault" : "";
+      this.report(line, `${verb} ${rest}: expected some of ${nodes}${orKind}`);
     }
+
     this.#endings.push({
       atMs,
       line,
@@ -253,15 +267,17 @@ class ScriptReader {
       }
       for (const fault of meant) ended.set(fault, ending.atMs);
     }
+
     const { durationMs } = this.#options;
-    const faults = this.#faults.map(({ line, endMs, ...fault }, i) => {
-      const at = this.#faults[i];
-      const end = endMs ?? (at === undefined ? undefined : ended.get(at)) ?? durationMs;
+    const faults = this.#faults.map((written) => {
+      const { line, endMs, ...fault } = written;
+      const end = endMs ?? ended.get(written) ?? durationMs;
       if (end === undefined) {
         this.report(line, `${fault.fault.f} has no end; add "for 2s" or a later heal`);
       }
       return { ...fault, forMs: Math.max(0, (end ?? fault.atMs) - fault.atMs) };
     });
+
     const named = assignIds(faults);
     for (const id of findDuplicates(named.map(({ id }) => id))) {
       this.report(1, `duplicate fault id "${id}"`);
@@ -279,7 +295,7 @@ const formatField = (json: unknown): string => {
   return typeof json === "string" || typeof json === "number" ? String(json) : JSON.stringify(json);
 };
 
-/** Verbs that end faults, and the kind that they end; null: all open faults, or those named. */
+/** The verbs that end faults, each with the kind that it ends. `heal` ends any kind. */
 const ENDS: ReadonlyMap<string, FaultKind | null> = new Map([
   ["heal", null],
   ...FAULT_KINDS.flatMap((kind) => {

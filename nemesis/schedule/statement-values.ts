@@ -3,22 +3,30 @@
 /** Thrown for an invalid statement of a script. */
 export class StatementError extends Error {}
 
-/** "2s", "500ms", "1.5m", or a plain number of seconds -> ms; null for anything else. */
+const MS_PER_UNIT: { readonly [unit: string]: number } = { ms: 1, s: 1000, m: 60_000 };
+
+/**
+ * Parses "2s", "500ms", "1.5m" or a plain number of seconds to ms. Returns null for other texts.
+ */
 export function parseMs(text: string): number | null {
-  const match = /^([+-]?\d+(?:\.\d+)?)(ms|s|m)?$/.exec(text);
-  return match === null
-    ? null
-    : Number(match[1]) * ({ ms: 1, s: 1000, m: 60_000 }[match[2] ?? "s"] ?? 1000);
+  const [, amount, unit = "s"] = /^([+-]?\d+(?:\.\d+)?)(ms|s|m)?$/.exec(text) ?? [];
+  return amount === undefined ? null : Number(amount) * MS_PER_UNIT[unit]!;
 }
 
-/** Returns ms. @throws StatementError */
+/**
+ * Parses a time to ms.
+ * @throws StatementError if the text is no time
+ */
 export function parseTime(text = ""): number {
   const ms = parseMs(text);
   if (ms === null) throw new StatementError("expected a time such as 50ms or 2s");
   return ms;
 }
 
-/** Also accepts "10k" and "2M". @throws StatementError */
+/**
+ * Parses a number, also one such as "10k" or "2M".
+ * @throws StatementError if the text is no number
+ */
 export function parseNumber(text = ""): number {
   const value = Number(text.replace(/k$/, "000").replace(/M$/, "000000") || Number.NaN);
   if (!Number.isFinite(value)) throw new StatementError("expected a number");

@@ -65,14 +65,14 @@ export function parseNames(text: string, { nodes }: StatementOptions): readonly 
   const names = text.split(/[\s,]+/).filter((name) => name !== "");
   if (names.length === 0) throw new StatementError("expected the name of a node");
   if (names.length === 1 && names[0] === "all") return nodes;
+
   const unknown = names.filter((name) => !nodes.includes(name) && !areClients(name));
+  if (unknown.length === 0) return names;
+
   const hint = unknown.some((name) => name.startsWith("c"))
     ? `, ${CLIENTS}, or one of them such as client:0`
     : "";
-  if (unknown.length > 0) {
-    throw new StatementError(`${unknown.join(", ")}: expected some of ${nodes.join(", ")}${hint}`);
-  }
-  return names;
+  throw new StatementError(`${unknown.join(", ")}: expected some of ${nodes.join(", ")}${hint}`);
 }
 
 /**
@@ -83,6 +83,7 @@ export function parseNodes(
   options: StatementOptions,
 ): { readonly who: NodeSelector } {
   if (subject === "leader") return { who: subject };
+
   const { nodes, seed, index } = options;
   const pick = createDraw(seed, index, "script");
   const some = (count: number) => ({ who: shuffle(nodes, pick, "who").slice(0, count) });
@@ -115,12 +116,16 @@ export function parseLinks(
         ? listLinks(options.nodes, options.nodes)
         : [...listLinks(names, options.nodes), ...listLinks(options.nodes, names)];
     }
+
     const left = parseNames(arrow[1] ?? "", options);
     const right = parseNames(arrow[3] ?? "", options);
     return arrow[2] === "<>"
       ? [...listLinks(left, right), ...listLinks(right, left)]
       : listLinks(left, right);
   });
+
   if (links.length === 0) throw new StatementError(`"${subject}" names no link`);
-  return { links: [...new Map(links.map((link) => [`${link.from} ${link.to}`, link])).values()] };
+
+  const distinct = new Map(links.map((link) => [`${link.from} ${link.to}`, link]));
+  return { links: [...distinct.values()] };
 }

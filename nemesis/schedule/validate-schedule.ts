@@ -24,6 +24,7 @@ export function validateSchedule(json: unknown, nodes?: readonly string[]): Sche
       problems: ["invalid schedule (expected a list of faults, or { faults: [...] })"],
     };
   }
+
   const schema = describeTimedFault(nodes);
   const read = list.map((item: unknown, i) => validate(schema, item, ["faults", i]));
   const faults = assignIds(read.flatMap(({ value }) => value ?? []));
@@ -44,7 +45,12 @@ export const assignIds = (faults: readonly UnnumberedFault[]): readonly TimedFau
 
 export function findDuplicates(names: readonly string[]): ReadonlySet<string> {
   const seen = new Set<string>();
-  return new Set(names.filter((name) => seen.size === seen.add(name).size));
+  const duplicates = new Set<string>();
+  for (const name of names) {
+    if (seen.has(name)) duplicates.add(name);
+    seen.add(name);
+  }
+  return duplicates;
 }
 
 const [FIRST_KIND, ...OTHER_KINDS] = FAULT_KINDS.map((kind) =>
@@ -113,7 +119,7 @@ interface Validated<T> {
   readonly problems: readonly { readonly path: Path; readonly text: string }[];
 }
 
-/** `base`: the path of the value in its file. */
+/** Validates a value against a schema. `base` is the path of the value in its file. */
 export function validate<T>(schema: z.ZodType<T>, json: unknown, base: Path = []): Validated<T> {
   const { data, error } = schema.safeParse(json);
   const problems = (error?.issues ?? []).flatMap((issue) => {
@@ -121,6 +127,7 @@ export function validate<T>(schema: z.ZodType<T>, json: unknown, base: Path = []
       (value, name) => Reflect.get(Object(value), name),
       json,
     );
+
     const report = (text: string, ...more: Path) => {
       const path = [...base, ...issue.path, ...more];
       return { path, text: `${toDotPath(path) || "fault"}: ${text}` };
