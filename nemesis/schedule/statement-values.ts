@@ -24,11 +24,11 @@ export function parseTime(text = ""): number {
 }
 
 /**
- * Parses a number, also one such as "10k" or "2M".
+ * Parses a number, also one such as "10k" or "2.5M".
  * @throws StatementError if the text is no number
  */
 export function parseNumber(text = ""): number {
-  const value = Number(text.replace(/k$/, "000").replace(/M$/, "000000") || Number.NaN);
+  const value = Number(text.replace(/k$/, "e3").replace(/M$/, "e6") || Number.NaN);
   if (!Number.isFinite(value)) throw new StatementError("expected a number");
   return value;
 }

@@ -77,6 +77,15 @@ test("start and resume end faults on the named nodes, heal ends a kind or everyt
   ).toEqual([19_000, 1_000]);
 });
 
+test("k and M multiply a number, also one with a fraction", () => {
+  const bytesOf = (text: string) => faultsOf(read(`at 0s damage n1 truncate=${text}`))[0]!.fault;
+  expect(bytesOf("1.5k")).toEqual(bytesOf("1500"));
+  expect(bytesOf("2.5M")).toEqual(bytesOf("2500000"));
+  expect(problemsOf("at 0s damage n1 truncate=k")).toEqual([
+    expect.stringContaining("expected a number"),
+  ]);
+});
+
 test("every kind of fault can be written as a statement", () => {
   const script = `
 at 0s partition majorities-ring mode=reset flap=100ms/50ms for 1s
