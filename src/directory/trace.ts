@@ -183,7 +183,8 @@ function chooseLogLines(
 ): Pick<Trace, "lines" | "omitted"> {
   const start = Math.min(...operations.map(({ invokedTime }) => invokedTime)) - MARGIN;
   const end = Math.max(...operations.map((one) => one.completedTime ?? one.invokedTime));
-  const meanwhile = logs.filter(({ after, time }) => time >= start && after <= end);
+  const within = logs.filter(({ after, time }) => time >= start && after <= end);
+  const meanwhile = [...listLastWords(operations, logs, within, start), ...within];
   const sortByDistance = (lines: readonly LogLine[]): readonly LogLine[] =>
     lines
       .map((line) => ({ line, distance: measureDistance(line, operations) }))
@@ -252,6 +253,24 @@ function chooseLogLines(
       })),
     omitted: new Set([...failures, ...named, ...unusual, ...others]).size - kinds.size,
   };
+}
+
+/**
+ * The last line before `start` of each node that served an operation and has no line `within` the
+ * trace. A node that logs only its changes of state, such as "is leader", is still in that state.
+ */
+function listLastWords(
+  operations: readonly Operation[],
+  logs: readonly LogLine[],
+  within: readonly LogLine[],
+  start: number,
+): readonly LogLine[] {
+  const quiet = new Set(operations.map(findAnsweringNode));
+  for (const { node } of within) quiet.delete(node);
+
+  return [...quiet].flatMap(
+    (name) => logs.findLast(({ node, time }) => node === name && time >= 0 && time < start) ?? [],
+  );
 }
 
 const isFailure = ({ text }: LogLine): boolean => text.includes("\n") || reportsFailure(text);

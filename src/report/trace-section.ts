@@ -35,7 +35,10 @@ export function renderTrace(trace: Trace | null, surroundings: Surroundings): Ht
   const highlight = (text: string): Content =>
     text.split(names).map((part, i) => (i % 2 === 0 ? part : html`<mark>${part}</mark>`));
 
-  const period = { from: lines[0]!.time / 1e9, to: lines.at(-1)!.time / 1e9 };
+  // The last line of a quiet node may be much older. The faults since then would bury the rest.
+  const firstRequest = lines.find(({ kind }) => kind === "request") ?? lines[0]!;
+  const from = Math.max(lines[0]!.time / 1e9, firstRequest.time / 1e9 - 1);
+  const period = { from, to: lines.at(-1)!.time / 1e9 };
   const rows: readonly Row[] = [
     ...listLeaders(lanes, period),
     ...listFaults(faults, period),

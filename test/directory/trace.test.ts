@@ -102,6 +102,16 @@ test("lines with the key or the value stand out, and so do forms that did not oc
   ]);
 });
 
+test("a node that served an operation and logged nothing meanwhile shows its last line before", () => {
+  const logs = [
+    log(2100, "a", "steps down"),
+    log(2500, "a", "leads in term 7"),
+    log(9000, "a", "steps down"),
+    log(2600, "b", "leads in term 8"),
+  ];
+  expect(listLogLines(logs)).toEqual(["unusual: leads in term 7"]);
+});
+
 test("after a redirect, the lines of the node that answered are shown too", () => {
   const history = pairEvents(
     events.map((event) => (event.type === "ok" ? { ...event, redirectedTo: "b" } : event)),
