@@ -517,14 +517,18 @@ function describeNodes(
   if (place === null) return { place: "", holds: "" };
 
   const operations = history.operations.filter((op) => op.f !== "read" || place.isTrusted(op));
-  const hasReads = operations.some(({ f, type }) => f === "read" && type === "ok");
+  const reads = operations.filter(({ f, type }) => f === "read" && type === "ok").length;
+  const hasReads = reads > 0;
   const isValid =
     hasReads &&
     checkLinearizable({ ...history, operations }, { stepsMax: STEPS_MAX, explain: false })
       .status === "valid";
+
+  // The number shows how much this says: a few reads may have been right by luck.
+  const right = `${formatCount(reads, "read")} at ${place.right}`;
   return {
     place: hasReads ? `Only ${place.wrong} returned old values.` : "",
-    holds: isValid ? `Reads at ${place.right} were linearizable.` : "",
+    holds: isValid ? `The ${right} ${reads === 1 ? "was" : "were"} linearizable.` : "",
   };
 }
 

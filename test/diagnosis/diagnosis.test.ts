@@ -156,7 +156,7 @@ test("stale reads at followers are one finding, which needs no fault and says th
       meaning:
         "Stale read (not linearizable): a read misses a write that had completed before it began.",
       circumstances: "It affects 2 reads. It needs no fault. Only followers returned old values.",
-      holds: "Reads at the leader were linearizable.",
+      holds: "The 2 reads at the leader were linearizable.",
     },
   ]);
 });
