@@ -2,7 +2,7 @@
 
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
-import { formatCount } from "../../checker/base/text.js";
+import { formatCount, formatDuration } from "../../checker/base/text.js";
 import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/attempts.js";
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
 import { type Attempt, findHit } from "../batch/shrink/repeat-test.js";
@@ -71,7 +71,7 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
   const rate = measured ?? before;
   const rateFile = join(dir, RUN_FILES.rate);
   const regression = rate && (await writeRegressionTest({ planned, title, rate, rateFile }));
-  const result = { ...repetition, dir, command, regression };
+  const result = { ...repetition, dir, command, regression, timeoutMs: planned.test.timeoutMs };
   process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result));
 
   const shown = findShown(repetition)?.dir;
@@ -82,6 +82,8 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
 interface Result extends Repetition {
   readonly dir: string;
   readonly command: string;
+  /** How long the clients wait for an answer. */
+  readonly timeoutMs: number;
   readonly regression: RegressionTest | null;
 }
 
@@ -141,9 +143,9 @@ function formatResult(result: Result): string {
   ].join("\n");
 }
 
-function describeNextStep({ status, tally, before, measured }: Result): string {
+function describeNextStep({ status, tally, before, measured, timeoutMs }: Result): string {
   if (status === "valid") {
-    return "Luck is unlikely to explain this. Only these trials were repeated, so run the whole gate next.";
+    return `Luck is unlikely to explain this. An answer that comes after the timeout of ${formatDuration(timeoutMs)} is not seen, so a change that only delays the wrong answer passes too. Only these trials were repeated, so run the whole gate next.`;
   }
   if (tally.counted === 0 && tally.all > 0) {
     return "No attempt has counted. Remove the cause above, and run the same line.";
@@ -154,7 +156,7 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
     return "This violation is of another kind. It may be a second defect, or a new symptom of the first.";
   }
   if (rate === null) {
-    return "This confirms no fix, because the rate of the violation was never measured. Run this line on the code that has the defect first.";
+    return "This confirms no fix, because the rate of the violation was never measured. Run this line on the code that has the defect first. If this is that code, the violation is rare: a gate without --fail-fast may find a trial that shows it more often.";
   }
 
   const needed = countConfirmations(rate);
