@@ -72,8 +72,8 @@ export interface Target {
   /** Resolves when the node is ready. */
   start?(): Promise<void>;
   /**
-   * For this time it is correct if the node exits or does not start. A later call with the same
-   * reason replaces it.
+   * Declares that for the next `forMs` an exit of the node, or a failure to start, is no violation.
+   * A later call with the same `reason` replaces that period.
    */
   allowExit?(reason: string, forMs: number): void;
   pause?(): Promise<void>;
@@ -178,7 +178,7 @@ export interface Network {
   bandwidth?(from: NodeName, to: NodeName, bytesPerSecond: number | null): Promise<void>;
   /** Whether `delay` and `bandwidth` also affect what clients send. Default: true. */
   readonly shapesClients?: boolean;
-  /** What delays and bandwidth limits leave out, for their evidence. Default: nothing. */
+  /** Names the traffic that delays and bandwidth limits do not reach. Their evidence quotes it. */
   readonly unaffected?: string;
   /** Effects that `packet` supports. Default: all. */
   readonly packetEffects?: readonly (keyof PacketEffects)[];
@@ -237,11 +237,11 @@ export interface FaultEvidence {
   readonly effective: boolean;
   readonly evidence: string;
   /**
-   * The system went around the fault, or may have. Other faults of its kind do not make up for
-   * that. Default: false.
+   * Whether the nodes reached each other in spite of the fault, or may have. The run then does not
+   * count as having tested this kind of fault, even if other faults of the kind took effect.
    */
   readonly bypassed?: boolean;
-  /** The fault could not be undone, so the run had no time without it. */
+  /** Whether the fault could not be undone, so that it stayed active until the end of the run. */
   readonly stuck?: boolean;
 }
 

@@ -27,22 +27,21 @@ export const explainAnomaly = (
   type: string,
   finding: InferredAnomaly,
 ): ExplainedAnomaly => {
-  const cast = new TransactionNames(history);
-  const evidence = new AnomalyEdges(history, writers, cast);
+  const names = new TransactionNames(history);
+  const evidence = new AnomalyEdges(history, writers, names);
 
-  // Transactions are named in the order in which they are drawn, so these edges must be created
-  // before the sentence.
-  const first = edgesBeforeSentence(evidence, type, finding);
-  const because = new Sentences(history, writers, cast).of(type, finding);
-  let edges = first;
+  // A transaction gets its name when it is first mentioned, and the names should follow the order
+  // of the picture. So the edges come before the sentence, except for two kinds of findings.
+  let edges = edgesBeforeSentence(evidence, type, finding);
+  const because = new Sentences(history, writers, names).of(type, finding);
   if (finding.kind === "bad-read") {
     edges = evidence.badRead(finding, because);
   } else if (finding.kind === "lost-update") {
     edges = evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX));
   }
 
-  const transactions = cast.shown();
-  const omitted = [...new Set(txnsOf(finding))].filter((txn) => !cast.has(txn)).length;
+  const transactions = names.shown();
+  const omitted = [...new Set(txnsOf(finding))].filter((txn) => !names.has(txn)).length;
   return { type, because, transactions, edges, omitted };
 };
 
@@ -66,13 +65,13 @@ const TXNS_MAX = 6;
 class Sentences {
   readonly #history: TxnHistory;
   readonly #writers: Writers;
-  readonly #cast: TransactionNames;
+  readonly #names: TransactionNames;
   readonly #list: boolean;
 
-  constructor(history: TxnHistory, writers: Writers, cast: TransactionNames) {
+  constructor(history: TxnHistory, writers: Writers, names: TransactionNames) {
     this.#history = history;
     this.#writers = writers;
-    this.#cast = cast;
+    this.#names = names;
     this.#list = history.workload === "list-append";
   }
 
@@ -98,7 +97,7 @@ class Sentences {
   }
 
   #read(txn: number, mop: number): string {
-    const reader = this.#cast.name(txn);
+    const reader = this.#names.name(txn);
     if (this.#history.mopLength[mop] === MISSED) {
       const predicate = formatPredicate(this.#history, txn, mop);
       return `${reader}'s ${predicate} did not return ${this.#keyOf(mop)}`;
@@ -111,33 +110,34 @@ class Sentences {
   }
 
   #badRead(type: string, { txn, mop, writer, element }: Case<"bad-read">): string {
-    const reader = this.#cast.name(txn);
-    const wrote = this.#cast.name(writer);
-    const what = `${reader} read ${this.#element(element)} from ${this.#keyOf(mop)}, which ${wrote} wrote`;
+    const readerName = this.#names.name(txn);
+    const writerName = this.#names.name(writer);
+    const read = `${readerName} read ${this.#element(element)} from ${this.#keyOf(mop)}, which ${writerName} wrote`;
+
     if (type === "skipped-append") {
       const skipped = this.#element(this.#writers.preceding[element]);
-      return `${what}, but not after ${skipped}, which ${wrote} had appended first`;
+      return `${read}, but not after ${skipped}, which ${writerName} had appended first`;
     }
     return type === "G1a"
-      ? `${what} and aborted`
-      : `${what} and then replaced itself, an intermediate state`;
+      ? `${read} and aborted`
+      : `${read} and then replaced itself, an intermediate state`;
   }
 
   #oddElement(type: string, { txn, mop, element }: Case<"odd-element">): string {
     if (type === "wrong-row") return this.#wrongRow(txn, mop);
 
-    const what = this.#read(txn, mop);
-    const which = this.#element(element);
+    const read = this.#read(txn, mop);
+    const value = this.#element(element);
     if (type === "garbage-read" && !this.#list && this.#history.elementValue(element) === null) {
-      return `${what}, but it had an initial value, and no transaction deleted it`;
+      return `${read}, but it had an initial value, and no transaction deleted it`;
     }
-    if (type === "garbage-read") return `${what}, but no transaction ever wrote ${which} to it`;
-    if (type === "future-read") return `${what} before it wrote ${which} itself`;
-    return `${what}, which contains ${which} more than once`;
+    if (type === "garbage-read") return `${read}, but no transaction ever wrote ${value} to it`;
+    if (type === "future-read") return `${read} before it wrote ${value} itself`;
+    return `${read}, which contains ${value} more than once`;
   }
 
   #wrongRow(txn: number, mop: number): string {
-    const read = `${this.#cast.name(txn)}'s ${formatPredicate(this.#history, txn, mop)}`;
+    const read = `${this.#names.name(txn)}'s ${formatPredicate(this.#history, txn, mop)}`;
     const step = findStep(this.#history, txn, mop);
     const [name, argument, answer] = txnValue(this.#history, txn)[step]!;
     const impossible = name === "scan" ? findImpossibleRows(argument, parseRows(answer)!) : null;
@@ -152,14 +152,14 @@ class Sentences {
   #internal({ txn, mop, expected, prefix }: Case<"internal">): string {
     const elements = expected.map((element) => this.#history.elementValue(element));
     const value: Json = this.#list ? elements : (elements[0] ?? null);
-    const should = prefix ? `a list that ends with ${formatElement(value)}` : formatElement(value);
-    return `${this.#read(txn, mop)}, but its own earlier operations imply ${should}`;
+    const implied = prefix ? `a list that ends with ${formatElement(value)}` : formatElement(value);
+    return `${this.#read(txn, mop)}, but its own earlier operations imply ${implied}`;
   }
 
   #dirtyUpdate({ key, txns, elements }: Case<"dirty-update">): string {
     const [first = 0] = txns;
-    const aborted = `${this.#cast.name(first)} wrote ${this.#element(elements[0])} to ${this.#key(key)} and aborted`;
-    const committed = this.#cast.name(txns[txns.length - 1] ?? first);
+    const aborted = `${this.#names.name(first)} wrote ${this.#element(elements[0])} to ${this.#key(key)} and aborted`;
+    const committed = this.#names.name(txns[txns.length - 1] ?? first);
     return `${aborted}, yet ${committed} committed ${this.#element(elements[elements.length - 1])} on top of it`;
   }
 
@@ -174,14 +174,14 @@ class Sentences {
     const state =
       version === INITIAL ? "in its initial state" : `${relation} ${this.#element(version)}`;
     const more = txns.length > TXNS_MAX ? ` and ${txns.length - TXNS_MAX} more` : "";
-    const who = this.#cast.names(txns.slice(0, TXNS_MAX)) + more;
+    const who = this.#names.names(txns.slice(0, TXNS_MAX)) + more;
     const read = `${who} ${txns.length > 2 ? "all" : "both"} read ${this.#key(key)} ${state}`;
     return `${read}${this.#source(version)} and then each overwrote it without seeing the other's write`;
   }
 
   /**
-   * A value that was written more than once does not identify a version, so its writer is a part of
-   * the proof.
+   * Names the writer of a version, as in " from T1", if its value was written more than once. The
+   * value alone then does not identify the version.
    */
   #source(version: number): string {
     if (version === INITIAL) return "";
@@ -193,7 +193,9 @@ class Sentences {
         other !== version &&
         canonical(this.#history.elementValue(other)) === value,
     );
+
+    // Both columns are negative where they have no writer, so the larger one is the writer, if any.
     const writer = Math.max(this.#writers.writer[version]!, this.#writers.failed[version]!);
-    return isRepeated && writer >= 0 ? ` from ${this.#cast.name(writer)}` : "";
+    return isRepeated && writer >= 0 ? ` from ${this.#names.name(writer)}` : "";
   }
 }

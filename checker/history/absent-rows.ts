@@ -20,28 +20,31 @@ const because =
 export const ABSENT_ROWS: Doubt = {
   refuses: false,
   lenient(history, judge) {
+    // A reading of the history is the list of deletes that are assumed to have found no row.
     const found = searchReadings<string>({
-      read: (absent) => (absent.length === 0 ? history : withAbsentRows(history, absent)),
+      read: (assumed) => (assumed.length === 0 ? history : withAbsentRows(history, assumed)),
       judge,
-      listSuspects(events, absent, { broken = [] }) {
-        // In a serial order, deleting a missing row and writing null to it are the same.
+      listSuspects(events, assumed, { broken = [] }) {
+        // In a serial order, deleting a missing row and writing null to it are the same. So no
+        // reading of the deletes can explain a violation of serializability.
         if (LEVELS.some(({ name, rule }) => rule === "serializable" && broken.includes(name))) {
           return [];
         }
 
         const accused = history.operations.filter(({ invoked }) => events.has(invoked));
-        return accused.flatMap(listDeletes).filter((step) => !absent.includes(step));
+        return accused.flatMap(listDeletes).filter((step) => !assumed.includes(step));
       },
     });
     return found === null || found.assumed.length === 0 ? null : { ...found, because };
   },
 };
 
+/** A delete is recorded as a write of null: `["w", key, null]`. */
+const isDelete = (step: Json): boolean => isArray(step) && step[0] === "w" && step[2] === null;
+
 function listDeletes({ invoked, value, result }: Operation): readonly string[] {
   const steps = [result, value].find(isArray) ?? [];
-  return steps.flatMap((step, i) =>
-    isArray(step) && step[0] === "w" && step[2] === null ? nameStep(invoked, i) : [],
-  );
+  return steps.flatMap((step, i) => (isDelete(step) ? nameStep(invoked, i) : []));
 }
 
 /** Identifies a step of a transaction. `event` is the first event of that transaction. */
@@ -59,6 +62,7 @@ const withAbsentRows = (history: History, absent: readonly string[]): History =>
     return { value: replace(value), result: replace(result) };
   });
 
+/** A scan without rows of the range that holds only the key of this step. */
 function toEmptyScan(step: Json): Json {
   const key = nameKey(isArray(step) ? step[1]! : null);
   return ["scan", [key, `${key}\0`], {}];

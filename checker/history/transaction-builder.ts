@@ -45,22 +45,25 @@ export class TransactionBuilder {
   #problemCount = 0;
 
   /** For each transaction, the position of its first micro-operation. */
-  readonly #start = new Ints();
+  readonly #firstMop = new Ints();
   /** For each transaction, the number of its micro-operations. */
-  readonly #length = new Ints();
+  readonly #mopCount = new Ints();
 
-  // The columns of micro-operations. Those of all transactions end at `#begin`. Those of the
-  // current event follow, and end at `#end`.
+  // The columns of micro-operations, which become `mopKind`, `mopKey`, `mopTarget` and `mopLength`
+  // of the history. Those of the stored transactions end at `#storedEnd`. Those that are being
+  // described follow, and end at `#describedEnd`.
   #kinds = new Uint8Array(64);
   #keyOf = new Int32Array(64);
+  /** The element that is written or read, or the list that is read. */
   #targets = new Int32Array(64);
+  /** The length of the list that is read, or the number of rows that a predicate returned. */
   #lengths = new Int32Array(64);
-  #begin = 0;
-  #end = 0;
+  #storedEnd = 0;
+  #describedEnd = 0;
 
   /** For each element, the transaction that writes it; -1 if there is none. */
   readonly #writer = new Ints();
-  /** The line of each transaction that writes a value again, or null. */
+  /** The transactions that write null or a value that was written before, each with its line. */
   readonly #repeats = new Map<number, number>();
 
   constructor(values: Values, workload: TransactionWorkload | null) {
@@ -69,7 +72,7 @@ export class TransactionBuilder {
   }
 
   get count(): number {
-    return this.#start.length;
+    return this.#firstMop.length;
   }
 
   get hasPredicates(): boolean {
@@ -78,10 +81,10 @@ export class TransactionBuilder {
 
   /** Multiplies the capacity by `times`. */
   reserve(times: number): void {
-    for (const column of [this.#start, this.#length]) {
+    for (const column of [this.#firstMop, this.#mopCount]) {
       column.reserve(Math.ceil(times * column.length));
     }
-    this.#grow(Math.max(this.#kinds.length, Math.ceil(times * this.#end)));
+    this.#grow(Math.max(this.#kinds.length, Math.ceil(times * this.#describedEnd)));
   }
 
   problem(line: number, kind: Problem["kind"], message: string): void {
@@ -91,7 +94,7 @@ export class TransactionBuilder {
 
   /** Discards the micro-operations described so far. */
   begin(): void {
-    this.#end = this.#begin;
+    this.#describedEnd = this.#storedEnd;
   }
 
   /** The number of a key. 1 and "1" are the same key, as outside of transactions. */
@@ -145,8 +148,8 @@ export class TransactionBuilder {
   }
 
   #describe(kind: number, key: number, target: number, length: number): void {
-    if (this.#end === this.#kinds.length) this.#grow(2 * this.#end);
-    const at = this.#end++;
+    if (this.#describedEnd === this.#kinds.length) this.#grow(2 * this.#describedEnd);
+    const at = this.#describedEnd++;
     this.#kinds[at] = kind;
     this.#keyOf[at] = key;
     this.#targets[at] = target;
@@ -165,9 +168,9 @@ export class TransactionBuilder {
    * its number.
    */
   add(line: number): number {
-    const txn = this.#start.length;
-    this.#start.push(0);
-    this.#length.push(0);
+    const txn = this.#firstMop.length;
+    this.#firstMop.push(0);
+    this.#mopCount.push(0);
     this.#keep(txn, line);
     return txn;
   }
@@ -177,64 +180,73 @@ export class TransactionBuilder {
    * those of its invocation, which may only leave out the values that it writes, or be empty.
    */
   complete(txn: number, line: number): boolean {
-    const start = this.#begin;
-    const end = this.#end;
-    const offset = this.#start.buffer[txn]! - start;
-    const length = this.#length.buffer[txn]!;
+    const answerStart = this.#storedEnd;
+    const answerEnd = this.#describedEnd;
+    const requestStart = this.#firstMop.buffer[txn]!;
+    const requestEnd = requestStart + this.#mopCount.buffer[txn]!;
 
-    // Compare the steps of the answer with those of the request.
-    let isSame = length === end - start;
-    let at = start;
-    for (let asked = offset + start; asked < offset + start + length; asked++, at++) {
-      if (at >= end || this.#kinds[at] !== this.#kinds[asked]) return false;
-      if (this.#keyOf[at] !== this.#keyOf[asked]) {
-        const request = this.#requests.get(this.#keyOf[at]!);
+    // Walk through the steps of the request and of the answer side by side.
+    let fitsInPlace = requestEnd - requestStart === answerEnd - answerStart;
+    let answered = answerStart;
+    for (let asked = requestStart; asked < requestEnd; asked++) {
+      if (answered >= answerEnd || this.#kinds[answered] !== this.#kinds[asked]) return false;
+
+      // The keys may differ only for a scan with a limit, whose predicate depends on its answer.
+      const key = this.#keyOf[answered]!;
+      if (key !== this.#keyOf[asked]) {
+        const request = this.#requests.get(key);
         if (request === undefined || request !== this.#requests.get(this.#keyOf[asked]!)) {
           return false;
         }
-        isSame = false;
+        fitsInPlace = false;
       }
-      if (this.#predicates.size > 0 && this.#predicates.has(this.#keyOf[at]!)) {
-        at += this.#lengths[at]!;
-      } else if (this.#kinds[at] !== READ && this.#targets[at] !== this.#targets[asked]) {
-        if (this.#elements.codes.buffer[this.#targets[asked]!] !== NULL) return false;
-        isSame = false;
-      }
-    }
-    if (length > 0 && at < end) return false;
 
-    if (!isSame) {
+      const isWrite = this.#kinds[answered] !== READ;
+      if (this.#predicates.size > 0 && this.#predicates.has(key)) {
+        // The rows that a predicate returned follow it as reads, which the request does not have.
+        answered += this.#lengths[answered]!;
+      } else if (isWrite && this.#targets[answered] !== this.#targets[asked]) {
+        // The written values may differ only if the request left its value out.
+        if (this.#elements.codes.buffer[this.#targets[asked]!] !== NULL) return false;
+        fitsInPlace = false;
+      }
+      answered++;
+    }
+    if (requestEnd > requestStart && answered < answerEnd) return false;
+
+    if (!fitsInPlace) {
       this.#forget(txn);
       this.#keep(txn, line);
       return true;
     }
 
     // The answer differs only in what the reads returned, so these are updated in place.
-    for (at = start; at < end; at++) {
-      this.#targets[offset + at] = this.#targets[at]!;
-      this.#lengths[offset + at] = this.#lengths[at]!;
+    for (let i = 0; i < answerEnd - answerStart; i++) {
+      this.#targets[requestStart + i] = this.#targets[answerStart + i]!;
+      this.#lengths[requestStart + i] = this.#lengths[answerStart + i]!;
     }
     return true;
   }
 
   /** Stores the described micro-operations as those of the transaction. */
   #keep(txn: number, line: number): void {
-    this.#start.buffer[txn] = this.#begin;
-    this.#length.buffer[txn] = this.#end - this.#begin;
-    for (let at = this.#begin; at < this.#end; at++) {
+    this.#firstMop.buffer[txn] = this.#storedEnd;
+    this.#mopCount.buffer[txn] = this.#describedEnd - this.#storedEnd;
+    for (let at = this.#storedEnd; at < this.#describedEnd; at++) {
       if (this.#kinds[at] === WRITE) this.#written(txn, this.#targets[at]!, line);
     }
-    this.#begin = this.#end;
+    this.#storedEnd = this.#describedEnd;
   }
 
   /** The completion replaces the invocation, whose writes are removed. */
   #forget(txn: number): void {
-    const start = this.#start.buffer[txn]!;
-    for (let at = start; at < start + this.#length.buffer[txn]!; at++) {
+    const start = this.#firstMop.buffer[txn]!;
+    for (let at = start; at < start + this.#mopCount.buffer[txn]!; at++) {
       if (this.#kinds[at] === WRITE) this.#writer.buffer[this.#targets[at]!] = -1;
     }
   }
 
+  /** Notes that a transaction writes an element, and whether that repeats a value. */
   #written(txn: number, element: number, line: number): void {
     while (this.#writer.length <= element) this.#writer.push(-1);
     const earlier = this.#writer.buffer[element]!;
@@ -243,15 +255,15 @@ export class TransactionBuilder {
   }
 
   /**
-   * The order of a list is known from its elements, so one is appended again only as a retry after
-   * a failure or a timeout.
+   * Reports elements that are appended twice. The order of a list is known from its elements, so
+   * one may be appended again only as a retry after a failure or a timeout.
    */
   #reportRepeatedAppends(txnType: Uint8Array): void {
     const appender = new Int32Array(this.#writer.length).fill(-1);
     for (let txn = 0; txn < this.count; txn++) {
       if (txnType[txn] === FAIL) continue;
-      const start = this.#start.buffer[txn]!;
-      for (let at = start; at < start + this.#length.buffer[txn]!; at++) {
+      const start = this.#firstMop.buffer[txn]!;
+      for (let at = start; at < start + this.#mopCount.buffer[txn]!; at++) {
         const element = this.#targets[at]!;
         if (this.#kinds[at] === READ) continue;
         const other = appender[element]!;
@@ -304,12 +316,12 @@ export class TransactionBuilder {
       txnCompleted: completed,
       txnInvokedTime: ofTransactions(operations.invokedTime),
       txnCompletedTime: ofTransactions(operations.completedTime),
-      mopStart: this.#start.view(),
-      mopCount: this.#length.view(),
-      mopKind: this.#kinds.subarray(0, this.#begin),
-      mopKey: this.#keyOf.subarray(0, this.#begin),
-      mopTarget: this.#targets.subarray(0, this.#begin),
-      mopLength: this.#lengths.subarray(0, this.#begin),
+      mopStart: this.#firstMop.view(),
+      mopCount: this.#mopCount.view(),
+      mopKind: this.#kinds.subarray(0, this.#storedEnd),
+      mopKey: this.#keyOf.subarray(0, this.#storedEnd),
+      mopTarget: this.#targets.subarray(0, this.#storedEnd),
+      mopLength: this.#lengths.subarray(0, this.#storedEnd),
       keys: names.length,
       keyName: (key: number): Json => values.value(names[key]!),
       elements: codes.length,

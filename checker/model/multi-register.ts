@@ -23,7 +23,7 @@ export const createMultiRegister = (initial: State): Model<State> => ({
   operations: MODEL_OPERATIONS["multi-register"],
   step(state, op) {
     let after = state;
-    for (const { write, key, value } of parseMicroOperations(op) ?? []) {
+    for (const { write, key, value } of listSteps(op)) {
       const isPresent = Object.hasOwn(after, key);
       if (write) {
         after = isPresent ? { ...after, [key]: value } : sortKeys({ ...after, [key]: value });
@@ -34,16 +34,17 @@ export const createMultiRegister = (initial: State): Model<State> => ({
     return after;
   },
   registers: { initial: new Map(Object.entries(initial)), listSteps: parseMicroOperations },
-  effect: (op) => ((parseMicroOperations(op) ?? []).some(({ write }) => write) ? "update" : "read"),
+  effect: (op) => (hasWrite(op) ? "update" : "read"),
   identity: operationIdentity,
+  // A transaction may touch any of the keys, so all operations belong to one object.
   partition: () => () => null,
-  // Read-only transactions can be removed, and so can all writes and reads of one value of a
-  // register (`elements`).
-  group: (op) =>
-    (parseMicroOperations(op) ?? []).some(({ write }) => write) ? null : `read ${op.invoked}`,
-  elements: (op) => (parseMicroOperations(op) ?? []).map(elementOf),
+
+  // A counterexample is shrunk in two ways that cannot create a violation: by leaving out a
+  // read-only transaction, or all writes and reads of one value of a register.
+  group: (op) => (hasWrite(op) ? null : `read ${op.invoked}`),
+  elements: (op) => listSteps(op).map(elementOf),
   restrict(op, kept) {
-    const micros = (parseMicroOperations(op) ?? []).filter((micro) => kept.has(elementOf(micro)));
+    const micros = listSteps(op).filter((micro) => kept.has(elementOf(micro)));
     if (micros.length === 0) return null;
     const left = micros.map(
       ({ write, key, value }): Json => [write ? "write" : "read", key, value],
@@ -82,6 +83,10 @@ export const parseMicroOperations = memoize((op: Operation): readonly RegisterSt
   }
   return micros;
 });
+
+const listSteps = (op: Operation): readonly RegisterStep[] => parseMicroOperations(op) ?? [];
+
+const hasWrite = (op: Operation): boolean => listSteps(op).some(({ write }) => write);
 
 /** States are equal only if their keys are in the same order. */
 const sortKeys = (state: State): State =>

@@ -10,6 +10,9 @@ import { type Register, registersOf } from "../history/registers.js";
 import type { LostWrite } from "./convergence-details.js";
 import type { Dump } from "./rounds.js";
 
+/** Values are identified by their canonical text. This is that of the initial value. */
+const INITIAL = "null";
+
 /**
  * The interval in which a value may have been written to a key, over all its writes that did not
  * fail.
@@ -51,7 +54,7 @@ const writersOf = ({ values, writes, written }: Register): ReadonlyMap<string, W
   const ids = values.map(canonical);
   const writers = new Map<string, Writers>();
   for (const [i, write] of writes.entries()) {
-    const id = ids[written[i]!] ?? "null";
+    const id = ids[written[i]!] ?? INITIAL;
     const known = writers.get(id);
     writers.set(id, {
       first: Math.min(known?.first ?? Number.POSITIVE_INFINITY, write.invoked),
@@ -82,7 +85,7 @@ export const findPhantomValues = (
       if (!written.isKnown(key)) continue;
       for (const [i, id] of ids.entries()) {
         const writers = written.byKey.get(key)?.get(id);
-        if (id === "null" || (writers !== undefined && writers.first < endOf(op))) continue;
+        if (id === INITIAL || (writers !== undefined && writers.first < endOf(op))) continue;
 
         const name = JSON.stringify([node, key, id]);
         if (!phantoms.has(name)) {
@@ -99,12 +102,17 @@ export interface LostWriteOperation extends LostWrite {
 }
 
 /**
- * Finds acknowledged writes that are on no replica and were not overwritten. A write is lost if
- * every value that a replica holds for its key (the initial value if absent) was written only by
- * writes that completed before it was invoked. A later, overlapping or indefinite write of the
- * value explains it, so repeated values can hide a loss but never cause a false one. With `isWeak`,
- * so does a value that the node of the write is not known to have seen: a rule for conflicts, such
- * as Lamport clocks, may prefer it. Sorted by key, then by invocation.
+ * Finds acknowledged writes that are on no replica and were not overwritten, sorted by key and then
+ * by invocation.
+ *
+ * A write is lost if every value that a replica holds for its key (the initial value if absent) was
+ * written only by writes that completed before it was invoked. A later, overlapping or indefinite
+ * write of a held value may have replaced it. So repeated values can hide a loss, but never cause a
+ * false one.
+ *
+ * `replicas` is the number of nodes that should hold each key. `isWeak` is for stores that resolve
+ * conflicts by a rule such as Lamport clocks, which may prefer an older value. A write is then lost
+ * only if its node is known to have seen all held values before it.
  */
 export const findLostWrites = (
   states: readonly Dump[],
@@ -120,20 +128,26 @@ export const findLostWrites = (
     if (key === null || !written.isKnown(key)) continue;
 
     const held = new Set(
-      replicasOf(key, states, replicas).flatMap(({ state }) => state.get(key)?.ids ?? "null"),
+      replicasOf(key, states, replicas).flatMap(({ state }) => state.get(key)?.ids ?? INITIAL),
     );
     const writers = written.byKey.get(key);
     const explainedUntil = Math.max(-1, ...[...held].map((id) => writers?.get(id)?.last ?? -1));
 
-    // A value that was written several times may remain from any of these writes, so the node must
-    // have seen each.
+    // Whether the node of a write had seen a value before it. A value that was written several
+    // times may remain from any of these writes, so the node must have accepted each. For a value
+    // that was written once, it is enough that the node has returned it.
     const hasSeen = ({ node, invoked }: Operation, id: string): boolean => {
-      const own = writes.filter((_, i) => canonical(values[register.written[i]!] ?? null) === id);
-      const isBefore = (other: Operation): boolean => other.node === node && endOf(other) < invoked;
-      const wasRead = register.reads.some(
-        (read) => read.f === "read" && isBefore(read) && canonical(read.result) === id,
+      const writesOfValue = writes.filter(
+        (_, i) => canonical(values[register.written[i]!] ?? null) === id,
       );
-      return own.every(isBefore) || (own.length === 1 && id !== "null" && wasRead);
+      const isEarlierAtNode = (other: Operation): boolean =>
+        other.node === node && endOf(other) < invoked;
+      if (writesOfValue.every(isEarlierAtNode)) return true;
+
+      const wasRead = register.reads.some(
+        (read) => read.f === "read" && isEarlierAtNode(read) && canonical(read.result) === id,
+      );
+      return writesOfValue.length === 1 && id !== INITIAL && wasRead;
     };
 
     for (const [i, op] of writes.entries()) {

@@ -5,15 +5,15 @@ import { INITIAL_ID, type Register } from "../history/registers.js";
 import { countBelow } from "../base/lists.js";
 
 /**
- * Finds acknowledged writes that disappeared, in order of invocation:
+ * Finds acknowledged writes that disappeared, in order of invocation. Here the write of 2 has:
  *
  *     0: |-w1-| |-w2-|        |-w3-|
  *     1:               |-r1-|        |-r3-|
  *
- * After the write was acknowledged and last read, a read returned a value whose writes had all
- * completed before it began. Either the write was undone, or that read was stale. Later writes
- * cover both, so this is an upper bound for the writes that were lost on the way, while the final
- * states of the replicas give a lower one.
+ * A write has disappeared if, after it was acknowledged and last read, a read returned a value that
+ * was written only before that write began. Either the write was undone, or the read was stale. The
+ * write of 3 hides which of the two it was. So the result is an upper bound for the lost writes,
+ * while the final states of the replicas give a lower one.
  *
  * Sound: a linearizable history has no such writes. A value that is written again can hide a loss.
  * O(n log n).
@@ -31,8 +31,8 @@ export function findDisappearedWrites({
     lastWritten.set(written[i]!, Math.max(lastWritten.get(written[i]!) ?? -1, endOf(op)));
   }
 
-  // Going backwards, find for each read the oldest value that it or a later read returned. The age
-  // of a value is its entry in `lastWritten`.
+  // Going backwards, find for each read the oldest value that it or a later read returned.
+  // `oldestSince` holds the event at which that value was last written.
   const lastRead = new Map<number, number>();
   const oldestSince = new Float64Array(reads.length + 1).fill(Number.POSITIVE_INFINITY);
   for (let i = reads.length - 1; i >= 0; i--) {
@@ -42,16 +42,19 @@ export function findDisappearedWrites({
     }
 
     // A phantom value gives no evidence about overwritten writes.
-    const explained = Math.max(
+    const writtenAt = Math.max(
       ...values.map((value) => lastWritten.get(value) ?? Number.POSITIVE_INFINITY),
     );
-    oldestSince[i] = Math.min(oldestSince[i + 1]!, explained);
+    oldestSince[i] = Math.min(oldestSince[i + 1]!, writtenAt);
   }
 
   const invocations = reads.map(({ invoked }) => invoked);
   return writes.filter((op, i) => {
     if (op.type !== "ok") return false;
+
+    // Did a read that began after the write was last seen return a value from before the write?
     const lastSeen = Math.max(endOf(op), lastRead.get(written[i]!) ?? -1);
-    return oldestSince[countBelow(invocations, lastSeen)]! < op.invoked;
+    const firstLaterRead = countBelow(invocations, lastSeen);
+    return oldestSince[firstLaterRead]! < op.invoked;
   });
 }

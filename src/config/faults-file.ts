@@ -17,8 +17,8 @@ import { wrapSchedule } from "../plan/written-plan.js";
 const isStatement = (faults: string): boolean => /^at\s/i.test(faults);
 
 /**
- * Reads the trials that `faults` stands for. It has statements, or names a file or the folder of a
- * run, relative to `cwd`. Each problem names its file and line.
+ * Reads the trials that the value of `--faults` asks for. That value is a schedule, or the path of
+ * a file or of a run's folder, relative to `cwd`. Each problem names its file and line.
  */
 export function readWrittenTrials(
   faults: string,
@@ -36,19 +36,25 @@ export function readWrittenTrials(
   };
   if (isStatement(faults)) return parse(faults, () => "--faults");
 
+  // In the current directory, the path stays as the user wrote it, because problems quote it.
   const path = cwd === "." ? faults : resolve(cwd, faults);
-  const hint = DRAWN_KINDS.some((kind) => kind === faults.split(",")[0])
-    ? ` (for kinds of faults, use --nemesis ${faults})`
-    : "";
-  if (!existsSync(path)) return { ok: false, problems: [`--faults ${path}: no such file${hint}`] };
+  if (!existsSync(path)) return { ok: false, problems: [describeMissingFile(path, faults)] };
   if (isDirectory(path)) return readTrials(path, test);
 
   const text = readInput(path);
   const json = parseJson(text);
-  if (!isObject(json) || !("trials" in json)) return parse(text, (line) => `${path}:${line}`);
+  const isSavedByRun = isObject(json) && "trials" in json;
+  if (!isSavedByRun) return parse(text, (line) => `${path}:${line}`);
 
   const saved = parseTrials(json, nodes);
   return saved.ok
     ? saved
     : { ok: false, problems: saved.problems.map((problem) => `${path}: ${problem}`) };
+}
+
+/** `--faults partition` is an easy mistake for `--nemesis partition`, so it gets a hint. */
+function describeMissingFile(path: string, faults: string): string {
+  const isKind = DRAWN_KINDS.some((kind) => kind === faults.split(",")[0]);
+  const hint = isKind ? ` (for kinds of faults, use --nemesis ${faults})` : "";
+  return `--faults ${path}: no such file${hint}`;
 }

@@ -26,13 +26,13 @@ export const describeExample = ({ what, why }: Violation): string =>
 export const describeRest = ({ meaning, circumstances, holds }: Violation): string =>
   [meaning, circumstances, holds].filter((text) => text !== "").join(" ");
 
-/** Required checks that could not decide, which a defect must not hide. */
+/** Describes the required checks that could not decide. They are shown beside any violation. */
 export const listUndecided = ({ verdicts, claims }: RunVerdict): readonly string[] =>
   verdicts
     .filter((one) => one.status === "unknown" && claims.includes(one.checker) && !isEvidence(one))
     .map((one) => `${capitalize(describeVerdict(one))}. ${capitalize(one.because)}`);
 
-/** The verdict, with the defects as its reason. */
+/** Returns the verdict with its `because` replaced by the description of these violations. */
 export function addFindings(
   verdict: RunVerdict,
   violations: readonly IllustratedViolation[],
@@ -132,6 +132,7 @@ function formatTransaction(
   const relevant = value.filter(([f, key]) => isPredicateStep(f) || keys.has(JSON.stringify(key)));
   const shown = relevant.length === 0 ? value : relevant;
 
+  // The name of the transaction stands in the place of the operation's, which is therefore empty.
   const who = `  ${name}  client ${process}: `;
   return escapeInvisible(
     who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart(),
@@ -150,13 +151,10 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
 
   if (picture.kind === "transactions") {
     const lines = picture.transactions.map((txn) => formatTransaction(txn, picture.edges, columns));
-    const hidden = lines.length - PICTURE_LINES_MAX + 1;
-    if (hidden <= 1) return lines;
+    if (lines.length <= PICTURE_LINES_MAX) return lines;
 
-    return [
-      ...lines.slice(0, PICTURE_LINES_MAX - 1),
-      `  ${hidden} more transactions: see the HTML report`,
-    ];
+    const shown = lines.slice(0, PICTURE_LINES_MAX - 1);
+    return [...shown, `  ${lines.length - shown.length} more transactions: see the HTML report`];
   }
 
   if (picture.kind === "intervals" && picture.order !== undefined) {

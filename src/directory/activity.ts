@@ -21,11 +21,14 @@ const TEXT_LENGTH = 1000;
 
 export type TimedExchange = Exchange & { readonly operation: number; readonly time: number };
 
-/** The times between which something was written. Before the history, they are -Infinity. */
+/**
+ * The two measurements of a log between which some bytes were written. A measurement from before
+ * the start of the history has the time -Infinity.
+ */
 interface Sighting {
-  /** When kvtest last saw the log without it. */
+  /** The time of the last measurement that did not include the bytes. */
   readonly after: number;
-  /** When kvtest first saw the log with it. */
+  /** The time of the first measurement that included them. */
   readonly time: number;
 }
 
@@ -125,13 +128,17 @@ function dateLines(node: string, content: Buffer, sizes: readonly Size[]): reado
   const length = content.includes(OMISSION) ? content.indexOf(OMISSION) : content.length;
 
   const lines: LogLine[] = [];
-  for (let from = 0, number = 1, at = 0; from < length; number++) {
-    const found = content.indexOf("\n", from);
-    const end = found < 0 ? content.length : found;
-    while (at < sizes.length && sizes[at]!.bytes < end) at++;
-    if (at === sizes.length) break;
+  let from = 0;
+  let measurement = 0;
+  for (let number = 1; from < length; number++) {
+    const lineBreak = content.indexOf("\n", from);
+    const end = lineBreak < 0 ? content.length : lineBreak;
 
-    const { after, time } = sizes[at]!;
+    // The line has the time of the first measurement at which the log reached its end.
+    while (measurement < sizes.length && sizes[measurement]!.bytes < end) measurement++;
+    if (measurement === sizes.length) break;
+
+    const { after, time } = sizes[measurement]!;
     const text = stripVTControlCharacters(cutText(content.toString("utf8", from, end))).trimEnd();
     if (text !== "") lines.push({ node, number, after, time, text });
     from = end + 1;
@@ -151,19 +158,23 @@ function joinStackTraces(lines: readonly LogLine[]): readonly LogLine[] {
   const continuesTrace = (i: number): boolean =>
     /^\s/.test(lines[i]!.text) || (isFrame(i + 1) && lines[i]!.time === lines[i - 1]!.time);
 
-  const joined: LogLine[] = [];
-  for (let start = 0, end = 1; start < lines.length; start = end++) {
-    const first = lines[start]!;
-    if (!isFrame(end)) {
-      joined.push(first);
-      continue;
-    }
+  /** The index after the entry that begins at `start`, which is a stack trace or a single line. */
+  const findEnd = (start: number): number => {
+    let end = start + 1;
+    if (!isFrame(end)) return end;
 
     while (end < lines.length && continuesTrace(end)) end++;
     // Python names the exception after the frames.
-    if (first.text.includes("Traceback")) end++;
+    return lines[start]!.text.includes("Traceback") ? end + 1 : end;
+  };
+
+  const joined: LogLine[] = [];
+  let start = 0;
+  while (start < lines.length) {
+    const end = findEnd(start);
     const texts = lines.slice(start, end).map(({ text }) => text);
-    joined.push({ ...first, text: texts.join("\n") });
+    joined.push({ ...lines[start]!, text: texts.join("\n") });
+    start = end;
   }
   return joined;
 }

@@ -35,7 +35,8 @@ export function keySlots(spec: KeySlotsOptions): Generator {
 }
 
 interface Spec extends KeySlotsOptions {
-  readonly slotOf: (u: number) => number;
+  /** Chooses a slot by a random number from 0 to 1. */
+  readonly slotOf: (random: number) => number;
 }
 
 interface Slot {
@@ -44,13 +45,17 @@ interface Slot {
   readonly child: Generator;
 }
 
-function keySlotsFrom(spec: Spec, slots: Vector<Slot>, n: number): Generator {
+/**
+ * The generator whose slots are `filled` after `count` operations. The count seeds the next draw.
+ */
+function keySlotsFrom(spec: Spec, filled: Vector<Slot>, count: number): Generator {
   const self: Generator = {
     next(context) {
       if (context.free.length === 0) return PENDING_STEP;
 
-      const i = spec.slotOf(draw(spec.seed, n, "slot"));
-      let slot = slots.get(i) ?? createSlot(spec, i);
+      // Ask the key in a random slot. If it is exhausted, a fresh key takes its place.
+      const i = spec.slotOf(draw(spec.seed, count, "slot"));
+      let slot = filled.get(i) ?? createSlot(spec, i);
       let step = slot.child.next(context);
       if (step.kind === "done") {
         slot = createSlot(spec, slot.number + spec.slots);
@@ -59,24 +64,27 @@ function keySlotsFrom(spec: Spec, slots: Vector<Slot>, n: number): Generator {
 
       const { number } = slot;
       if (step.kind === "done") throw new RangeError(`keySlots: key k${number} has no operation`);
+      // The key is pending, and its state has not changed.
       if (step.next === undefined) return step;
 
-      const after = slots.set(i, { number, child: step.next });
+      const after = filled.set(i, { number, child: step.next });
       return step.kind === "op"
-        ? { kind: "op", op: step.op, next: keySlotsFrom(spec, after, n + 1) }
-        : pendingUntil(step.until, keySlotsFrom(spec, after, n));
+        ? { kind: "op", op: step.op, next: keySlotsFrom(spec, after, count + 1) }
+        : pendingUntil(step.until, keySlotsFrom(spec, after, count));
     },
     update(event) {
       const number = numberOf(event.key);
       if (number === null) return self;
+
       const i = number % spec.slots;
-      const slot = slots.get(i);
+      const slot = filled.get(i);
       if (slot === undefined) return self;
+
       // `onKey` ignores events of a former key of this slot.
       const child = slot.child.update(event);
       return child === slot.child
         ? self
-        : keySlotsFrom(spec, slots.set(i, { number: slot.number, child }), n);
+        : keySlotsFrom(spec, filled.set(i, { number: slot.number, child }), count);
     },
   };
   return self;

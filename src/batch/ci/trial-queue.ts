@@ -20,9 +20,20 @@ interface Taken<Cluster> {
   tookMs: number | null;
 }
 
+/**
+ * Identifies a trial across clusters: its name, and how often that name came before in the plan.
+ */
+function keyOf(trials: readonly Trial[], index: number): string {
+  const { name } = trials[index]!;
+  const repetition = trials.slice(0, index).filter((one) => one.name === name).length;
+  return `${name} ${repetition}`;
+}
+
+const nameOf = (key: string): string => key.slice(0, key.lastIndexOf(" "));
+
 export class TrialQueue<Cluster> {
   readonly #isWanted: (trial: Trial) => boolean;
-  /** The trials by their name and repetition. A trial that no cluster has taken is null. */
+  /** The trials by `keyOf`. A trial that no cluster has taken is null. */
   readonly #trials = new Map<string, Taken<Cluster> | null>();
 
   constructor(isWanted: (trial: Trial) => boolean) {
@@ -37,13 +48,12 @@ export class TrialQueue<Cluster> {
   pick(cluster: Cluster, trials: readonly Trial[], nowMs: number): number | null {
     for (const taken of this.#listTaken(cluster)) taken.tookMs ??= nowMs - taken.beganMs;
 
-    const keys = trials.map(
-      ({ name }, i) => `${name} ${trials.slice(0, i).filter((one) => one.name === name).length}`,
-    );
+    const keys = trials.map((_, i) => keyOf(trials, i));
     const wanted = dropRepeated(trials.filter(this.#isWanted));
     const open = [...trials.keys()].filter((i) => {
       const trial = trials[i]!;
-      // A plan has the measurement only while its result is missing, and every shard needs that.
+      // The trial that measures the failover time is in a plan only while that time is unknown.
+      // The other trials need it, so this one is run even where it was not asked for.
       if (trial.measuresFailover) return true;
       return wanted.includes(trial) && !this.#trials.get(keys[i]!);
     });
@@ -62,10 +72,12 @@ export class TrialQueue<Cluster> {
     return this.#listTaken(cluster).length > 0;
   }
 
-  /** Lets a cluster take these trials again. */
-  release(isMeant: (taken: Readonly<Taken<Cluster>>) => boolean): void {
+  /**
+   * Makes the taken trials that `shouldRepeat` selects open again, so that a cluster repeats them.
+   */
+  release(shouldRepeat: (taken: Readonly<Taken<Cluster>>) => boolean): void {
     for (const [key, taken] of this.#trials) {
-      if (taken !== null && !taken.trial.measuresFailover && isMeant(taken)) {
+      if (taken !== null && !taken.trial.measuresFailover && shouldRepeat(taken)) {
         this.#trials.set(key, null);
       }
     }
@@ -81,7 +93,7 @@ export class TrialQueue<Cluster> {
       meanMs: times.length === 0 ? null : times.reduce((sum, ms) => sum + ms) / times.length,
       remaining: [...this.#trials]
         .filter(([, one]) => one === null || one.tookMs === null)
-        .map(([key]) => key.slice(0, key.lastIndexOf(" "))),
+        .map(([key]) => nameOf(key)),
     };
   }
 

@@ -40,10 +40,11 @@ async function describeVersion(definition: DatabaseDefinition): Promise<string> 
 
 /** Lists the settings as `name=a|b  what it changes`, with the default value first. */
 export const listSettings = ({ options }: KnownDatabase): readonly string[] =>
-  Object.entries(options).map(
-    ([name, schema]) =>
-      `${name}=${readMeta(schema).placeholder?.slice(1, -1)}  ${schema.description}`,
-  );
+  Object.entries(options).map(([name, schema]) => {
+    // A placeholder is enclosed in brackets, as in `<a|b>`.
+    const values = readMeta(schema).placeholder?.slice(1, -1);
+    return `${name}=${values}  ${schema.description}`;
+  });
 
 const listSupported = (definition: DatabaseDefinition): readonly string[] =>
   listWorkloads({
@@ -54,6 +55,9 @@ const listSupported = (definition: DatabaseDefinition): readonly string[] =>
 
 function describeWorkloads(definition: DatabaseDefinition): string {
   const workloads = listSupported(definition);
+
+  // The basic workloads need neither special methods of the client nor scans. If the database
+  // supports all of them, one phrase stands for them.
   const basic = [...WORKLOADS]
     .filter(([, preset]) => preset().methods === undefined && preset().scans !== true)
     .map(([name]) => name);
@@ -66,6 +70,7 @@ function describeWorkloads(definition: DatabaseDefinition): string {
 }
 
 function describePromises({ promises = {}, ...definition }: DatabaseDefinition): string {
+  // A promise that is absent has its default. One that is null means that nothing is promised.
   const {
     registers = "linearizable",
     transactions = "strict-serializable",
