@@ -15,8 +15,8 @@ import { NONE } from "./register-history.js";
 /** The result of `next` if the operation is not possible in this state. */
 export const NO_STEP = -1;
 /**
- * A state that can do nothing that another one cannot, so an optional operation that leads to it
- * never helps.
+ * Stands for a dead-end state, from which nothing is possible that is not also possible from every
+ * other state. An optional operation that leads to it never helps.
  */
 export const LOST = -2;
 
@@ -39,10 +39,10 @@ export interface Automaton {
    */
   readonly weight: number;
   /**
-   * Whether states with different numbers behave alike, and a hash that is the same for those.
-   * Default: they never do.
+   * Whether two states with different numbers behave alike. By default, such states never do.
    */
   readonly isAlike?: (a: number, b: number) => boolean;
+  /** A hash that is the same for states that are alike. */
   readonly hashOf?: (state: number) => number;
   /** @throws ModelError if the steps so far cannot be trusted */
   verify?(): void;
@@ -53,39 +53,39 @@ export class RegisterAutomaton implements Automaton {
   readonly classOf: Int32Array;
   readonly effects: readonly OperationEffect[];
   readonly weight = 0;
-  /**
-   * For each class, the value that it requires and the value that it writes; NONE if there is none.
-   */
+  /** For each class, the value that it requires, or NONE if it accepts any value. */
   readonly #needs: readonly number[];
-  readonly #leaves: readonly number[];
+  /** For each class, the value that it writes, or NONE if it only reads. */
+  readonly #writes: readonly number[];
 
   /** For each operation, `from` is the value that it requires and `to` the one that it writes. */
   constructor(from: ArrayLike<number>, to: ArrayLike<number>) {
     this.classOf = new Int32Array(from.length);
     const needs: number[] = [];
-    const leaves: number[] = [];
+    const writes: number[] = [];
     const ids = new Map<number, number>();
 
     for (let i = 0; i < from.length; i++) {
       const needed = from[i]!;
-      const left = to[i]!;
+      const written = to[i]!;
 
-      // The pair is encoded as one number. There are far fewer than 2^26 values.
-      const pair = (needed + 1) * 2 ** 26 + left + 1;
+      // The pair is encoded as one number. Adding 1 turns NONE into 0, and there are far fewer than
+      // 2^26 values.
+      const pair = (needed + 1) * 2 ** 26 + written + 1;
       let id = ids.get(pair);
       if (id === undefined) {
         id = needs.length;
         ids.set(pair, id);
         needs.push(needed);
-        leaves.push(left);
+        writes.push(written);
       }
       this.classOf[i] = id;
     }
 
     this.#needs = needs;
-    this.#leaves = leaves;
+    this.#writes = writes;
     this.effects = needs.map((needed, id) => {
-      if (leaves[id] === NONE) return "read";
+      if (writes[id] === NONE) return "read";
       return needed === NONE ? "blind" : "update";
     });
   }
@@ -97,19 +97,26 @@ export class RegisterAutomaton implements Automaton {
   next(state: number, cls: number): number {
     const needed = this.#needs[cls]!;
     if (needed !== NONE && needed !== state) return NO_STEP;
-    const left = this.#leaves[cls]!;
-    return left === NONE ? state : left;
+    const written = this.#writes[cls]!;
+    return written === NONE ? state : written;
   }
 }
 
 /** The largest number of entries in the cache of steps. */
 const CACHED_MAX = 2 ** 14;
-/** `verify` repeats so many of the cached steps, which is cheap beside a search. */
+/** `verify` repeats up to this many of the cached steps, which is cheap compared with a search. */
 const REPEATED_MAX = 2 ** 10;
 /**
  * A new state is compared with this many others of the same hash, so that a poor hash stays cheap.
  */
 const COMPARED_MAX = 8;
+
+/** An entry of the cache is ENTRY_WIDTH consecutive numbers. These are their offsets. */
+const BEFORE = 0;
+/** The class is stored plus 1, so that an entry of zeros is an empty one. */
+const CLASS_PLUS_ONE = 1;
+const AFTER = 2;
+const ENTRY_WIDTH = 3;
 
 /** The automaton of any model. It numbers the states as the search reaches them. */
 export class ModelAutomaton<State> implements Automaton {
@@ -121,18 +128,16 @@ export class ModelAutomaton<State> implements Automaton {
   /** One operation of each class. */
   readonly #examples: Operation[] = [];
   readonly #states: State[] = [];
-  /**
-   * For each state: the hash of its structure when it was created, and the previous state with the
-   * same key.
-   */
+  /** For each state, the hash of its structure when it was created. */
   readonly #fingerprints = new Ints();
+  /** For each state, the previous state with the same key in `#latest`, or NONE. */
   readonly #earlier = new Ints();
   /** The latest state for each key: the state itself if it is a primitive, otherwise its hash. */
   readonly #latest = new Map<unknown, number>();
   readonly #size = { units: 0 };
   /**
-   * Triples of state, class + 1 and the state after it. A table of all steps would need quadratic
-   * memory.
+   * Recent steps, indexed by a hash of the state and the class. A new step overwrites the one in
+   * its place, because a table of all steps would need quadratic memory.
    */
   readonly #cache: Int32Array;
   readonly #mask: number;
@@ -152,8 +157,10 @@ export class ModelAutomaton<State> implements Automaton {
     this.effects = this.#examples.map((op) => model.effect(op));
 
     // The cache has a power of two of entries: 16 to 32 for each operation.
-    this.#mask = Math.min(CACHED_MAX, 2 ** (36 - Math.clz32(operations.length))) - 1;
-    this.#cache = new Int32Array(3 * (this.#mask + 1));
+    const lengthBits = 32 - Math.clz32(operations.length);
+    const entries = Math.min(CACHED_MAX, 16 * 2 ** lengthBits);
+    this.#mask = entries - 1;
+    this.#cache = new Int32Array(ENTRY_WIDTH * entries);
     this.#intern(model.init);
 
     if (model.equal === undefined) return;
@@ -171,20 +178,22 @@ export class ModelAutomaton<State> implements Automaton {
 
   next(state: number, cls: number): number {
     const cache = this.#cache;
-    const at = 3 * (mixHash(state, cls) & this.#mask);
-    if (cache[at] === state && cache[at + 1] === cls + 1) return cache[at + 2]!;
+    const at = ENTRY_WIDTH * (mixHash(state, cls) & this.#mask);
+    const isCached = cache[at + BEFORE] === state && cache[at + CLASS_PLUS_ONE] === cls + 1;
+    if (isCached) return cache[at + AFTER]!;
 
     const after = this.#model.step(this.#states[state]!, this.#examples[cls]!);
     const id = after === INCONSISTENT ? NO_STEP : this.#numberAfter(state, cls, after);
-    cache[at] = state;
-    cache[at + 1] = cls + 1;
-    cache[at + 2] = id;
+    cache[at + BEFORE] = state;
+    cache[at + CLASS_PLUS_ONE] = cls + 1;
+    cache[at + AFTER] = id;
     return id;
   }
 
   /**
-   * Finds changed states by their hashes. Changes of private fields show when a step answers
-   * differently later.
+   * Makes sure that a user's model has not changed a state in place. Most such changes show in the
+   * hash of the state. Changes of private fields do not, so some cached steps are also repeated,
+   * and each must be accepted or rejected as before.
    */
   verify(): void {
     const model = this.#model;
@@ -197,12 +206,12 @@ export class ModelAutomaton<State> implements Automaton {
     }
 
     const cache = this.#cache;
-    for (let at = 0; at < Math.min(cache.length, 3 * REPEATED_MAX); at += 3) {
-      const op = this.#examples[cache[at + 1]! - 1];
+    for (let at = 0; at < Math.min(cache.length, ENTRY_WIDTH * REPEATED_MAX); at += ENTRY_WIDTH) {
+      const op = this.#examples[cache[at + CLASS_PLUS_ONE]! - 1];
       if (op === undefined) continue;
 
-      const isRejected = model.step(this.#states[cache[at]!]!, op) === INCONSISTENT;
-      const wasRejected = cache[at + 2] === NO_STEP;
+      const isRejected = model.step(this.#states[cache[at + BEFORE]!]!, op) === INCONSISTENT;
+      const wasRejected = cache[at + AFTER] === NO_STEP;
       if (isRejected === wasRejected) continue;
       throw new ModelError(
         `the step function of the model ${model.name} changed a state or depends on something else: it gave two answers for ${op.f} (#${op.invoked})`,
@@ -214,7 +223,8 @@ export class ModelAutomaton<State> implements Automaton {
   #numberAfter(state: number, cls: number, after: State): number {
     const before = this.#states[state]!;
 
-    // The step may have changed its state in place, and a later one may undo that before the end.
+    // A step that returns its own argument may have changed it in place. That is checked at once,
+    // because a later step could undo the change before the search ends.
     if (Object.is(after, before)) {
       if (this.effects[cls] !== "read" && hashState(after) !== this.#fingerprints.buffer[state]) {
         this.verify();
@@ -223,6 +233,8 @@ export class ModelAutomaton<State> implements Automaton {
     }
 
     if (this.effects[cls] !== "read") return this.#intern(after);
+
+    // A read must leave the state as it was, although it may return a copy.
     if (this.#isEqual(before, after) || hashState(after) === this.#fingerprints.buffer[state]) {
       return state;
     }
@@ -237,7 +249,7 @@ export class ModelAutomaton<State> implements Automaton {
     return this.#model.equal?.(a, b) ?? isSameState(a, b);
   }
 
-  /** The number of a state. It gets a new one unless an equal state is known. */
+  /** Returns the number of a state, which is a new one unless an equal state is known. */
   #intern(state: State): number {
     const size = { units: 20 + (typeof state === "string" ? state.length >> 2 : 0) };
     const fingerprint = hashState(state, size);

@@ -5,11 +5,12 @@
  *
  * It complements `search.ts`, which delays every operation as long as it can. An operation of
  * unknown outcome usually took effect at once or never, and a queue shows that only much later.
- * Both are sound and complete.
+ * Both searches are sound and complete.
  *
- * It leaves out what cannot help: alternatives to a read that matches, and operations of unknown
- * outcome that change nothing or that equal an earlier one. A visited node takes 24 bytes however
- * long the history is, because its set of placed operations is its path in the search tree.
+ * This search skips what cannot help: the alternatives to a read that matches the state, and
+ * operations of unknown outcome that change nothing or that equal an earlier one that is not
+ * placed. A visited node takes 24 bytes however long the history is, because its set of placed
+ * operations is not stored: it is the node's path in the search tree.
  */
 
 import { Ints } from "../history/growable.js";
@@ -26,7 +27,7 @@ const HASH = 3;
 const WIDTH = 4;
 const ROOT = 0;
 const NONE = -1;
-/** One step is one node, or this many looks at an operation. */
+/** Work is counted in looks at an operation or a node. This many looks make one step. */
 const LOOKS_PER_STEP = 16;
 
 export class Backtracking implements Searcher {
@@ -36,30 +37,32 @@ export class Backtracking implements Searcher {
   stuckState = 0;
   readonly #input: SearchInput;
   readonly #numbersMax: number;
-  /** The number of operations. */
-  readonly #n: number;
+  readonly #count: number;
   /**
-   * The events that are not placed, as a doubly linked ring. The invocation of operation i is the
-   * event i, its completion is n + i, and the head of the ring is 2n.
+   * The events that are not placed, as a doubly linked ring. With n operations, the invocation of
+   * operation i is the event i, its completion is n + i, and the head of the ring is 2n.
    */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
   readonly #isRead: Uint8Array;
   /** For an operation of unknown outcome, the previous such operation of its class, or NONE. */
-  readonly #twin: Int32Array;
+  readonly #earlierTwin: Int32Array;
   readonly #isPlaced: Uint8Array;
   readonly #nodes = new Ints();
   /** Hash table of the nodes, with linear probing. ROOT marks a free place. */
   #table = new Int32Array(64);
-  #node = ROOT;
+  #current = ROOT;
   /** The node that first reached `stuckAt`. */
   #furthest = ROOT;
-  /** The operation that was taken back last, or the head if the current node is new. */
+  /**
+   * `#advance` continues behind this event. It is the operation that was taken back last, or the
+   * head of the ring if the current node is new.
+   */
   #resume: number;
   /** Hash of the set of placed operations. */
   #placedHash = 0;
   /** The number of operations that have completed and are not placed yet. */
-  #owed = 0;
+  #unplacedCompleted = 0;
   #looks = 0;
 
   constructor(input: SearchInput, numbersMax = NUMBERS_MAX) {
@@ -67,11 +70,11 @@ export class Backtracking implements Searcher {
     const n = automaton.classOf.length;
     this.#input = input;
     this.#numbersMax = numbersMax;
-    this.#n = n;
+    this.#count = n;
     this.#next = new Int32Array(2 * n + 1);
     this.#previous = new Int32Array(2 * n + 1);
     this.#isRead = new Uint8Array(n);
-    this.#twin = new Int32Array(n).fill(NONE);
+    this.#earlierTwin = new Int32Array(n).fill(NONE);
     this.#isPlaced = new Uint8Array(n);
 
     const byEnd: number[] = [];
@@ -82,12 +85,12 @@ export class Backtracking implements Searcher {
       if (end[i] !== Number.POSITIVE_INFINITY) {
         byEnd.push(i);
       } else {
-        this.#twin[i] = lastOfClass.get(cls) ?? NONE;
+        this.#earlierTwin[i] = lastOfClass.get(cls) ?? NONE;
         lastOfClass.set(cls, i);
       }
     }
     byEnd.sort((a, b) => end[a]! - end[b]!);
-    this.#owed = byEnd.length;
+    this.#unplacedCompleted = byEnd.length;
 
     // Merge the invocations and the completions into the ring, in the order of the history.
     const head = 2 * n;
@@ -118,7 +121,7 @@ export class Backtracking implements Searcher {
   get order(): number[] {
     const nodes: Int32Array = this.#nodes.buffer;
     const order: number[] = [];
-    const last = this.answer === "valid" ? this.#node : this.#furthest;
+    const last = this.answer === "valid" ? this.#current : this.#furthest;
     for (let node = last; node !== ROOT; node = nodes[node + PARENT]!) {
       order.push(nodes[node + OPERATION]!);
     }
@@ -127,10 +130,11 @@ export class Backtracking implements Searcher {
 
   run(stepsMax: number): Answer {
     const until = this.#looks + stepsMax * LOOKS_PER_STEP;
+    const head = 2 * this.#count;
     while (this.answer === "unknown" && !this.exhausted && this.#looks < until) {
-      if (this.#owed === 0) this.answer = "valid";
-      else if (this.#advance()) this.#resume = 2 * this.#n;
-      else if (this.#node === ROOT) this.answer = "invalid";
+      if (this.#unplacedCompleted === 0) this.answer = "valid";
+      else if (this.#advance()) this.#resume = head;
+      else if (this.#current === ROOT) this.answer = "invalid";
       else this.#takeBack();
     }
     return this.answer;
@@ -142,12 +146,13 @@ export class Backtracking implements Searcher {
    */
   #advance(): boolean {
     const { automaton, end, pruner = null, mayComeNext } = this.#input;
-    const n = this.#n;
+    const n = this.#count;
     const next = this.#next;
-    const state = this.#nodes.buffer[this.#node + STATE]!;
+    const state = this.#nodes.buffer[this.#current + STATE]!;
     const isNew = this.#resume === 2 * n;
 
-    // Whatever can follow instead of a read that matches can also follow after it.
+    // A read that matched has been tried and has failed. No alternative can do better, because
+    // whatever can follow instead of such a read can also follow after it.
     if (!isNew && this.#isRead[this.#resume] === 1) return false;
 
     // Try the reads that have begun before the first completion.
@@ -165,19 +170,21 @@ export class Backtracking implements Searcher {
     if (this.stuckAt === NONE || end[due]! > end[this.stuckAt]!) {
       this.stuckAt = due;
       this.stuckState = state;
-      this.#furthest = this.#node;
+      this.#furthest = this.#current;
     }
     if (isNew && pruner?.allows(automaton.stateOf(state), due, end[due]!) === false) return false;
 
     // Try the other operations that have begun.
     for (let i = next[this.#resume]!; i < n; i = next[i]!) {
-      const isTwinWaiting = this.#twin[i] !== NONE && this.#isPlaced[this.#twin[i]!] === 0;
+      const isTwinWaiting =
+        this.#earlierTwin[i] !== NONE && this.#isPlaced[this.#earlierTwin[i]!] === 0;
       if (this.#isRead[i] === 1 || isTwinWaiting) continue;
       if (mayComeNext?.(i, this.#isPlaced, end[due]!) === false) continue;
 
       const after = automaton.next(state, automaton.classOf[i]!);
       if (after === NO_STEP) continue;
-      if (end[i] === Number.POSITIVE_INFINITY && (after === state || after === LOST)) continue;
+      const isOptional = end[i] === Number.POSITIVE_INFINITY;
+      if (isOptional && (after === state || after === LOST)) continue;
       if (this.#visit(i, after)) return true;
     }
     return false;
@@ -204,45 +211,46 @@ export class Backtracking implements Searcher {
 
     const node = nodes.length;
     this.#table[at] = node;
-    nodes.push(this.#node);
+    nodes.push(this.#current);
     nodes.push(i);
     nodes.push(state);
     nodes.push(hash);
-    if (2 * nodes.length > WIDTH * mask) this.#growTable();
+    const isTableHalfFull = 2 * nodes.length > WIDTH * mask;
+    if (isTableHalfFull) this.#growTable();
     this.exhausted = nodes.buffer.length + this.#table.length + automaton.weight > this.#numbersMax;
 
-    this.#node = node;
+    this.#current = node;
     this.#placedHash ^= hashPosition(i);
     this.#isPlaced[i] = 1;
     this.#unlink(i);
     if (this.#input.end[i] !== Number.POSITIVE_INFINITY) {
-      this.#unlink(this.#n + i);
-      this.#owed--;
+      this.#unlink(this.#count + i);
+      this.#unplacedCompleted--;
     }
     return true;
   }
 
   /**
-   * Whether `node` has placed the operations of the current node and `i`. Compares them up to their
-   * common ancestor.
+   * Whether the operations on the path to `node` are exactly those of the current node plus the
+   * operation `i`. Walks up both paths in step, until they meet in a common ancestor.
    */
   #hasSameOperations(node: number, i: number): boolean {
     const nodes = this.#nodes.buffer;
-    let other = node;
-    let own = this.#node;
+    let theirs = node;
+    let ours = this.#current;
 
     // Paths have no repetitions, so two of the same length have the same operations if one contains
     // the other.
-    while (nodes[other + PARENT] !== own) {
-      const operation = nodes[other + OPERATION]!;
-      if (own === ROOT || other === ROOT || (operation !== i && this.#isPlaced[operation] === 0)) {
-        return false;
-      }
+    while (nodes[theirs + PARENT] !== ours) {
+      const operation = nodes[theirs + OPERATION]!;
+      if (ours === ROOT || theirs === ROOT) return false;
+      if (operation !== i && this.#isPlaced[operation] === 0) return false;
+
       this.#looks++;
-      other = nodes[other + PARENT]!;
-      own = nodes[own + PARENT]!;
+      theirs = nodes[theirs + PARENT]!;
+      ours = nodes[ours + PARENT]!;
     }
-    return nodes[other + OPERATION] === i || this.#isPlaced[nodes[other + OPERATION]!] === 1;
+    return nodes[theirs + OPERATION] === i || this.#isPlaced[nodes[theirs + OPERATION]!] === 1;
   }
 
   #growTable(): void {
@@ -257,16 +265,19 @@ export class Backtracking implements Searcher {
     }
   }
 
-  /** Events are linked again in reverse order, so each returns to its old place. */
+  /**
+   * Undoes the last placement. Its events are linked again in the reverse order of their removal,
+   * so each returns to its old place.
+   */
   #takeBack(): void {
-    const i = this.#nodes.buffer[this.#node + OPERATION]!;
+    const i = this.#nodes.buffer[this.#current + OPERATION]!;
     this.#resume = i;
-    this.#node = this.#nodes.buffer[this.#node + PARENT]!;
+    this.#current = this.#nodes.buffer[this.#current + PARENT]!;
     this.#placedHash ^= hashPosition(i);
     this.#isPlaced[i] = 0;
     if (this.#input.end[i] !== Number.POSITIVE_INFINITY) {
-      this.#link(this.#n + i);
-      this.#owed++;
+      this.#link(this.#count + i);
+      this.#unplacedCompleted++;
     }
     this.#link(i);
   }

@@ -5,8 +5,8 @@
  * An open operation has one of three states, encoded in two bits:
  * - *owed*: available, and must take effect before it completes;
  * - *optional*: available, but need not take effect, because it can be placed earlier where nobody
- *   observed it;
- * - neither: it has taken effect, or is a read that has been satisfied.
+ * - *optional*: available, but need not take effect, because it could have taken effect earlier, at
+ *   a point where nobody observed it;
  * Operations with an unknown outcome stay available forever. For these, only the number of used
  * ones per class is stored.
  *
@@ -19,19 +19,19 @@ export type Configuration = Int32Array;
 /** The position of the state in a configuration. */
 export const STATE = 0;
 /**
- * The position of the flag. It is 1 if the last operation was blind and nobody has observed it yet.
- * Another blind operation directly after it would be pointless.
+ * The position of the flag. The flag is 1 if the last operation was blind (it overwrote the state
+ * without reading it) and nobody has observed it yet. Another blind operation directly after it
+ * would be pointless.
  */
 export const UNSEEN = 1;
 /** The position at which the bits of the available operations begin. */
 export const AVAILABLE = 2;
 
-/**
- * Sizes for one search: number of 32-bit words for the open operations, and number of classes of
- * crashed operations.
- */
+/** The sizes of the configurations of one search. */
 export interface Layout {
+  /** The number of 32-bit words that hold one bit for each open operation. */
   readonly words: number;
+  /** The number of classes of crashed operations, which are those with an unknown outcome. */
   readonly counts: number;
 }
 
@@ -39,9 +39,9 @@ export const initialConfiguration = ({ words, counts }: Layout): Configuration =
   new Int32Array(AVAILABLE + 2 * words + counts);
 
 /**
- * Whether `a` can do everything that `b` can: the same state, at least the same available
- * operations, no additional obligations, and no more crashed operations used. Then `b` need not be
- * explored.
+ * Whether `a` can do everything that `b` can, so that `b` need not be explored. Both must have the
+ * same state. `a` needs at least the same available operations, no additional owed ones, and must
+ * not have used more crashed operations of any class.
  */
 function dominates(a: Configuration, b: Configuration, words: number): boolean {
   if (a[UNSEEN]! > b[UNSEEN]!) return false;
@@ -89,7 +89,10 @@ export class Antichain {
     return true;
   }
 
-  /** Whether a configuration that was added earlier is still undominated. */
+  /**
+   * Whether a configuration that was added earlier is still undominated. Ask only once for each
+   * configuration, because a dominated one is then forgotten.
+   */
   holds(configuration: Configuration): boolean {
     return this.#dropped.size === 0 || !this.#dropped.delete(configuration);
   }

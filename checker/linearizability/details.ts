@@ -13,8 +13,9 @@ export interface ShownOperation {
   readonly end: number | null;
   /** The number of its client, as `clientOf` gives it. */
   readonly process: number;
-  /** The node that the client asked, and the one that answered if that is another. */
+  /** The node that the client asked. */
   readonly node: string | null;
+  /** The node that answered, if that is another one. */
   readonly redirectedTo?: string;
   readonly type: "ok" | "fail" | "info";
   readonly f: string;
@@ -34,7 +35,8 @@ export interface Counterexample {
    */
   readonly operations: readonly ShownOperation[];
   /**
-   * For objects other than registers: where the operations begin, if all of them would be too many.
+   * The moment at which the shown operations begin, if showing all earlier ones would be too much.
+   * Registers have no context.
    */
   readonly context?: Context;
   /**
@@ -62,7 +64,7 @@ export interface Counterexample {
    */
   readonly deadEnds?: readonly ShownDeadEnd[];
   readonly deadEndCount?: number;
-  /** This is shown for a user's model. Absent: none was found within the budget. */
+  /** How far a legal order gets. It is present only for a user's model, if the budget sufficed. */
   readonly longestOrder?: LongestOrder;
 }
 
@@ -71,8 +73,9 @@ export interface Counterexample {
  * pass. States are JSON texts.
  */
 export interface LongestOrder {
-  /** Number of steps before those that are listed, and the state after them. */
+  /** The number of steps before those that are listed. */
   readonly earlier: number;
+  /** The state before the first listed step. */
   readonly before: string;
   readonly steps: readonly (OrderedOperation & { readonly state: string })[];
   /**
@@ -115,8 +118,9 @@ export interface Context {
 }
 
 interface ShownStart {
-  /** The state as plain data (null if it has none), and its description. */
+  /** The state as plain data, or null if it has no such form. */
   readonly state: Json;
+  /** The description of the state. */
   readonly holds: string;
   /** The invocations of the open operations that had taken effect. */
   readonly done: readonly number[];
@@ -127,18 +131,17 @@ export interface LinearizabilityDetails {
   readonly model: string;
   readonly keys: number;
   readonly operations: number;
-  /**
-   * Keys that are not linearizable, and keys that were not decided within the budget. Sorted, at
-   * most a hundred each.
-   */
+  /** The keys that are not linearizable. They are sorted, and at most a hundred are listed. */
   readonly invalidKeys: readonly string[];
+  /** The keys that were not decided within the budget, also sorted and at most a hundred. */
   readonly unknownKeys: readonly string[];
   readonly invalidKeyCount: number;
   readonly unknownKeyCount: number;
   /** At most ten counterexamples, those with the fewest operations first. */
   readonly counterexamples: readonly Counterexample[];
-  /** Steps used by the search, and its budget. */
+  /** The steps that the searches of all keys have used. */
   readonly steps: number;
+  /** The budget of steps for each key. */
   readonly stepsMax: number;
   /**
    * If requested, for each valid key the invocations in a legal order. Operations that need not

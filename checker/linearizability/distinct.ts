@@ -6,7 +6,7 @@
  * completion, and `s`, its latest invocation. If f < s, the register provably held the value during
  * [f, s]. Two clusters A and B contradict each other exactly if f(A) < s(B) and f(B) < s(A). A cas
  * belongs to the cluster of its `from` and to that of its `to`, which must follow immediately, so
- * clusters become chains.
+ * clusters become chains. The bounds f and s of a cluster or chain are called its zone.
  *
  * Source: Gibbons and Korach, "Testing shared memories" (SIAM J. Computing 26, 1997), section 3
  * (zones). The comments below describe the extension to chains of cas and to operations with an
@@ -29,16 +29,16 @@ export type DistinctAnswer =
    */
   | { readonly kind: "invalid"; readonly positions: readonly number[] };
 
-/**
- * The bounds of a cluster or chain, and the operations that define them (NONE: the initial state).
- */
+/** The bounds of a cluster or chain, and the operations that define them. */
 interface Zone {
-  /** The earliest completion, f, and the operation that has it. */
+  /** The earliest completion, f. */
   begunBy: number;
-  fAt: number;
-  /** The latest invocation, s, and the operation that has it. */
+  /** The position of the operation that completes first, or NONE for the initial state. */
+  firstCompleted: number;
+  /** The latest invocation, s. */
   lastsUntil: number;
-  sAt: number;
+  /** The position of the operation that is invoked last, or NONE if there is none. */
+  lastInvoked: number;
 }
 
 /** Decides one register, unless some value is written more than once. */
@@ -50,7 +50,10 @@ export function checkDistinct(history: RegisterNumbers): DistinctAnswer {
     : { kind: answer };
 }
 
-/** Finds operations that contradict each other. */
+/**
+ * Returns the positions of operations that contradict each other, if there are any. `keep` marks
+ * the operations that can matter (see `markRelevant`), and all others are ignored.
+ */
 function findContradiction(
   history: RegisterNumbers,
   keep: Uint8Array,
@@ -67,14 +70,18 @@ function findContradiction(
   const zones = buildChains(history, buildClusters(history, keep), { writer, next });
   if (!Array.isArray(zones)) return zones.positions;
 
+  // Two chains contradict each other if each has begun before the other one is over.
   const [pair] = findOverlaps(zones);
-  return pair?.flatMap(({ fAt, sAt }) => [fAt, sAt]).filter((at) => at !== NONE) ?? "valid";
+  if (pair === undefined) return "valid";
+  return pair
+    .flatMap(({ firstCompleted, lastInvoked }) => [firstCompleted, lastInvoked])
+    .filter((at) => at !== NONE);
 }
 
 /**
- * For each operation with an unknown outcome, adds one that observed its effect, because the proof
- * needs to show that it took effect. If that is a crashed cas, it needs a witness as well; there is
- * one, because it would not have been kept otherwise.
+ * For each operation with an unknown outcome, adds a witness: an operation that observed its
+ * effect. The proof needs to show that the operation took effect. A witness that is a crashed cas
+ * needs a witness as well. It has one, because it would not have been kept otherwise.
  */
 function addWitnesses(
   { from, to, end }: RegisterNumbers,
@@ -104,10 +111,10 @@ function addWitnesses(
 function findWriters({ to, valueCount }: RegisterNumbers, keep: Uint8Array): Int32Array | null {
   const writer = new Int32Array(valueCount).fill(NONE);
   for (let i = 0; i < to.length; i++) {
-    const made = to[i]!;
-    if (made === NONE || keep[i] === 0) continue;
-    if (made === INIT || writer[made] !== NONE) return null;
-    writer[made] = i;
+    const writtenValue = to[i]!;
+    if (writtenValue === NONE || keep[i] === 0) continue;
+    if (writtenValue === INIT || writer[writtenValue] !== NONE) return null;
+    writer[writtenValue] = i;
   }
   return writer;
 }
@@ -120,11 +127,11 @@ function findImpossibleRead(
 ): number[] | null {
   const { from, start, end } = history;
   for (let i = 0; i < from.length; i++) {
-    const seen = from[i]!;
-    if (seen === NONE || seen === INIT || keep[i] === 0) continue;
-    const by = writer[seen]!;
-    if (by === NONE) return [i];
-    if (end[i]! < start[by]!) return [by, i];
+    const readValue = from[i]!;
+    if (readValue === NONE || readValue === INIT || keep[i] === 0) continue;
+    const write = writer[readValue]!;
+    if (write === NONE) return [i];
+    if (end[i]! < start[write]!) return [write, i];
   }
   return null;
 }
@@ -140,11 +147,11 @@ function findSuccessors(
 ): Int32Array | number[] {
   const next = new Int32Array(valueCount).fill(NONE);
   for (let i = 0; i < from.length; i++) {
-    const seen = from[i]!;
-    if (seen === NONE || to[i] === NONE || keep[i] === 0) continue;
-    const other = next[seen]!;
-    if (other !== NONE) return [writer[seen]!, other, i].filter((at) => at !== NONE);
-    next[seen] = i;
+    const readValue = from[i]!;
+    if (readValue === NONE || to[i] === NONE || keep[i] === 0) continue;
+    const other = next[readValue]!;
+    if (other !== NONE) return [writer[readValue]!, other, i].filter((at) => at !== NONE);
+    next[readValue] = i;
   }
   return next;
 }
@@ -157,8 +164,8 @@ function buildClusters(
   const zones: Zone[] = Array.from({ length: valueCount }, () => ({
     begunBy: Number.POSITIVE_INFINITY,
     lastsUntil: Number.NEGATIVE_INFINITY,
-    fAt: NONE,
-    sAt: NONE,
+    firstCompleted: NONE,
+    lastInvoked: NONE,
   }));
 
   for (let i = 0; i < from.length; i++) {
@@ -166,17 +173,17 @@ function buildClusters(
 
     // A cas belongs to the cluster of the value that it wrote. The chains ensure that it directly
     // follows the value that it read.
-    const made = to[i]!;
-    const zone = zones[made === NONE ? from[i]! : made];
+    const writtenValue = to[i]!;
+    const zone = zones[writtenValue === NONE ? from[i]! : writtenValue];
     if (zone === undefined) continue;
 
     if (end[i]! < zone.begunBy) {
       zone.begunBy = end[i]!;
-      zone.fAt = i;
+      zone.firstCompleted = i;
     }
     if (start[i]! > zone.lastsUntil) {
       zone.lastsUntil = start[i]!;
-      zone.sAt = i;
+      zone.lastInvoked = i;
     }
   }
 
@@ -184,7 +191,7 @@ function buildClusters(
   const initial = zones[INIT];
   if (initial !== undefined) {
     initial.begunBy = Number.NEGATIVE_INFINITY;
-    initial.fAt = NONE;
+    initial.firstCompleted = NONE;
   }
   return zones;
 }
@@ -202,8 +209,9 @@ function buildChains(
   let chained = 0;
 
   for (let value = 0; value < clusters.length; value++) {
-    const by = writer[value]!;
-    if (value !== INIT && (by === NONE || from[by] !== NONE)) continue;
+    const write = writer[value]!;
+    const beginsChain = value === INIT || (write !== NONE && from[write] === NONE);
+    if (!beginsChain) continue;
     const first = clusters[value];
     if (first === undefined) continue;
 
@@ -214,24 +222,26 @@ function buildChains(
       if (link === undefined) break;
 
       // An operation of a later cluster ended before one of an earlier cluster began.
-      if (link.begunBy < chain.lastsUntil) return { positions: [link.fAt, chain.sAt] };
+      if (link.begunBy < chain.lastsUntil) {
+        return { positions: [link.firstCompleted, chain.lastInvoked] };
+      }
 
       if (link.begunBy < chain.begunBy) {
         chain.begunBy = link.begunBy;
-        chain.fAt = link.fAt;
+        chain.firstCompleted = link.firstCompleted;
       }
       if (link.lastsUntil > chain.lastsUntil) {
         chain.lastsUntil = link.lastsUntil;
-        chain.sAt = link.sAt;
+        chain.lastInvoked = link.lastInvoked;
       }
     }
     zones.push(chain);
   }
 
   // A cas that is in no chain follows only other cas operations and no write, so it is on a cycle.
-  const links = next.filter((cas) => cas !== NONE);
-  if (chained < links.length) {
-    return { positions: findCycle({ from, to }, links, { writer, next }) };
+  const allCas = next.filter((cas) => cas !== NONE);
+  if (chained < allCas.length) {
+    return { positions: findCycle({ from, to }, allCas, { writer, next }) };
   }
   return zones;
 }
@@ -239,10 +249,10 @@ function buildChains(
 /** The cas operations of a cycle. Follows the predecessors until an operation occurs twice. */
 function findCycle(
   { from, to }: Pick<RegisterNumbers, "from" | "to">,
-  links: Int32Array,
+  allCas: Int32Array,
   { writer, next }: { writer: Int32Array; next: Int32Array },
 ): number[] {
-  for (const cas of links) {
+  for (const cas of allCas) {
     const seen = new Set<number>();
     let at = cas;
     while (at !== NONE && !seen.has(at) && from[at] !== INIT && from[at] !== NONE) {

@@ -5,7 +5,8 @@ import { endOf, type Operation } from "../history/operation.js";
 import { countWhile } from "../base/lists.js";
 
 /**
- * When an element was added and removed, in event indexes. A removal that never came is infinite.
+ * The intervals, in event indexes, of the operations that added (put) and removed (take) an
+ * element. Both times of the removal are infinite if the element was never removed.
  */
 export interface Element {
   readonly putStart: number;
@@ -38,7 +39,8 @@ export function collectElements(
 
   for (const op of operations) {
     if (op.f === put) {
-      if (interner.intern(op.value) < puts.length) return "declined";
+      const wasAddedBefore = interner.intern(op.value) < puts.length;
+      if (wasAddedBefore) return "declined";
       puts.push(op);
       continue;
     }
@@ -58,9 +60,9 @@ export function collectElements(
 
   const all = puts.flatMap((op, element): Element[] => {
     const putEnd = endOf(op);
-    const out = taken[element];
-    if (out === undefined && putEnd === Number.POSITIVE_INFINITY) return [];
-    const [takeStart, takeEnd] = out === undefined ? NEVER : [out.invoked, endOf(out)];
+    const removal = taken[element];
+    if (removal === undefined && putEnd === Number.POSITIVE_INFINITY) return [];
+    const [takeStart, takeEnd] = removal === undefined ? NEVER : [removal.invoked, endOf(removal)];
     return [{ putStart: op.invoked, putEnd, takeStart, takeEnd }];
   });
   return { all, empties };
@@ -107,27 +109,32 @@ export function computeSpans(elements: readonly Element[]): Span[] {
   return spans;
 }
 
-/** An interval whose place in an order is restricted by a range of ranks. */
+/**
+ * An interval of time whose rank in some order is known to lie between `low` and `high`. An
+ * interval that begins after another one has ended must be able to rank at least as high as that
+ * one.
+ */
 export interface Ranked {
   readonly start: number;
   readonly end: number;
-  /** Every interval that begins after this one has ended must have a `high` of at least this. */
   readonly low: number;
   readonly high: number;
 }
 
 /**
- * Whether every two intervals that follow each other in time keep the rule of `low`. O(n log n).
+ * Whether the ranks agree with real time: `a.low <= b.high` whenever `a` ends before `b` begins.
+ * Sweeps over the beginnings, and keeps the highest `low` of the intervals that have ended.
+ * O(n log n).
  */
 export function isInOrder(intervals: readonly Ranked[]): boolean {
   const byEnd = intervals.toSorted((a, b) => a.end - b.end);
-  let least = Number.NEGATIVE_INFINITY;
-  let next = 0;
+  let highestLow = Number.NEGATIVE_INFINITY;
+  let ended = 0;
   for (const { start, high } of intervals.toSorted((a, b) => a.start - b.start)) {
-    for (; next < byEnd.length && byEnd[next]!.end < start; next++) {
-      least = Math.max(least, byEnd[next]!.low);
+    for (; ended < byEnd.length && byEnd[ended]!.end < start; ended++) {
+      highestLow = Math.max(highestLow, byEnd[ended]!.low);
     }
-    if (high < least) return false;
+    if (high < highestLow) return false;
   }
   return true;
 }

@@ -19,7 +19,7 @@ export abstract class KeyCheck {
   isOpen = true;
   /** The event up to which an order was found. Meaningful while the answer is unknown. */
   reached = 0;
-  /** The position of the operation that no order of the search has passed. */
+  /** The position of the operation that no order has passed, or -1 if no search has found one. */
   protected stuckAt = -1;
   /** One of the states in which the search arrived at that operation. */
   protected stuckState: unknown;
@@ -28,7 +28,8 @@ export abstract class KeyCheck {
   protected abstract createInput(): SearchInput;
 
   /**
-   * Returns an illegal part, which is minimal unless the budget runs out. Only for invalid keys.
+   * Returns a part of the history that is illegal by itself. The part is minimal unless the budget
+   * runs out. Call this only if the answer is "invalid".
    */
   abstract explain(budget: RemainingSteps, history: History): Counterexample;
 

@@ -10,6 +10,8 @@ import { isGet, isPut, textOf } from "../model/kv.js";
 import type { OperationEffect } from "../model/model.js";
 import { type Automaton, LOST, NO_STEP } from "./automaton.js";
 
+/** The state of the empty string, which stands for the missing key. */
+const ROOT = 0;
 /** The root is nobody's child or sibling, so its number also means that there is none. */
 const NO_NODE = 0;
 
@@ -17,16 +19,17 @@ export class TextAutomaton implements Automaton {
   readonly classOf: Int32Array;
   readonly effects: OperationEffect[] = [];
   readonly weight = 0;
-  /** For each class: its text, and for a get or put the state of that text. */
+  /** For each class, the text that it reads, writes or appends. */
   readonly #texts: string[] = [];
+  /** For each class of gets or puts, the state of its text. Appends have LOST here. */
   readonly #states: number[] = [];
-  /**
-   * For each state: its last character, its length, a goal that begins with it, its first child and
-   * its next sibling.
-   */
+  /** For each state, the last character of its string. */
   readonly #character = new Ints();
+  /** For each state, the length of its string. */
   readonly #length = new Ints();
+  /** For each state, the index of a goal that begins with its string. */
   readonly #goal = new Ints();
+  /** The children of a state form a list, which begins at `#child` and follows `#sibling`. */
   readonly #child = new Ints();
   readonly #sibling = new Ints();
   readonly #goals: readonly string[];
@@ -53,7 +56,7 @@ export class TextAutomaton implements Automaton {
 
       ids[effect].set(text, this.#texts.length);
       this.effects.push(effect);
-      this.#states.push(effect === "update" ? LOST : this.#follow(0, text));
+      this.#states.push(effect === "update" ? LOST : this.#follow(ROOT, text));
       return this.#texts.push(text) - 1;
     });
   }
@@ -67,10 +70,11 @@ export class TextAutomaton implements Automaton {
 
   /** The string of a state. It is undefined for LOST, and null for the missing key. */
   stateOf(state: number): string | null | undefined {
-    if (state <= 0) return state === LOST ? undefined : null;
+    if (state <= ROOT) return state === LOST ? undefined : null;
     return this.#goals[this.#goal.buffer[state]!]!.slice(0, this.#length.buffer[state]);
   }
 
+  /** The state after `text` is appended in the state `from`; LOST if no goal begins that way. */
   #follow(from: number, text: string): number {
     let state = from;
     for (let at = 0; at < text.length; at++) {
@@ -90,7 +94,7 @@ export class TextAutomaton implements Automaton {
 
   #insert(goal: number): void {
     const text = this.#goals[goal]!;
-    for (let state = 0, at = 0; at < text.length; at++) {
+    for (let state = ROOT, at = 0; at < text.length; at++) {
       let child = this.#findChild(state, text.charCodeAt(at));
       if (child === NO_NODE) {
         child = this.#addState(text.charCodeAt(at), at + 1, goal);

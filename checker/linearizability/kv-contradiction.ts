@@ -18,7 +18,7 @@ export interface KvContradiction {
   readonly because: string;
 }
 
-/** Each append or get is compared with so many later gets, which keeps the check near linear. */
+/** Each append or get is compared with this many later gets, which keeps the check near linear. */
 const LOOKS_MAX = 4;
 
 /**
@@ -48,10 +48,13 @@ export function findKvContradiction(operations: readonly Operation[]): KvContrad
   return first;
 }
 
-/** The first operation, in order of invocation, that began after `moment`. */
+/**
+ * The position of the first of these operations, in order of invocation, that began after `moment`.
+ */
 const firstAfter = (operations: readonly Operation[], moment: number): number =>
   countWhile(operations.length, (i) => operations[i]!.invoked <= moment);
 
+/** The puts of one key, in order of invocation. */
 class Puts {
   readonly #puts: readonly Operation[];
   /** The latest completion of all puts up to each position. */
@@ -65,6 +68,8 @@ class Puts {
 
   /** Whether some put may have taken effect between `before` and `get`. */
   canComeBetween(before: Operation, get: Operation): boolean {
+    // Of the puts that began before the get completed, one must not have ended before `before`
+    // began.
     const begun = firstAfter(this.#puts, endOf(get));
     return begun > 0 && this.#latestEnd[begun - 1]! >= before.invoked;
   }

@@ -6,6 +6,11 @@
  * only when it is about to complete, together with those that must precede it. So nothing is
  * decided between two completions. The open operations of a level are the same for all
  * configurations, and are stored here once.
+ *
+ * An operation is *crashed* if its outcome is unknown, and *blind* if it overwrites the state
+ * without reading it. Every other open operation has a *slot*, the number of its bit in a
+ * configuration. Slot s is the bit `s & 31` of the word `s >> 5`. `configuration.ts` explains
+ * *owed* and *available*.
  */
 
 import type { Automaton } from "./automaton.js";
@@ -19,18 +24,18 @@ export interface SearchInput {
   /** The event index of each completion; infinite if the outcome is unknown. */
   readonly end: ArrayLike<number>;
   /**
-   * Like `end`, but for an operation of unknown outcome the event at which its client gave up, if
-   * it did. Absent: unknown.
+   * Like `end`, except that an operation of unknown outcome has the event at which its client gave
+   * up, if there is one. Absent if these events are not known.
    */
   readonly recordedEnd?: ArrayLike<number>;
-  /** Whether an operation may also complete without an effect. Absent: none may. */
+  /** Whether an operation may also complete without an effect. By default, no operation may. */
   readonly isOptional?: (position: number) => boolean;
   /**
-   * For each class: no operation that completes after this index can observe its effect. Absent:
-   * unknown.
+   * For each class, the event after which no completing operation can observe its effect. Absent if
+   * that is not known.
    */
   readonly seenUntil?: ArrayLike<number>;
-  /** Absent: the search does not look ahead. */
+  /** Rejects states that lead nowhere. Without a pruner, the search does not look ahead. */
   readonly pruner?: Pruner | null;
   /**
    * Looks ahead for `backtracking.ts`. False is a proof that no order continues with this operation
@@ -44,21 +49,20 @@ export interface SearchInput {
  * numbers each, and creating small typed arrays is slow.
  */
 export interface Level {
-  /**
-   * The operation that completes here: its position, its class, and its slot among the open
-   * operations.
-   */
+  /** The position of the operation that completes here. */
   readonly position: number;
+  /** The class of that operation. */
   readonly cls: number;
+  /** The slot of that operation. */
   readonly slot: number;
-  /** Index of the completion. */
+  /** The event index of the completion. */
   readonly end: number;
   readonly isRead: boolean;
   /** The bits of the operations invoked since the previous level that must take effect. */
   readonly newOwed: readonly number[];
-  /** The bits of the operations invoked since then that are not reads. */
+  /** The bits of the operations invoked since the previous level that are not reads. */
   readonly newAvailable: readonly number[];
-  /** Whether any operation was invoked since then. */
+  /** Whether any operation was invoked since the previous level. */
   readonly hasNew: boolean;
   /** Bits of the open blind operations. */
   readonly blind: readonly number[];
@@ -66,7 +70,7 @@ export interface Level {
   readonly reads: readonly number[];
   /** Open operations that are not reads, by class, the earliest completion first. */
   readonly open: readonly { readonly cls: number; readonly slots: readonly number[] }[];
-  /** Number of crashed operations invoked so far, in the order of `crashedClasses`. */
+  /** For each class in `crashedClasses`, the number of its crashed operations invoked so far. */
   readonly crashed: readonly number[];
 }
 
@@ -84,17 +88,18 @@ export class Levels {
   /** The classes of crashed operations that can change the state. */
   readonly crashedClasses: readonly number[];
   readonly #input: SearchInput;
-  readonly #made: Level[] = [];
+  readonly #levels: Level[] = [];
   /** Positions of operations with a known outcome, by completion. */
   readonly #byEnd: number[];
-  readonly #crashedPlace = new Map<number, number>();
+  /** The index of each class in `crashedClasses`. */
+  readonly #crashedIndex = new Map<number, number>();
   readonly #slots: Slots = { byPosition: new Map(), free: [] };
   readonly #reads: { slot: number; cls: number }[] = [];
   /** Open positions of each class, the earliest completion first. */
   readonly #open = new Map<number, number[]>();
   readonly #blind: number[];
   #crashed: number[];
-  #next = 0;
+  #nextToInvoke = 0;
   /** Approximate size of all levels, in units of 4 bytes. */
   weight = 0;
 
@@ -106,13 +111,13 @@ export class Levels {
     for (let i = 0; i < automaton.classOf.length; i++) {
       const cls = automaton.classOf[i]!;
       if (end[i] !== Number.POSITIVE_INFINITY) byEnd.push(i);
-      else if (automaton.effects[cls] !== "read" && !this.#crashedPlace.has(cls)) {
-        this.#crashedPlace.set(cls, this.#crashedPlace.size);
+      else if (automaton.effects[cls] !== "read" && !this.#crashedIndex.has(cls)) {
+        this.#crashedIndex.set(cls, this.#crashedIndex.size);
       }
     }
     this.#byEnd = byEnd.sort((a, b) => end[a]! - end[b]!);
     this.count = byEnd.length;
-    this.crashedClasses = [...this.#crashedPlace.keys()];
+    this.crashedClasses = [...this.#crashedIndex.keys()];
 
     const widest = countMaxOpen(input, byEnd);
     this.words = Math.max(1, Math.ceil(widest / 32));
@@ -123,10 +128,10 @@ export class Levels {
 
   /** Returns level `i`, which must exist already or be the next one. */
   at(i: number): Level {
-    const known = this.#made[i];
+    const known = this.#levels[i];
     if (known !== undefined) return known;
     const level = this.#make(this.#byEnd[i]!);
-    this.#made.push(level);
+    this.#levels.push(level);
     return level;
   }
 
@@ -137,15 +142,16 @@ export class Levels {
 
   #make(position: number): Level {
     const { automaton, start, end } = this.#input;
-    const previous = this.#made.at(-1);
+    const previous = this.#levels.at(-1);
     if (previous !== undefined) this.#close(previous);
 
     const newOwed = zeros(this.words);
     const newAvailable = zeros(this.words);
     const moment = end[position]!;
-    const before = this.#next;
-    for (; this.#next < automaton.classOf.length && start[this.#next]! < moment; this.#next++) {
-      this.#invoke(this.#next, newOwed, newAvailable);
+    const firstNew = this.#nextToInvoke;
+    while (this.#nextToInvoke < automaton.classOf.length && start[this.#nextToInvoke]! < moment) {
+      this.#invoke(this.#nextToInvoke, newOwed, newAvailable);
+      this.#nextToInvoke++;
     }
 
     const cls = automaton.classOf[position]!;
@@ -159,7 +165,7 @@ export class Levels {
       isRead: automaton.effects[cls] === "read",
       newOwed,
       newAvailable,
-      hasNew: this.#next > before,
+      hasNew: this.#nextToInvoke > firstNew,
       blind: this.#blind.slice(),
       reads: this.#openReads(),
       open: this.#openByClass(),
@@ -190,7 +196,7 @@ export class Levels {
     const effect = automaton.effects[cls];
 
     if (end[position] === Number.POSITIVE_INFINITY) {
-      const place = this.#crashedPlace.get(cls);
+      const place = this.#crashedIndex.get(cls);
       if (place === undefined) return;
 
       // Levels share the array as long as no operation crashes.
@@ -214,8 +220,8 @@ export class Levels {
     if (peers === undefined) {
       this.#open.set(cls, [position]);
     } else {
-      const after = peers.findIndex((peer) => end[peer]! > end[position]!);
-      peers.splice(after === -1 ? peers.length : after, 0, position);
+      const firstLater = peers.findIndex((peer) => end[peer]! > end[position]!);
+      peers.splice(firstLater === -1 ? peers.length : firstLater, 0, position);
     }
   }
 

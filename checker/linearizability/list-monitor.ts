@@ -13,6 +13,11 @@ import { isInOrder, type Ranked } from "./elements.js";
 import { isArray } from "../base/json.js";
 import type { MonitorAnswer } from "./monitor-answer.js";
 
+/** The rank of the append whose element has this index in the list. */
+const rankOfAppend = (index: number): number => 2 * index + 1;
+/** The rank of a read, which lies between those of its last element and of the next one. */
+const rankOfRead = (length: number): number => 2 * length;
+
 export function checkList(operations: readonly Operation[]): MonitorAnswer {
   const reads = operations.filter(({ f, type }) => f === "read" && type === "ok");
   const lists = reads.map(({ result }) => (isArray(result) ? result : []).map(canonical));
@@ -23,8 +28,9 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
 
   // Every list must be a beginning of the longest one.
   if (lists.some((list) => list.some((element, i) => element !== longest[i]))) return "invalid";
-  const placeOf = new Map(longest.map((element, i) => [element, 2 * i + 1]));
-  if (placeOf.size < longest.length) return "declined";
+  const ranks = new Map(longest.map((element, i) => [element, rankOfAppend(i)]));
+  const hasRepeatedElement = ranks.size < longest.length;
+  if (hasRepeatedElement) return "declined";
 
   const placed: Ranked[] = [];
   const add = (op: Operation, rank: number): void => {
@@ -37,20 +43,22 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
     const element = canonical(op.value);
     if (appended.has(element)) return "declined";
     appended.add(element);
-    const place = placeOf.get(element);
+    const rank = ranks.get(element);
     // Appends with an unknown outcome that no read returned are ignored.
-    if (place !== undefined || op.type === "ok") add(op, place ?? 2 * longest.length + 1);
+    if (rank !== undefined || op.type === "ok") add(op, rank ?? rankOfAppend(longest.length));
   }
   if (longest.some((element) => !appended.has(element))) return "invalid";
 
-  for (const [i, op] of reads.entries()) add(op, 2 * lists[i]!.length);
+  for (const [i, op] of reads.entries()) add(op, rankOfRead(lists[i]!.length));
   return isInOrder(placed) ? "valid" : "invalid";
 }
 
+const NEVER_READ = -1;
+
 /**
  * Decides a set to which distinct elements are added, and which is read as a whole. Each read must
- * contain all smaller ones, and an addition ranks directly before the smallest read that contains
- * it.
+ * contain the elements of all smaller reads. A read ranks by its size, and an addition ranks
+ * directly before the smallest read that contains its element, or last if no read does.
  */
 export function checkGrowingSet(operations: readonly Operation[]): MonitorAnswer {
   const elements = new Interner();
@@ -64,16 +72,19 @@ export function checkGrowingSet(operations: readonly Operation[]): MonitorAnswer
     .map((op) => ({ op, members: isArray(op.result) ? op.result : [] }))
     .sort((a, b) => a.members.length - b.members.length);
 
-  // `seen` counts the elements of all reads so far. A read with fewer lacks one of a smaller read.
+  // Go through the reads from the smallest to the largest. `seen` counts the distinct elements of
+  // all reads so far, so a read with fewer members lacks an element of a smaller read.
   const ranks = new Float64Array(adds.length).fill(Number.POSITIVE_INFINITY);
-  const lastRead = new Int32Array(adds.length).fill(-1);
+  const lastRead = new Int32Array(adds.length).fill(NEVER_READ);
   let seen = 0;
   for (const [read, { members }] of reads.entries()) {
     for (const member of members) {
       const element = elements.find(member);
-      if (element === -1 || lastRead[element] === read) return "invalid";
+      const wasNeverAdded = element === -1;
+      const isTwiceInRead = !wasNeverAdded && lastRead[element] === read;
+      if (wasNeverAdded || isTwiceInRead) return "invalid";
 
-      if (lastRead[element] === -1) {
+      if (lastRead[element] === NEVER_READ) {
         ranks[element] = members.length - 0.5;
         seen++;
       }

@@ -24,8 +24,9 @@ export const countWork = (checks: readonly KeyCheck[]): number =>
   checks.reduce((sum, { operations, steps }) => sum + STEPS_PER_OPERATION * operations + steps, 0);
 
 /**
- * The one budget for all counterexamples of a history: enough for any short one, and otherwise in
- * proportion to what the verdict cost, so that a violation is not much slower than a pass.
+ * Creates the budget that all counterexamples of a history share. It is enough for any short
+ * counterexample. Beyond that it grows with what the verdict cost, so that reporting a violation is
+ * not much slower than reporting a pass.
  */
 export const createExplainBudget = (checks: readonly KeyCheck[]): RemainingSteps => ({
   left: SHORT_EXPLAIN_STEPS + countWork(checks),

@@ -1,5 +1,9 @@
 /**
- * Checks one part of any object: by a monitor if there is one for its model, otherwise by search.
+ * Checks one part of any object. If its model has a monitor, which needs no search, that is tried
+ * first. Otherwise the search takes turns with two other ways to reach an answer:
+ * - A *stretch* is a run of operations around the point at which the search is stuck. If a stretch
+ *   is illegal by itself, the whole history is illegal.
+ * - The *second check* is another algorithm for the same question, which the caller can supply.
  */
 
 import { countWhile } from "../base/lists.js";
@@ -24,7 +28,10 @@ import { checkText } from "./text-monitor.js";
 import { Portfolio } from "./portfolio.js";
 import { dropBeginning } from "./stretch.js";
 
-/** Another way to decide the same question, in about the time of so many steps of the model. */
+/**
+ * Another way to decide the same question. A call takes about as long as `steps` steps of the
+ * model.
+ */
 export type SecondCheck = (steps: number) => "valid" | "unknown" | Counterexample;
 export type CreateSecondCheck = (
   model: Model<unknown>,
@@ -42,12 +49,13 @@ export class ObjectKey extends KeyCheck {
   #kept: readonly Operation[];
   readonly #isText: boolean;
   readonly #monitor: Monitor | null;
-  /** For a string: operations that were found to contradict each other without a search. */
+  /** For a string, the operations that `checkText` has found to have no order. */
   readonly #clash: readonly Operation[] | null = null;
+  /** For a string that `checkText` has declined, two operations that contradict each other. */
   readonly #contradiction: KvContradiction | null = null;
-  readonly #createSecond: CreateSecondCheck | undefined;
-  /** Undefined before its first turn, and null if there is none. */
-  #second: SecondCheck | null | undefined;
+  readonly #createSecondCheck: CreateSecondCheck | undefined;
+  /** The second check is undefined before its first turn, and null if this object has none. */
+  #secondCheck: SecondCheck | null | undefined;
   /** The number of steps after which the second check has its next turn. */
   #secondTurn: number;
   #secondProof: Counterexample | null = null;
@@ -64,7 +72,7 @@ export class ObjectKey extends KeyCheck {
     this.operations = operations.length;
 
     // A changed copy of a built-in model may have another step function, so it gets no shortcuts.
-    this.#createSecond = builtInName(model) === null ? undefined : createSecond;
+    this.#createSecondCheck = builtInName(model) === null ? undefined : createSecond;
     this.#secondTurn = TRY_STEPS_MAX + SECOND_SETUP_STEPS * operations.length;
     const prepared = builtInName(model) === null ? undefined : model.prepare?.(operations);
     const kept = prepared?.operations ?? operations;
@@ -73,15 +81,16 @@ export class ObjectKey extends KeyCheck {
     this.#kept = kept;
     this.#isText = builtInName(this.#model) === "kv" && isText(model.init, kept);
 
-    // Try to decide it without a search.
+    // Try to decide the operations without a search.
     const monitor = monitorOf(builtInName(model));
     let answer = monitor?.(kept) ?? "declined";
     if (this.#isText) {
       const found = checkText(kept);
       if (found === "declined") this.#contradiction = findKvContradiction(kept);
       else if (found !== "valid") this.#clash = found;
-      const withoutOrder = (this.#clash ?? this.#contradiction) === null ? "declined" : "invalid";
-      answer = found === "valid" ? found : withoutOrder;
+      const isRefuted = this.#clash !== null || this.#contradiction !== null;
+      if (found === "valid") answer = "valid";
+      else answer = isRefuted ? "invalid" : "declined";
     }
 
     this.#monitor = answer === "declined" ? null : monitor;
@@ -92,12 +101,13 @@ export class ObjectKey extends KeyCheck {
 
   /**
    * A search finds an order up to a violation quickly, but must then try every order of all earlier
-   * operations. So when it makes no progress, or has found a violation, the stretch around its
-   * furthest point is checked by itself.
+   * operations. So when the search makes no progress, the stretch around its furthest point is
+   * checked by itself. The same is done after a violation was found, to narrow it down.
    */
   override search(stepsMax: number): void {
     const until = this.steps + stepsMax;
     do {
+      // A turn has at least one step for each operation, and grows with the steps used so far.
       const steps = Math.min(until - this.steps, Math.max(this.operations, this.steps >> 1));
       const { reached } = this;
       super.search(steps);
@@ -108,14 +118,14 @@ export class ObjectKey extends KeyCheck {
   }
 
   /**
-   * In its turn, the second check gets as much time as the search has had. Once the search is out
-   * of memory, it gets all of its budget.
+   * Runs the second check if its turn has come, with as much time as the search has had so far.
+   * Once the search is out of memory, the second check gets its largest budget.
    */
   #runSecondCheck(): void {
-    if (this.#second === null || (this.isOpen && this.steps < this.#secondTurn)) return;
+    if (this.#secondCheck === null || (this.isOpen && this.steps < this.#secondTurn)) return;
     this.#secondTurn = 2 * this.steps;
-    this.#second ??= this.#createSecond?.(this.#model, this.#all) ?? null;
-    const found = this.#second?.(this.isOpen ? this.steps : Infinity) ?? "unknown";
+    this.#secondCheck ??= this.#createSecondCheck?.(this.#model, this.#all) ?? null;
+    const found = this.#secondCheck?.(this.isOpen ? this.steps : Infinity) ?? "unknown";
     if (found === "unknown") return;
 
     this.#secondProof = found === "valid" ? null : found;
@@ -139,12 +149,16 @@ export class ObjectKey extends KeyCheck {
   #refuteStretch(stepsMax: number): void {
     const limit = this.steps + stepsMax;
     const all = this.#all;
-    const at = countWhile(all.length, (i) => all[i]!.invoked < this.reached);
+    const furthest = countWhile(all.length, (i) => all[i]!.invoked < this.reached);
 
     for (const width of WIDTHS) {
-      if (at <= width || this.steps >= limit) return;
-      const until = all[at + width]?.invoked ?? Number.POSITIVE_INFINITY;
-      const stretch = dropBeginning(this.#model, this.#until(until), all[at - width]!.invoked);
+      if (furthest <= width || this.steps >= limit) return;
+      const until = all[furthest + width]?.invoked ?? Number.POSITIVE_INFINITY;
+      const stretch = dropBeginning(
+        this.#model,
+        this.#operationsUntil(until),
+        all[furthest - width]!.invoked,
+      );
       if (stretch === null) return;
 
       const portfolio = new Portfolio(this.createInput(stretch, until));
@@ -192,15 +206,20 @@ export class ObjectKey extends KeyCheck {
       };
     }
 
-    // Shrinking leaves half of the budget to the search for the causes.
+    // Shrinking may use half of the budget. The other half is left for the search for the causes.
     const shrinking = { left: budget.left / 2 };
     const spend = (steps: number): void => {
       shrinking.left -= steps;
       budget.left -= steps;
     };
 
+    // `proofSteps` is what the latest proof of a violation has cost.
     let proofSteps = this.steps;
-    const search = (part: readonly Operation[], until: number, stepsMax: number): boolean => {
+    const refutesBySearch = (
+      part: readonly Operation[],
+      until: number,
+      stepsMax: number,
+    ): boolean => {
       const portfolio = new Portfolio(this.createInput(part, until));
       const answer = portfolio.run(Math.min(budget.left / STEP_COST, stepsMax));
       spend(STEP_COST * (part.length + portfolio.steps));
@@ -211,27 +230,29 @@ export class ObjectKey extends KeyCheck {
       if (shrinking.left <= 0) return false;
       spend(part.length);
       if (this.#monitor !== null) return this.#monitor(part) === "invalid";
+      // `checkText` returns operations if it finds a violation, and a word otherwise.
       if (this.#clash !== null) return typeof checkText(part) !== "string";
 
       // Without the removed operations, a search can take much longer. If it exceeds this limit,
-      // they are kept.
+      // the part counts as legal, so those operations are kept.
       const tryStepsMax = Math.max(TRY_STEPS_MAX, TRY_FACTOR * proofSteps);
-      return search(part, until, Math.min(shrinking.left / STEP_COST, tryStepsMax));
+      return refutesBySearch(part, until, Math.min(shrinking.left / STEP_COST, tryStepsMax));
     };
 
-    // A string has its own way of shrinking. Other objects begin with their illegal beginning.
-    const text = this.#isText
+    // A string has its own way of shrinking. For other objects, or if that fails, the history is
+    // first cut off behind the violation and then shrunk.
+    const shrunkText = this.#isText
       ? shrinkText(this.#all, this.#findSuspects(), {
           isIllegal: (part) => isIllegal(part, Number.POSITIVE_INFINITY),
           budget: shrinking,
         })
       : null;
     const { operations, until } =
-      text === null
-        ? this.#illegalBeginning(isIllegal)
-        : { operations: text, until: Number.POSITIVE_INFINITY };
+      shrunkText === null
+        ? this.#findIllegalBeginning(isIllegal)
+        : { operations: shrunkText, until: Number.POSITIVE_INFINITY };
     const shrunk =
-      text === null
+      shrunkText === null
         ? shrinkObjectHistory(operations, this.#model, {
             isIllegal: (part) => isIllegal(part, until),
             budget: shrinking,
@@ -260,15 +281,15 @@ export class ObjectKey extends KeyCheck {
       stuck:
         stuck === undefined || this.#isText ? null : { operation: stuck, state: this.stuckState },
       isIllegal: (part) =>
-        budget.left > 0 && search(part, Number.POSITIVE_INFINITY, budgetForPart(part)),
+        budget.left > 0 && refutesBySearch(part, Number.POSITIVE_INFINITY, budgetForPart(part)),
       budget,
     });
     return longestOrder === null ? example : { ...example, longestOrder };
   }
 
   /**
-   * Where the violation of a string may be: the clash, or more and more operations around the one
-   * that is stuck.
+   * Returns sets of operations in which the violation of a string may lie: the clash if there is
+   * one, and otherwise ever wider ranges around the operation at which the search is stuck.
    */
   #findSuspects(): readonly (readonly Operation[])[] {
     if (this.#clash !== null) return [[...new Set(this.#clash)]];
@@ -277,34 +298,37 @@ export class ObjectKey extends KeyCheck {
   }
 
   /**
-   * The shortest beginning of the history that is illegal, starting at the event that no order
-   * could pass.
+   * Returns a short beginning of the history that is illegal by itself. It reaches at least to the
+   * completion that no order could pass.
    */
-  #illegalBeginning(
+  #findIllegalBeginning(
     isIllegal: (part: readonly Operation[], until: number) => boolean,
   ): IllegalPart {
     const all = { operations: this.#kept, until: Number.POSITIVE_INFINITY };
     if (this.stuckAt === -1) return all;
 
-    const stuck = endOf(this.#kept[this.stuckAt]!);
-    if (!this.#isText) return { operations: this.#until(stuck), until: stuck };
+    const stuckEnd = endOf(this.#kept[this.stuckAt]!);
+    if (!this.#isText) return { operations: this.#operationsUntil(stuckEnd), until: stuckEnd };
 
     const ends = this.#kept
       .map(endOf)
-      .filter((end) => end >= stuck && end !== Number.POSITIVE_INFINITY)
+      .filter((end) => end >= stuckEnd && end !== Number.POSITIVE_INFINITY)
       .sort((a, b) => a - b);
-    // Looking ahead may have rejected an order because of later operations, which must then be
-    // included.
+    // The pruner may have rejected an order because of later operations, which must then be
+    // included. So the number of included completions is doubled until the beginning is illegal.
     for (let more = 1; more < ends.length; more *= 2) {
       const until = ends[more - 1]!;
-      const operations = this.#until(until);
+      const operations = this.#operationsUntil(until);
       if (isIllegal(operations, until)) return { operations, until };
     }
     return all;
   }
 
-  /** The operations that had begun by then. Those that complete later count as still open. */
-  #until(moment: number): readonly Operation[] {
+  /**
+   * The operations that had begun by `moment`. Reads that were still open then are left out,
+   * because a read without a result says nothing.
+   */
+  #operationsUntil(moment: number): readonly Operation[] {
     return this.#kept.filter(
       (op) => op.invoked < moment && (endOf(op) <= moment || this.#model.effect(op) !== "read"),
     );
@@ -325,10 +349,10 @@ const WIDTHS = [16, 64, 256];
 const SECOND_SETUP_STEPS = 2;
 /** A step of a model takes about as long as this many steps of a register. */
 const STEP_COST = 4;
-/** An attempt to remove operations may always take so many steps. */
+/** While shrinking, an attempt to remove operations may always take this many steps. */
 const TRY_STEPS_MAX = 10_000;
-/** It may also take this many times the steps of the last proof. */
+/** An attempt may also take this many times the steps of the latest proof, if that is more. */
 const TRY_FACTOR = 2;
 
-/** The steps for the search of a part of a history. It is in proportion to its length. */
+/** The budget for searching a part of a history, which grows with the length of the part. */
 const budgetForPart = (part: readonly Operation[]): number => TRY_STEPS_MAX + 50 * part.length;

@@ -4,16 +4,16 @@
  * attempts. Most linearizable registers need no more, and preparing the general search
  * (`search.ts`) would take longer.
  *
- * Sound: an order that it finds is a proof. Not complete: it gives up after a few steps per
- * operation.
+ * Sound: an order that is found is a proof. Not complete: the attempt gives up after a few steps
+ * per operation.
  */
 
 import { NONE, INIT, markRelevant, type RegisterNumbers } from "./register-history.js";
 
-/** Number of operations to look at, per operation of the history, before it gives up. */
+/** The attempt gives up after this many looks at an operation, per operation of the history. */
 const LOOKS_PER_OPERATION = 30;
 
-/** Whether it found an order. False proves nothing. */
+/** Whether a legal order was found. False proves nothing. */
 export function findsOrder(columns: RegisterNumbers): boolean {
   const n = columns.from.length;
   const buffers = n <= REUSED_MAX ? REUSED : createBuffers(n);
@@ -34,8 +34,8 @@ const createBuffers = (n: number) => ({
 type Buffers = ReturnType<typeof createBuffers>;
 
 /**
- * Registers with up to this many operations share their buffers, because new memory takes as long
- * as the check.
+ * Registers with up to this many operations share their buffers, because allocating new ones would
+ * take as long as the check.
  */
 const REUSED_MAX = 4096;
 const REUSED = createBuffers(REUSED_MAX);
@@ -46,7 +46,7 @@ const REUSED = createBuffers(REUSED_MAX);
  */
 function sortCompletions(end: Float64Array, byEnd: Int32Array): number | null {
   let completed = 0;
-  let left = LOOKS_PER_OPERATION * end.length;
+  let movesLeft = LOOKS_PER_OPERATION * end.length;
   for (let i = 0; i < end.length; i++) {
     const until = end[i]!;
     if (until === Number.POSITIVE_INFINITY) continue;
@@ -56,7 +56,7 @@ function sortCompletions(end: Float64Array, byEnd: Int32Array): number | null {
     let at = completed++;
     for (; at > 0 && end[byEnd[at - 1]!]! > until; at--) {
       byEnd[at] = byEnd[at - 1]!;
-      if (--left < 0) return null;
+      if (--movesLeft < 0) return null;
     }
     byEnd[at] = i;
   }
@@ -64,8 +64,9 @@ function sortCompletions(end: Float64Array, byEnd: Int32Array): number | null {
 }
 
 /**
- * Links invocations (position) and completions (position + n) in the order of their events, as a
- * ring with the head 2n.
+ * Links the events in the order of the history, as a ring. With n operations, the invocation of
+ * operation i is the event i, its completion is n + i, and the head of the ring is 2n. So a walk
+ * from the head visits the operations that can come next until it meets an event of n or more.
  */
 function linkEvents(
   { start, end }: RegisterNumbers,
@@ -79,88 +80,91 @@ function linkEvents(
   let last = 2 * n;
   for (let begun = 0, ended = 0; begun < n || ended < completed; ) {
     const isCompletion = begun === n || (ended < completed && end[byEnd[ended]!]! < start[begun]!);
-    const moment = isCompletion ? n + byEnd[ended++]! : begun++;
-    if (!isCompletion && keep[moment] === 0) continue;
-    next[last] = moment;
-    previous[moment] = last;
-    last = moment;
+    const event = isCompletion ? n + byEnd[ended++]! : begun++;
+    if (!isCompletion && keep[event] === 0) continue;
+    next[last] = event;
+    previous[event] = last;
+    last = event;
   }
   next[last] = 2 * n;
   previous[2 * n] = last;
 }
 
 /**
- * The events as a linked list. An operation is removed when it is placed, and inserted again when
- * that is undone.
+ * One depth-first search over the ring of `linkEvents`. The events of an operation are removed when
+ * it is placed, and inserted again when that is undone.
  */
 class Attempt {
   readonly #from: Int32Array;
   readonly #to: Int32Array;
   readonly #end: Float64Array;
-  readonly #n: number;
+  readonly #count: number;
   /** The head of the ring, which stands before the first event. */
   readonly #head: number;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
-  /** The operations placed so far, and the state before each. */
+  /** The operations placed so far, as a stack of `#depth` entries. */
   readonly #placed: Int32Array;
-  readonly #before: Int32Array;
+  /** The state before each of the placed operations. */
+  readonly #stateBefore: Int32Array;
   #depth = 0;
   #state = INIT;
   /** Number of completed operations that are not placed yet. */
-  #owed: number;
-  /** The number of looks that are left before it gives up. */
-  #looks: number;
+  #unplacedCompleted: number;
+  /** The number of looks that are left before the attempt gives up. */
+  #looksLeft: number;
 
   constructor({ from, to, end }: RegisterNumbers, completed: number, buffers: Buffers) {
     this.#from = from;
     this.#to = to;
     this.#end = end;
     const n = from.length;
-    this.#n = n;
+    this.#count = n;
     this.#head = 2 * n;
     this.#next = buffers.next;
     this.#previous = buffers.previous;
     this.#placed = buffers.placed;
-    this.#before = buffers.before;
-    this.#owed = completed;
-    this.#looks = LOOKS_PER_OPERATION * n;
+    this.#stateBefore = buffers.before;
+    this.#unplacedCompleted = completed;
+    this.#looksLeft = LOOKS_PER_OPERATION * n;
   }
 
   succeeds(): boolean {
+    // The next operation is looked for behind this event: the head of the ring, or the operation
+    // that was just taken back.
     let after = this.#head;
-    while (this.#owed > 0 && this.#looks > 0) {
-      let chosen = after === this.#head ? this.#read() : NONE;
-      if (chosen === NONE) chosen = this.#change(after);
+    while (this.#unplacedCompleted > 0 && this.#looksLeft > 0) {
+      let chosen = after === this.#head ? this.#findRead() : NONE;
+      if (chosen === NONE) chosen = this.#findChange(after);
       if (chosen !== NONE) {
         this.#place(chosen);
         after = this.#head;
         continue;
       }
 
-      // Placing a read of the current value is never wrong: whatever follows it can follow it later
-      // as well.
+      // Backtrack to the latest write or cas. Placing a read of the current value is never wrong,
+      // so a read has no alternative to try.
       do {
         if (this.#depth === 0) return false;
         after = this.#takeBack();
       } while (this.#to[after] === NONE);
     }
-    return this.#owed === 0;
+    return this.#unplacedCompleted === 0;
   }
 
   /** The first open read of the current value, or NONE. */
-  #read(): number {
-    for (let i = this.#next[this.#head]!; i < this.#n; i = this.#next[i]!) {
-      this.#looks--;
+  #findRead(): number {
+    for (let i = this.#next[this.#head]!; i < this.#count; i = this.#next[i]!) {
+      this.#looksLeft--;
       if (this.#to[i] === NONE && this.#from[i] === this.#state) return i;
     }
     return NONE;
   }
 
   /** The first open write, or cas that fits, that follows the operation `after`; or NONE. */
-  #change(after: number): number {
-    for (let i = this.#next[after]!; i < this.#n; i = this.#next[i]!) {
-      this.#looks--;
+  #findChange(after: number): number {
+    for (let i = this.#next[after]!; i < this.#count; i = this.#next[i]!) {
+      this.#looksLeft--;
       if (this.#to[i] === NONE) continue;
       if (this.#from[i] === NONE || this.#from[i] === this.#state) return i;
     }
@@ -169,14 +173,14 @@ class Attempt {
 
   #place(i: number): void {
     this.#placed[this.#depth] = i;
-    this.#before[this.#depth++] = this.#state;
-    const made = this.#to[i]!;
-    if (made !== NONE) this.#state = made;
+    this.#stateBefore[this.#depth++] = this.#state;
+    const written = this.#to[i]!;
+    if (written !== NONE) this.#state = written;
 
     this.#remove(i);
     if (this.#end[i] === Number.POSITIVE_INFINITY) return;
-    this.#remove(this.#n + i);
-    this.#owed--;
+    this.#remove(this.#count + i);
+    this.#unplacedCompleted--;
   }
 
   /**
@@ -185,24 +189,24 @@ class Attempt {
    */
   #takeBack(): number {
     const i = this.#placed[--this.#depth]!;
-    this.#state = this.#before[this.#depth] ?? INIT;
+    this.#state = this.#stateBefore[this.#depth] ?? INIT;
     if (this.#end[i] !== Number.POSITIVE_INFINITY) {
-      this.#putBack(this.#n + i);
-      this.#owed++;
+      this.#putBack(this.#count + i);
+      this.#unplacedCompleted++;
     }
     this.#putBack(i);
     return i;
   }
 
-  #remove(moment: number): void {
-    const previous = this.#previous[moment]!;
-    const next = this.#next[moment]!;
+  #remove(event: number): void {
+    const previous = this.#previous[event]!;
+    const next = this.#next[event]!;
     this.#next[previous] = next;
     this.#previous[next] = previous;
   }
 
-  #putBack(moment: number): void {
-    this.#next[this.#previous[moment]!] = moment;
-    this.#previous[this.#next[moment]!] = moment;
+  #putBack(event: number): void {
+    this.#next[this.#previous[event]!] = event;
+    this.#previous[this.#next[event]!] = event;
   }
 }

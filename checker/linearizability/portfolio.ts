@@ -7,9 +7,9 @@
  * - If operations have an unknown outcome, `search.ts` again, with these taking effect any number
  *   of times. That accepts more histories, so only its "invalid" counts, but it has much less to
  *   remember.
- * - And once more, with these taking effect before their clients gave up, or never, as most of them
- *   do. That accepts fewer histories, so only its "valid" counts. The others keep trying every
- *   subset of the operations that never took effect.
+ * - `search.ts` once more, with such operations taking effect before their clients gave up, or
+ *   never, as most of them do. That accepts fewer histories, so only its "valid" counts. It helps
+ *   because the other searches keep trying every subset of the operations that never took effect.
  */
 
 import { RegisterAutomaton } from "./automaton.js";
@@ -22,11 +22,9 @@ interface Member {
   readonly create: () => Searcher;
   /** Which of its answers count. */
   readonly proves: "valid" | "invalid" | "both";
-  /**
-   * It waits until the others have used about this many steps. Then steps are distributed in
-   * proportion to `share`.
-   */
+  /** The search waits until the others have used about this many steps. */
   readonly delay: number;
+  /** After their delays, the searches get steps in proportion to their shares. */
   readonly share: number;
   search?: Searcher;
 }
@@ -93,18 +91,19 @@ export class Portfolio {
    */
   run(stepsMax: number): Answer {
     const until = this.steps + stepsMax;
+    // The member with the lowest value has the next turn.
     const turnOf = ({ delay, share, search }: Member): number =>
       delay + (search?.steps ?? 0) / share;
 
     while (this.answer === "unknown" && !this.exhausted && this.steps < until) {
       const member = this.#members.reduce((a, b) => (turnOf(b) < turnOf(a) ? b : a));
-      const before = member.search?.steps ?? 0;
+      const stepsBefore = member.search?.steps ?? 0;
       member.search ??= member.create();
       const { search } = member;
       const answer = search.run(
-        Math.min(TURN_STEPS, until - this.steps, FIRST_TURN_STEPS + before),
+        Math.min(TURN_STEPS, until - this.steps, FIRST_TURN_STEPS + stepsBefore),
       );
-      this.steps += search.steps - before;
+      this.steps += search.steps - stepsBefore;
 
       const isFurther = member.proves !== "invalid" && search.reached > this.reached;
       if (isFurther) this.reached = search.reached;
@@ -127,8 +126,9 @@ export class Portfolio {
 }
 
 /**
- * The same operations, of which those with an unknown outcome take effect before their clients gave
- * up, or never. Any order of them is also an order of `input`. null if that changes nothing.
+ * Returns the same input, except that operations with an unknown outcome must take effect before
+ * their clients gave up, or never. Any order of the result is also an order of `input`. Returns
+ * null if the restriction changes nothing.
  */
 export function forbidLateEffects(input: SearchInput): SearchInput | null {
   const { end, recordedEnd = end } = input;

@@ -24,19 +24,24 @@ export interface Pruner {
   allows(state: unknown, position: number, moment: number): boolean;
 }
 
-/** The required string, and the latest completion of a put that could start it. */
+/** What the string must become for one get. */
 interface Goal {
+  /** The result of the get. */
   readonly text: string;
+  /** The latest completion of a put that could start this text anew, or minus infinity. */
   readonly restartUntil: number;
 }
+
+/** A position that no operation has. */
+const NO_GET = -1;
 
 export class KvPruner implements Pruner {
   /** The goal of each get; null for other operations. */
   readonly #goals: readonly (Goal | null)[];
   /** The invocations of the gets. */
-  readonly #starts: readonly number[];
-  /** For each get: the position of the one that completes first, among it and the later ones. */
-  readonly #firstFrom: readonly number[];
+  readonly #getStarts: readonly number[];
+  /** For each get, the position of the get that completes first among it and all later ones. */
+  readonly #firstToComplete: readonly number[];
 
   /** `operations` are those of one key, in order of invocation. */
   constructor(operations: readonly Operation[]) {
@@ -65,9 +70,9 @@ export class KvPruner implements Pruner {
     });
 
     const gets = operations.flatMap((_, i) => (this.#goals[i] === null ? [] : [i]));
-    this.#starts = gets.map((i) => operations[i]?.invoked ?? 0);
-    const firstFrom: number[] = Array.from(gets, () => -1);
-    let first = -1;
+    this.#getStarts = gets.map((i) => operations[i]?.invoked ?? 0);
+    const firstToComplete: number[] = Array.from(gets, () => NO_GET);
+    let first = NO_GET;
     let earliest = Number.POSITIVE_INFINITY;
     for (let at = gets.length - 1; at >= 0; at--) {
       const op = operations[gets[at]!];
@@ -75,15 +80,18 @@ export class KvPruner implements Pruner {
         first = gets[at]!;
         earliest = endOf(op);
       }
-      firstFrom[at] = first;
+      firstToComplete[at] = first;
     }
-    this.#firstFrom = firstFrom;
+    this.#firstToComplete = firstToComplete;
   }
 
   allows(state: unknown, position: number, moment: number): boolean {
+    // The state must suit the operation that completes now, if that is a get.
     if (!leadsTo(state, this.#goals[position] ?? null, moment)) return false;
-    const next = this.#firstFrom[countBelow(this.#starts, moment)] ?? -1;
-    return leadsTo(state, this.#goals[next] ?? null, moment);
+
+    // It must also suit the get that completes first among those that have not begun yet.
+    const nextGet = this.#firstToComplete[countBelow(this.#getStarts, moment)] ?? NO_GET;
+    return leadsTo(state, this.#goals[nextGet] ?? null, moment);
   }
 }
 

@@ -37,8 +37,8 @@ export function checkQueue(operations: readonly Operation[]): MonitorAnswer {
     .map((element, i) => ({ ...element, takeStart: takes[i]?.invoked ?? element.takeStart }));
   const all = [...known.all.filter((element) => !isMissing(element)), ...missing];
 
-  // An element that was added after another one is not removed before the removal of that one
-  // begins.
+  // If b was enqueued after a, the dequeue of b must not end before the dequeue of a begins. So the
+  // interval of an element's dequeue serves as the range of its rank.
   const ranked = all.map(({ putStart, putEnd, takeStart, takeEnd }) => {
     return { start: putStart, end: putEnd, low: takeStart, high: takeEnd };
   });

@@ -1,6 +1,6 @@
 /**
  * Checks a register together with its refusals: a compare-and-set that found another value, and a
- * delete that found none. Each says something about the register, as a read does.
+ * delete that found none. A refusal says something about the register's value, as a read does.
  */
 
 import { formatShort, shownOperation } from "../counterexample/counterexample.js";
@@ -28,7 +28,8 @@ import { RegisterKey } from "./register-key.js";
 
 /**
  * The refusals of each key, as successful operations with the result false. An error counts only in
- * a history that kvtest recorded. In Jepsen's, `:fail` says only that an operation had no effect.
+ * a history that kvtest recorded. In a Jepsen history, `:fail` says only that an operation had no
+ * effect.
  */
 export function findRefusals(history: History): ReadonlyMap<string | null, readonly Operation[]> {
   const columns = columnsOf(history);
@@ -42,8 +43,10 @@ export function findRefusals(history: History): ReadonlyMap<string | null, reado
 
     const op = columns.operation(row);
     const isAnswer = op.type === "ok" || (op.type === "fail" && (isMismatch || op.error === null));
+    const isRefusedCas = op.f === "cas" && isAnswer;
+    // A delete is recorded as a write of null.
     const isDelete = isMismatch && op.f === "write" && op.value === null;
-    if (!isDelete && !(op.f === "cas" && isAnswer)) continue;
+    if (!isDelete && !isRefusedCas) continue;
 
     const f = isDelete ? "delete" : "cas";
     addTo(byKey, op.key, copyOperation(op, { f, type: "ok", result: false }));
@@ -79,8 +82,8 @@ const KEY_STEPS_MAX = 200_000;
 
 /**
  * A request that takes effect although it was refused makes later reads look stale, and earlier
- * writes lost. If that explains every key of a run that is not linearizable, this returns the
- * history in which those requests succeed, and otherwise null.
+ * writes look lost. If such requests explain every key of a run that is not linearizable, this
+ * returns the history in which they succeed. Otherwise it returns null.
  */
 export const correctRefusals = memoize((history: History): History | null => {
   const refusals = findRefusals(history);
@@ -96,6 +99,7 @@ export const correctRefusals = memoize((history: History): History | null => {
     const order = new ObjectKey(PERFORMS_REFUSED, register.key, all).findOrder(KEY_STEPS_MAX);
     if (order === null) return null;
 
+    // Replay the order. The requests that a correct register rejects there were performed.
     const byInvocation = new Map(all.map((op) => [op.invoked, op]));
     let state: Json = null;
     for (const op of order.map((invoked) => byInvocation.get(invoked)!)) {
@@ -134,12 +138,12 @@ export class RefusingKey extends ObjectKey {
   }
 
   override search(stepsMax: number): void {
-    const first = this.#withoutRefusals;
-    if (!first.isOpen) return super.search(stepsMax);
+    const plain = this.#withoutRefusals;
+    if (!plain.isOpen) return super.search(stepsMax);
 
-    first.search(stepsMax);
-    this.steps = first.steps;
-    this.reached = first.reached;
+    plain.search(stepsMax);
+    this.steps = plain.steps;
+    this.reached = plain.reached;
     this.#adoptViolation();
   }
 
@@ -151,18 +155,18 @@ export class RefusingKey extends ObjectKey {
   }
 
   override explain(budget: Parameters<KeyCheck["explain"]>[0], history: History): Counterexample {
-    const first = this.#withoutRefusals;
-    if (first.answer !== "invalid") return this.#accuse(super.explain(budget, history));
+    const plain = this.#withoutRefusals;
+    if (plain.answer !== "invalid") return this.#accuse(super.explain(budget, history));
 
     // If refused requests took effect, the reads after them only seem to be wrong.
     const full = correctRefusals(history) === null ? null : this.#createFullCheck();
     full?.search(KEY_STEPS_MAX);
     return full?.answer === "invalid"
       ? this.#accuse(full.explain(budget, history))
-      : first.explain(budget, history);
+      : plain.explain(budget, history);
   }
 
-  /** Rewords a counterexample that has refusals, so that it blames those. */
+  /** Rewords a counterexample that contains refusals, so that it blames the refusals. */
   #accuse(example: Counterexample): Counterexample {
     const refusals = example.operations.flatMap(({ invoked }) => this.#refusals.get(invoked) ?? []);
     if (refusals.length === 0) return example;

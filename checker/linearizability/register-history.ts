@@ -118,33 +118,33 @@ export function markRelevant(history: RegisterNumbers): Uint8Array {
 
   // `observed` is indexed by value + 1, so that NONE needs no test.
   const observed = new Uint8Array(valueCount + 1);
-  const uncertain = new Map<number, number[]>();
+  const uncertainWriters = new Map<number, number[]>();
   for (let i = 0; i < from.length; i++) {
     if (end[i] !== Number.POSITIVE_INFINITY) {
       observed[from[i]! + 1] = 1;
     } else {
       keep[i] = 0;
-      if (to[i] !== NONE) addTo(uncertain, to[i]!, i);
+      if (to[i] !== NONE) addTo(uncertainWriters, to[i]!, i);
     }
   }
 
-  keepObserved(from, uncertain, { observed, keep });
+  keepObserved(from, uncertainWriters, { observed, keep });
   return keep;
 }
 
 /**
  * Marks the operations with an unknown outcome whose values were observed, directly or through
- * others. `uncertain` has these operations by the values that they write.
+ * other such operations. `uncertainWriters` lists them by the value that they write.
  */
 function keepObserved(
   from: Int32Array,
-  uncertain: ReadonlyMap<number, readonly number[]>,
+  uncertainWriters: ReadonlyMap<number, readonly number[]>,
   { observed, keep }: { readonly observed: Uint8Array; readonly keep: Uint8Array },
 ): void {
-  const values = new Set([...uncertain.keys()].filter((value) => observed[value + 1] === 1));
+  const values = new Set([...uncertainWriters.keys()].filter((value) => observed[value + 1] === 1));
   // Iteration over a set includes values that are added meanwhile.
   for (const value of values) {
-    for (const i of uncertain.get(value) ?? []) {
+    for (const i of uncertainWriters.get(value) ?? []) {
       keep[i] = 1;
       values.add(from[i]!);
     }

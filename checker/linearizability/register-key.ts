@@ -19,13 +19,15 @@ export class RegisterKey extends KeyCheck {
   readonly #history: RegisterHistory;
   /** The contradicting operations, if they were found without a search. */
   #clash: readonly number[] = [];
-  /** Positions of the operations in the search. */
+  /**
+   * For each operation of the search, which has only the relevant ones, its position in `#history`.
+   */
   #positions: readonly number[] = [];
 
   constructor(history: RegisterHistory) {
     super();
     this.#history = history;
-    this.#tryFast();
+    this.#decideWithoutSearch();
     this.isOpen = this.answer === "unknown";
   }
 
@@ -46,7 +48,7 @@ export class RegisterKey extends KeyCheck {
   }
 
   /** The checks that need no search, the fastest first. */
-  #tryFast(): void {
+  #decideWithoutSearch(): void {
     if (findsOrder(this.#history)) {
       this.answer = "valid";
       return;
@@ -97,22 +99,23 @@ function seenUntil(
 ): Float64Array {
   const byValue = new Float64Array(valueCount).fill(Number.NEGATIVE_INFINITY);
   for (const i of positions) {
-    const seen = from[i]!;
+    const readValue = from[i]!;
     const until = end[i]!;
-    if (seen !== NONE && until !== Number.POSITIVE_INFINITY) {
-      byValue[seen] = Math.max(byValue[seen]!, until);
+    if (readValue !== NONE && until !== Number.POSITIVE_INFINITY) {
+      byValue[readValue] = Math.max(byValue[readValue]!, until);
     }
   }
 
-  // Pass the times back along the crashed cas operations, until nothing changes any more.
+  // A crashed cas observes the value that it replaces for as long as its own value is observed.
+  // Such operations can form chains, so this repeats until nothing changes.
   const crashed = positions.filter((i) => from[i] !== NONE && end[i] === Number.POSITIVE_INFINITY);
   for (let changed = true; changed; ) {
     changed = false;
     for (const i of crashed) {
-      const seen = from[i]!;
-      const made = to[i]!;
-      if (byValue[made]! <= byValue[seen]!) continue;
-      byValue[seen] = byValue[made]!;
+      const readValue = from[i]!;
+      const writtenValue = to[i]!;
+      if (byValue[writtenValue]! <= byValue[readValue]!) continue;
+      byValue[readValue] = byValue[writtenValue]!;
       changed = true;
     }
   }

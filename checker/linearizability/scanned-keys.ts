@@ -1,8 +1,8 @@
 /**
  * Checks the keys that scans cover. Each key is first checked by itself, with the scans as reads of
- * it, because most wrong scans are wrong about a single key, and a key alone has much faster
- * algorithms. Only a violation there counts: a scan must also see all its keys at the same moment,
- * which the search of the whole object decides.
+ * that key, because most wrong scans are wrong about a single key, and a key alone has much faster
+ * algorithms. The check of a single key can only prove a violation. A scan must also see all its
+ * keys at the same moment, which only the search of the whole object decides.
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
@@ -46,6 +46,7 @@ export class ScannedKeys extends ObjectKey {
     if (this.isOpen) super.search(this.#singles.length === 0 ? stepsMax : Math.ceil(stepsMax / 2));
   }
 
+  /** Drops the single keys that can no longer prove a violation, and adopts any that is proven. */
   #collectAnswers(): void {
     this.#singles = this.#singles.filter(({ answer, isOpen }) => isOpen || answer === "invalid");
     const hasInvalidKey = this.#singles.some(({ answer }) => answer === "invalid");

@@ -3,7 +3,8 @@
  * completion, that the model permits?
  *
  * It searches configurations (`configuration.ts`) depth-first, level by level (`levels.ts`), and
- * remembers what was tried at each level. These reductions keep it small without losing answers:
+ * remembers what was tried at each level. Those two files define the terms *owed*, *optional*,
+ * *crashed*, *blind* and *slot*. These reductions keep the search small without losing answers:
  * - *Just in time.* Decisions are made only when an operation completes that has not taken effect
  *   yet. Then some sequence of open operations that ends with it takes effect.
  * - *Immediate reads.* An open read that matches the state is placed immediately, because it
@@ -55,11 +56,9 @@ export interface Searcher {
   readonly steps: number;
   /** Whether the memory ran out, so that continuing is pointless. */
   readonly exhausted: boolean;
-  /**
-   * Position of the operation whose completion no order has passed, and a state in which an order
-   * ends there.
-   */
+  /** The position of the operation whose completion no order has passed. */
   readonly stuckAt: number;
+  /** A state in which some order arrives at that completion. */
   readonly stuckState: number;
   /** Index of the completion up to which an order was found. */
   readonly reached: number;
@@ -68,8 +67,10 @@ export interface Searcher {
 }
 
 /** What the search stores for a level. */
-interface Place {
+interface LevelMemory {
+  /** The configurations that have reached the level. */
   readonly tried: Antichain;
+  /** Those configurations that have not been expanded yet. */
   readonly waiting: Configuration[];
 }
 
@@ -80,7 +81,7 @@ export const NUMBERS_MAX = 250_000_000;
 
 /*
  * A step should take about the same time whatever it does. So work that grows with a size counts as
- * that size shifted to the right by one of these.
+ * that size shifted to the right by one of these numbers of bits.
  */
 const STATE_SIZE_SHIFT = 6;
 const COPY_SIZE_SHIFT = 5;
@@ -100,15 +101,17 @@ export class Search implements Searcher {
   readonly #levels: Levels;
   readonly #unlimited: boolean;
   readonly #numbersMax: number;
-  /** The positions in a configuration at which the owed bits and the counts begin. */
-  readonly #owed: number;
-  readonly #used: number;
-  readonly #places: (Place | undefined)[] = [];
-  /** The memory of the stored configurations, and of the states that this search has created. */
-  #numbers = 0;
-  #stateNumbers = 0;
+  /** The position in a configuration at which the owed bits begin. */
+  readonly #owedOffset: number;
+  /** The position in a configuration at which the counts of used crashed operations begin. */
+  readonly #usedOffset: number;
+  readonly #memory: (LevelMemory | undefined)[] = [];
+  /** The size of the stored configurations, in units of 4 bytes. */
+  #configurationWeight = 0;
+  /** The size of the states that this search has created, in units of 4 bytes. */
+  #stateWeight = 0;
   /** The number of configurations that wait to be expanded. */
-  #waiting = 0;
+  #waitingCount = 0;
   /** The deepest level with a waiting configuration. */
   #top = -1;
   /** The deepest level that was ever reached. */
@@ -121,10 +124,10 @@ export class Search implements Searcher {
     this.#levels = options.levels ?? new Levels(input);
     this.#unlimited = options.unlimited ?? false;
     this.#numbersMax = options.numbersMax ?? NUMBERS_MAX;
-    this.#owed = AVAILABLE + this.#levels.words;
-    this.#used = AVAILABLE + 2 * this.#levels.words;
+    this.#owedOffset = AVAILABLE + this.#levels.words;
+    this.#usedOffset = AVAILABLE + 2 * this.#levels.words;
     const counts = this.#unlimited ? 0 : this.#levels.crashedClasses.length;
-    this.#enter(initialConfiguration({ words: this.#levels.words, counts }), 0);
+    this.#advance(initialConfiguration({ words: this.#levels.words, counts }), 0);
   }
 
   get levels(): Levels {
@@ -144,54 +147,55 @@ export class Search implements Searcher {
     const until = this.steps + stepsMax;
     while (this.answer === "unknown" && !this.exhausted && this.steps < until) {
       const configuration = this.#pop();
-      const before = automaton.weight;
+      const weightBefore = automaton.weight;
       if (configuration === null) this.answer = "invalid";
       else this.#expand(configuration, this.#top);
 
-      // Large states take time. Unlimited operations can make them grow forever, in memory that all
-      // searches share.
-      this.steps += (automaton.weight - before) >> STATE_SIZE_SHIFT;
-      this.#stateNumbers += automaton.weight - before;
+      // Creating large states takes time, so it counts as steps. In the unlimited search, states
+      // can grow forever, and they use memory that all searches share.
+      this.steps += (automaton.weight - weightBefore) >> STATE_SIZE_SHIFT;
+      this.#stateWeight += automaton.weight - weightBefore;
       this.exhausted ||=
-        this.#unlimited && this.#stateNumbers > UNLIMITED_MEMORY_SHARE * this.#numbersMax;
+        this.#unlimited && this.#stateWeight > UNLIMITED_MEMORY_SHARE * this.#numbersMax;
     }
     return this.answer;
   }
 
   /** Takes the next configuration to expand, from the deepest level that has one. */
   #pop(): Configuration | null {
-    while (this.#waiting > 0) {
-      const place = this.#places[this.#top];
-      const configuration = place?.waiting.pop();
-      if (place === undefined || configuration === undefined) {
+    while (this.#waitingCount > 0) {
+      const memory = this.#memory[this.#top];
+      const configuration = memory?.waiting.pop();
+      if (memory === undefined || configuration === undefined) {
         this.#top--;
         continue;
       }
 
-      this.#waiting--;
-      if (this.#waiting === 0) this.#forgetBelow(this.#top);
-      if (place.tried.holds(configuration)) return configuration;
+      this.#waitingCount--;
+      if (this.#waitingCount === 0) this.#forgetBelow(this.#top);
+      if (memory.tried.holds(configuration)) return configuration;
     }
     return null;
   }
 
   /** If nothing is waiting at earlier levels, what was tried there no longer matters. */
   #forgetBelow(level: number): void {
-    for (; this.#oldest < level; this.#oldest++) this.#places[this.#oldest] = undefined;
+    for (; this.#oldest < level; this.#oldest++) this.#memory[this.#oldest] = undefined;
     // The limit applies to what is stored since the last level without alternatives.
-    this.#numbers = 0;
+    this.#configurationWeight = 0;
   }
 
   /**
-   * Advances a configuration, which is not used elsewhere, to the next level that needs a decision.
+   * Advances a configuration from the level `from` to the next level that needs a decision. The
+   * configuration is changed in place, so it must not be used elsewhere.
    */
-  #enter(configuration: Configuration, from: number): void {
+  #advance(configuration: Configuration, from: number): void {
     let current = configuration;
     for (let i = from; i < this.#levels.count; i++) {
       this.steps += 1 + (current.length >> COPY_SIZE_SHIFT);
       const level = this.#levels.at(i);
-      this.#arrive(current, level);
-      if (hasBit(current, level.slot, this.#owed)) {
+      this.#addInvoked(current, level);
+      if (hasBit(current, level.slot, this.#owedOffset)) {
         this.#admit(current, i);
         return;
       }
@@ -209,21 +213,22 @@ export class Search implements Searcher {
   }
 
   /** Adds the operations that were invoked since the previous level. */
-  #arrive(configuration: Configuration, level: Level): void {
+  #addInvoked(configuration: Configuration, level: Level): void {
     if (level.hasNew) {
       for (let word = 0; word < this.#levels.words; word++) {
         configuration[AVAILABLE + word] =
           configuration[AVAILABLE + word]! | level.newAvailable[word]!;
-        configuration[this.#owed + word] = configuration[this.#owed + word]! | level.newOwed[word]!;
+        configuration[this.#owedOffset + word] =
+          configuration[this.#owedOffset + word]! | level.newOwed[word]!;
       }
       this.#satisfyReads(configuration, level);
     }
 
-    for (let place = this.#used; place < configuration.length; place++) {
+    for (let at = this.#usedOffset; at < configuration.length; at++) {
       // Nobody can observe this class any more, so the number of used operations no longer
       // distinguishes configurations.
-      if (!this.#canBeSeen(this.#levels.crashedClasses[place - this.#used]!, level)) {
-        configuration[place] = 0;
+      if (!this.#canBeSeen(this.#levels.crashedClasses[at - this.#usedOffset]!, level)) {
+        configuration[at] = 0;
       }
     }
   }
@@ -236,39 +241,40 @@ export class Search implements Searcher {
   /** Places the open reads that match the state. Returns whether there were any. */
   #satisfyReads(configuration: Configuration, level: Level): boolean {
     const state = configuration[STATE]!;
-    let any = false;
+    let hasPlacedRead = false;
     for (let i = 0; i < level.reads.length; i += 2) {
       const slot = level.reads[i]!;
-      if (!hasBit(configuration, slot, this.#owed)) continue;
+      if (!hasBit(configuration, slot, this.#owedOffset)) continue;
       if (this.#input.automaton.next(state, level.reads[i + 1]!) === NO_STEP) continue;
-      clearBit(configuration, slot, this.#owed);
-      any = true;
+      clearBit(configuration, slot, this.#owedOffset);
+      hasPlacedRead = true;
     }
-    return any;
+    return hasPlacedRead;
   }
 
   /** Lets a configuration wait at level `i`, unless one that dominates it was tried there. */
   #admit(configuration: Configuration, i: number): void {
-    let place = this.#places[i];
-    if (place === undefined) {
-      place = { tried: new Antichain(this.#levels.words), waiting: [] };
-      this.#places[i] = place;
+    let memory = this.#memory[i];
+    if (memory === undefined) {
+      memory = { tried: new Antichain(this.#levels.words), waiting: [] };
+      this.#memory[i] = memory;
     }
 
-    const before = place.tried.comparisons;
-    const added = place.tried.add(configuration);
-    this.steps += (place.tried.comparisons - before) >> COMPARISON_SHIFT;
+    const comparisonsBefore = memory.tried.comparisons;
+    const added = memory.tried.add(configuration);
+    this.steps += (memory.tried.comparisons - comparisonsBefore) >> COMPARISON_SHIFT;
     if (i > this.#deepest) {
       this.#deepest = i;
       this.stuckState = configuration[STATE]!;
     }
     if (!added) return;
 
-    place.waiting.push(configuration);
-    this.#waiting++;
-    this.#numbers += configuration.length + CONFIGURATION_OVERHEAD;
+    memory.waiting.push(configuration);
+    this.#waitingCount++;
+    this.#configurationWeight += configuration.length + CONFIGURATION_OVERHEAD;
     this.exhausted ||=
-      this.#numbers + this.#levels.weight + this.#input.automaton.weight > this.#numbersMax;
+      this.#configurationWeight + this.#levels.weight + this.#input.automaton.weight >
+      this.#numbersMax;
     this.#top = Math.max(this.#top, i);
   }
 
@@ -282,43 +288,43 @@ export class Search implements Searcher {
     this.#tryCrashed(configuration, i, level);
 
     for (const { cls, slots } of level.open) {
-      let optional = true;
+      let isFirstOptional = true;
       for (const slot of slots) {
         if (!hasBit(configuration, slot, AVAILABLE)) continue;
-        if (hasBit(configuration, slot, this.#owed)) {
-          this.#try(configuration, i, { cls, slot });
+        if (hasBit(configuration, slot, this.#owedOffset)) {
+          this.#tryOperation(configuration, i, { cls, slot });
           break;
         }
-        // Only the first optional operation to complete is tried. One that is owed and completes
-        // later is different.
-        if (optional) this.#try(configuration, i, { cls, slot });
-        optional = false;
+        // Of the optional operations of a class, only the first to complete is tried. An owed one
+        // that completes later is tried as well, because using it also fulfils an obligation.
+        if (isFirstOptional) this.#tryOperation(configuration, i, { cls, slot });
+        isFirstOptional = false;
       }
     }
   }
 
   #tryCrashed(configuration: Configuration, i: number, level: Level): void {
-    for (const [place, cls] of this.#levels.crashedClasses.entries()) {
-      const invoked = level.crashed[place]!;
+    for (const [crashedIndex, cls] of this.#levels.crashedClasses.entries()) {
+      const invoked = level.crashed[crashedIndex]!;
       if (invoked === 0 || !this.#canBeSeen(cls, level)) continue;
-      if (!this.#unlimited && configuration[this.#used + place]! >= invoked) continue;
+      if (!this.#unlimited && configuration[this.#usedOffset + crashedIndex]! >= invoked) continue;
 
       // An operation that completes is used before one that never does.
-      const live = level.open.find((open) => open.cls === cls);
-      if (live?.slots.some((slot) => hasBit(configuration, slot, AVAILABLE))) continue;
-      this.#try(configuration, i, { cls, slot: CRASHED, place });
+      const openOfClass = level.open.find((open) => open.cls === cls);
+      if (openOfClass?.slots.some((slot) => hasBit(configuration, slot, AVAILABLE))) continue;
+      this.#tryOperation(configuration, i, { cls, slot: CRASHED, crashedIndex });
     }
   }
 
   /** Lets the chosen operation take effect, unless one of the reductions rules that out. */
-  #try(
+  #tryOperation(
     configuration: Configuration,
     i: number,
-    chosen: { cls: number; slot: number; place?: number },
+    chosen: { cls: number; slot: number; crashedIndex?: number },
   ): void {
     const { automaton } = this.#input;
     const level = this.#levels.at(i);
-    const { cls, slot, place } = chosen;
+    const { cls, slot, crashedIndex } = chosen;
     const isBlind = automaton.effects[cls] === "blind";
     const isCompleting = slot === level.slot;
     if (isBlind && configuration[UNSEEN] === 1) return;
@@ -335,22 +341,24 @@ export class Search implements Searcher {
     child[STATE] = state;
     if (slot !== CRASHED) {
       clearBit(child, slot, AVAILABLE);
-      clearBit(child, slot, this.#owed);
-    } else if (!this.#unlimited && place !== undefined) {
-      child[this.#used + place] = child[this.#used + place]! + 1;
+      clearBit(child, slot, this.#owedOffset);
+    } else if (!this.#unlimited && crashedIndex !== undefined) {
+      child[this.#usedOffset + crashedIndex] = child[this.#usedOffset + crashedIndex]! + 1;
     }
 
     // The other open blind operations may have come just before this one, so they become optional.
     if (isBlind) {
       for (let word = 0; word < this.#levels.words; word++) {
-        child[this.#owed + word] = child[this.#owed + word]! & ~level.blind[word]!;
+        child[this.#owedOffset + word] = child[this.#owedOffset + word]! & ~level.blind[word]!;
       }
     }
 
     const isSeen = this.#satisfyReads(child, level);
     child[UNSEEN] = 0;
-    if (isCompleting || (level.isRead && !hasBit(child, level.slot, this.#owed))) {
-      this.#enter(child, i + 1);
+    const isCompletionPassed =
+      isCompleting || (level.isRead && !hasBit(child, level.slot, this.#owedOffset));
+    if (isCompletionPassed) {
+      this.#advance(child, i + 1);
       return;
     }
 
@@ -377,9 +385,10 @@ export class Search implements Searcher {
       if (fits(cls) && slots.some((slot) => hasBit(configuration, slot, AVAILABLE))) return true;
     }
     return this.#levels.crashedClasses.some(
-      (cls, place) =>
+      (cls, crashedIndex) =>
         fits(cls) &&
-        (this.#unlimited ? 0 : configuration[this.#used + place]!) < level.crashed[place]!,
+        (this.#unlimited ? 0 : configuration[this.#usedOffset + crashedIndex]!) <
+          level.crashed[crashedIndex]!,
     );
   }
 }

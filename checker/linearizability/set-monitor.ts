@@ -13,8 +13,8 @@ export function checkSetElement(operations: readonly Operation[]): MonitorAnswer
   for (const op of operations) {
     if (op.f === "contains") continue;
 
-    // An operation that reports no change only proves whether the element was inside. If its
-    // outcome is unknown, it may be such an operation.
+    // An add or remove that reports no change is really a query, and one of unknown outcome may be.
+    // This monitor handles neither.
     const mayHaveDoneNothing = op.type !== "ok" || op.result === false;
     const isRepeated = (op.f === "add" ? add : remove) !== null;
     if (mayHaveDoneNothing || isRepeated) return "declined";
@@ -26,30 +26,30 @@ export function checkSetElement(operations: readonly Operation[]): MonitorAnswer
     else remove = op;
   }
 
-  const questions = operations.filter(({ f }) => f === "contains");
-  return isLegal({ add, remove, questions }) ? "valid" : "invalid";
+  const queries = operations.filter(({ f }) => f === "contains");
+  return isLegal({ add, remove, queries }) ? "valid" : "invalid";
 }
 
 function isLegal(element: {
   add: Operation | null;
   remove: Operation | null;
-  questions: readonly Operation[];
+  queries: readonly Operation[];
 }): boolean {
   const { add, remove } = element;
-  const found = element.questions.filter(({ result }) => result === true);
-  if (add === null) return remove === null && found.length === 0;
+  const hits = element.queries.filter(({ result }) => result === true);
+  if (add === null) return remove === null && hits.length === 0;
 
   if (remove !== null && endOf(remove) < add.invoked) return false;
-  const gone = remove === null ? Number.POSITIVE_INFINITY : endOf(remove);
-  if (found.some((op) => endOf(op) < add.invoked || op.invoked > gone)) return false;
+  const removedBy = remove === null ? Number.POSITIVE_INFINITY : endOf(remove);
+  if (hits.some((op) => endOf(op) < add.invoked || op.invoked > removedBy)) return false;
 
   // The element was certainly inside between the first completion and the last invocation of the
-  // operations that observed it.
-  const inside = remove === null ? [add, ...found] : [add, remove, ...found];
-  const from = Math.min(...inside.map(endOf));
-  const to =
-    remove === null ? Number.POSITIVE_INFINITY : Math.max(...inside.map((op) => op.invoked));
-  return element.questions.every(
-    (op) => op.result === true || op.invoked <= from || endOf(op) >= to,
+  // operations that observed it. No query that lies within that time may have missed it.
+  const witnesses = remove === null ? [add, ...hits] : [add, remove, ...hits];
+  const insideFrom = Math.min(...witnesses.map(endOf));
+  const insideUntil =
+    remove === null ? Number.POSITIVE_INFINITY : Math.max(...witnesses.map((op) => op.invoked));
+  return element.queries.every(
+    (op) => op.result === true || op.invoked <= insideFrom || endOf(op) >= insideUntil,
   );
 }

@@ -4,6 +4,9 @@
  * A part of a history proves something about the whole only if it contains, for every value that
  * was read, every write that may be its source. Then every order of the whole, restricted to the
  * part, is an order of the part. So if the part has no order, neither has the whole.
+ *
+ * Operations are named by their positions in the register's history. A *setter* of a value is a
+ * write or cas that writes it. A *candidate* is a setter that a given operation may have read from.
  */
 
 import { INIT, NONE, type RegisterNumbers } from "./register-history.js";
@@ -15,10 +18,8 @@ export class Sources {
   readonly #setters: number[][] = [];
   /** The completions of the writes and cas operations, ascending. */
   readonly #ends: number[] = [];
-  /**
-   * For each of these completions: the operation that began last, among those completed by then.
-   */
-  readonly #latestAt: number[] = [];
+  /** For each entry of `#ends`, the operation that began last among those completed by then. */
+  readonly #lastBegun: number[] = [];
   readonly #required = new Map<number, readonly number[]>();
 
   constructor(history: RegisterNumbers) {
@@ -26,22 +27,22 @@ export class Sources {
     const { to, start, end } = history;
     const changes: number[] = [];
     for (let i = 0; i < to.length; i++) {
-      const made = to[i]!;
-      if (made === NONE) continue;
-      (this.#setters[made] ??= []).push(i);
+      const writtenValue = to[i]!;
+      if (writtenValue === NONE) continue;
+      (this.#setters[writtenValue] ??= []).push(i);
       if (end[i] !== Number.POSITIVE_INFINITY) changes.push(i);
     }
 
     changes.sort((a, b) => end[a]! - end[b]!);
-    let latest = Number.NEGATIVE_INFINITY;
-    let latestAt = NONE;
+    let latestStart = Number.NEGATIVE_INFINITY;
+    let lastBegun = NONE;
     for (const i of changes) {
-      if (start[i]! > latest) {
-        latest = start[i]!;
-        latestAt = i;
+      if (start[i]! > latestStart) {
+        latestStart = start[i]!;
+        lastBegun = i;
       }
       this.#ends.push(end[i]!);
-      this.#latestAt.push(latestAt);
+      this.#lastBegun.push(lastBegun);
     }
   }
 
@@ -51,12 +52,12 @@ export class Sources {
   }
 
   /**
-   * Among the writes and cas that had completed before `position` began, the one that began last.
-   * Everything that completed before its invocation had been overwritten by then.
+   * Among the writes and cas that had completed before `position` began, the one that began last,
+   * or NONE. Whatever had completed before that write began was overwritten when `position` began.
    */
   lastBefore(position: number): number {
     const at = countBelow(this.#ends, this.#history.start[position]!) - 1;
-    return at < 0 ? NONE : this.#latestAt[at]!;
+    return at < 0 ? NONE : this.#lastBegun[at]!;
   }
 
   /** Whether `position` may have read the initial value. */
@@ -101,21 +102,21 @@ export class Sources {
    */
   impossible(): readonly number[] {
     const { from, start, end } = this.#history;
-    let earliest = Number.POSITIVE_INFINITY;
-    let at = NONE;
+    let earliestEnd = Number.POSITIVE_INFINITY;
+    let culprit = NONE;
     for (let i = 0; i < from.length; i++) {
-      if (from[i] === NONE || end[i]! >= earliest || this.initialPossible(i)) continue;
+      if (from[i] === NONE || end[i]! >= earliestEnd || this.initialPossible(i)) continue;
       if (this.#hasCandidate(i)) continue;
-      earliest = end[i]!;
-      at = i;
+      earliestEnd = end[i]!;
+      culprit = i;
     }
-    if (at === NONE) return [];
+    if (culprit === NONE) return [];
 
     // If the value was not written in time at all, nothing had to overwrite it.
-    const overwriter = this.lastBefore(at);
+    const overwriter = this.lastBefore(culprit);
     const isWrittenTooLate =
-      overwriter === NONE || this.settersOf(at).every((i) => start[i]! > end[at]!);
-    return isWrittenTooLate && from[at] !== INIT ? [at] : [overwriter, at];
+      overwriter === NONE || this.settersOf(culprit).every((i) => start[i]! > end[culprit]!);
+    return isWrittenTooLate && from[culprit] !== INIT ? [culprit] : [overwriter, culprit];
   }
 
   #hasCandidate(position: number): boolean {
@@ -124,7 +125,8 @@ export class Sources {
     const overwriter = this.lastBefore(position);
     const overwrittenBefore = overwriter === NONE ? Number.NEGATIVE_INFINITY : start[overwriter]!;
 
-    // Search backwards from the latest invocation, because it is almost always the first or second.
+    // Search backwards from the latest setter that began in time. If there is a candidate, it is
+    // almost always among the first two that are tried.
     const begun = countWhile(setters.length, (place) => start[setters[place]!]! < end[position]!);
     for (let place = begun - 1; place >= 0; place--) {
       const i = setters[place]!;
@@ -139,17 +141,17 @@ export class Sources {
 
     const { start, end } = this.#history;
     let nearest = NONE;
-    let reached = Number.NEGATIVE_INFINITY;
+    let latestEnd = Number.NEGATIVE_INFINITY;
     for (const i of this.settersOf(position)) {
       if (i === position) continue;
       if (start[i]! > end[position]!) {
-        // All of them begin too late, so take the first.
+        // This setter and all later ones began too late. It is the nearest if none began in time.
         if (nearest === NONE) nearest = i;
         break;
       }
-      if (end[i]! > reached) {
+      if (end[i]! > latestEnd) {
         nearest = i;
-        reached = end[i]!;
+        latestEnd = end[i]!;
       }
     }
     return nearest === NONE ? [] : [nearest];
@@ -157,9 +159,9 @@ export class Sources {
 }
 
 /**
- * Like `Sources.impossible`, but it also uses that the only write of a value had taken effect when
- * the first read of that value ended. So it sees through writes that timed out or completed late.
- * The proof includes these reads.
+ * Like `Sources.impossible`, with one more fact: if a value has only one write, that write had
+ * taken effect when the first read of the value ended. This exposes violations that involve writes
+ * which timed out or completed late. The proof includes those reads.
  */
 export function findImpossibleAfterReads(history: RegisterNumbers): readonly number[] {
   const { from, to, start, end, valueCount } = history;
@@ -169,9 +171,10 @@ export function findImpossibleAfterReads(history: RegisterNumbers): readonly num
   const firstReader = new Int32Array(valueCount).fill(NONE);
   for (let i = 0; i < from.length; i++) {
     if (to[i] !== NONE) writes[to[i]!]!++;
-    if (from[i] !== NONE && end[i]! < (end[firstReader[from[i]!]!] ?? Number.POSITIVE_INFINITY)) {
-      firstReader[from[i]!] = i;
-    }
+    if (from[i] === NONE) continue;
+
+    const firstReadEnd = end[firstReader[from[i]!]!] ?? Number.POSITIVE_INFINITY;
+    if (end[i]! < firstReadEnd) firstReader[from[i]!] = i;
   }
 
   // The witness of a write is the operation whose completion shows first that it had taken effect.

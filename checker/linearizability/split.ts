@@ -41,12 +41,14 @@ export function choose(history: History, choice: ModelChoice): Chosen {
     };
   }
 
-  const wrong = [...columnsOf(history).initial.values()].find((value) => typeof value !== "number");
-  if ((name === "counter" || name === "semaphore") && wrong !== undefined) {
+  const nonNumber = [...columnsOf(history).initial.values()].find(
+    (value) => typeof value !== "number",
+  );
+  if ((name === "counter" || name === "semaphore") && nonNumber !== undefined) {
     return {
       kind: "none",
       name,
-      because: `the initial value ${JSON.stringify(wrong)} is not a number`,
+      because: `the initial value ${JSON.stringify(nonNumber)} is not a number`,
     };
   }
 
@@ -68,6 +70,7 @@ function problemOf(history: History, model: Model<unknown>): string | null {
     const cas = names.indexOf("cas");
     if (cas === -1) return null;
 
+    // Look for the first cas whose argument is not a pair.
     let row = 0;
     while (row < count && (fs[row] !== cas || values.lengthOf(value[row]!) === 2)) row++;
     if (row === count) return null;
@@ -92,15 +95,16 @@ export const isRegisterModel = (model: Model<unknown>): boolean =>
   builtInName(model) === "register" || builtInName(model) === "cas-register";
 
 /**
- * The reader records an operation that answered false as failed, because it had no effect. It is an
- * answer all the same.
+ * The history reader records an operation that answered false as failed, because it had no effect.
+ * But false is an answer all the same, which the model must be able to explain.
  */
 const answeredFalse = (op: Operation): boolean =>
   op.type === "fail" && op.result === false && op.error === null;
 
 /**
- * Removes failed operations and reads with an unknown outcome. Returns plain objects, because
- * models may copy them.
+ * Removes failed operations and reads with an unknown outcome. An operation that answered false is
+ * restored as a success; for a built-in model, only if false means that it was refused. Returns
+ * plain objects, because models may copy them.
  */
 export function effective(history: History, model: Model<unknown>): readonly Operation[] {
   const emptyAnswers = builtInName(model) === null ? null : columnsOf(history).emptyAnswers;

@@ -1,9 +1,9 @@
 /**
- * Decides stacks of distinct elements. While the stack is certainly not empty, one element is at
- * the bottom: it was pushed before all others were certainly inside, and popped after all others
- * were certainly removed. Without it, the rest falls into shorter spans, each with its own bottom
- * element. If a span has no possible bottom element, the history is illegal. If there are several,
- * any of them will do.
+ * Decides stacks of distinct elements. In a span of time in which the stack is certainly not empty,
+ * one element must be at the bottom throughout: its push began before the span, and its pop ended
+ * after the span. If a span has no such element, the history is illegal. If there are several, any
+ * of them will do. Without the bottom element, the others form shorter spans, which are checked in
+ * the same way.
  *
  * Elements that may have been popped immediately after their push say nothing about the others.
  * Based on Lee and Mathur (OOPSLA 2025); this version takes O(n) per nesting level.
@@ -23,20 +23,20 @@ export function checkStack(operations: readonly Operation[]): MonitorAnswer {
   const elements = collectElements(operations, "push", "pop");
   if (elements === "invalid" || elements === "declined") return elements;
 
-  const open = computeSpans(elements.all);
-  if (isEmptyWhileFull(elements.empties, open)) return "invalid";
+  const unchecked = computeSpans(elements.all);
+  if (isEmptyWhileFull(elements.empties, unchecked)) return "invalid";
 
   let looks = 0;
-  for (let span = open.pop(); span !== undefined; span = open.pop()) {
+  for (let span = unchecked.pop(); span !== undefined; span = unchecked.pop()) {
     looks += span.elements.length;
     if (looks > LOOKS_MAX) return "declined";
 
     const { from, to } = span;
-    // Removes all possible bottom elements at once: without one of them, the others are the bottom
-    // of what remains.
+    // All possible bottom elements are removed at once. If only one were removed, each of the
+    // others would be a bottom element of what remains.
     const above = span.elements.filter(({ putStart, takeEnd }) => putStart > from || takeEnd < to);
     if (above.length === span.elements.length) return "invalid";
-    open.push(...computeSpans(above));
+    unchecked.push(...computeSpans(above));
   }
   return "valid";
 }

@@ -6,12 +6,13 @@ import { builtInName, type Model } from "../model/model.js";
 import { answerOf } from "../model/signatures.js";
 
 /**
- * The operations from the event `from` on, with the earlier writes on which they can depend. If
- * these have no order, neither has the whole history. null if no write can be left out.
+ * Returns the operations from the event `from` on, with the earlier writes on which they can
+ * depend. If the result has no order, neither has the whole history. Returns null if no write can
+ * be left out.
  *
  * A write that replaces the value of its key hides all writes of that key that had completed before
- * it began. This is only used if no conditional write overlaps it, because that might have seen one
- * of the hidden values.
+ * it began. Such a write is used only if no conditional write overlaps it, because a conditional
+ * write might have seen one of the hidden values.
  */
 export function dropBeginning(
   model: Model<unknown>,
@@ -34,8 +35,11 @@ export function dropBeginning(
     const conditional = writes.filter((op) => !replaces(op) && answerOf(op.f) !== "none");
     const isAlone = (write: Operation): boolean =>
       !conditional.some((op) => op.invoked < endOf(write) && endOf(op) > write.invoked);
-    const last = writes.findLast((op) => replaces(op) && endOf(op) < from && isAlone(op));
-    for (const op of writes) if (last !== undefined && endOf(op) < last.invoked) hidden.add(op);
+    const lastReplacement = writes.findLast(
+      (op) => replaces(op) && endOf(op) < from && isAlone(op),
+    );
+    if (lastReplacement === undefined) continue;
+    for (const op of writes) if (endOf(op) < lastReplacement.invoked) hidden.add(op);
   }
   if (hidden.size === 0) return null;
 

@@ -9,8 +9,9 @@ import { returnsValue } from "../model/signatures.js";
 import { effective, splitIntoParts } from "./split.js";
 
 /**
- * The history has null as the result of a method that returned nothing. A violation counts only if
- * it remains without those results. `isViolated` checks the history with another model.
+ * If a method of the user's client returned nothing, the history has null as its result. A
+ * violation counts only if it remains when those results are ignored. `isViolated` checks the
+ * history with another model.
  *
  * @throws ModelError if the violation depends on such a result
  */
@@ -19,26 +20,27 @@ export function requireResults(
   history: History,
   isViolated: (model: Model<unknown>) => boolean,
 ): void {
-  const names = (history.run ?? []).flatMap(({ f, value }) =>
+  const withoutResult = (history.run ?? []).flatMap(({ f, value }) =>
     f === "no-result" && typeof value === "string" ? value : [],
   );
 
-  const tried = new Set<string>();
+  const rejected = new Set<string>();
   const accepted = new Set<string>();
   const step: typeof model.step = (state, op) => {
-    if (!names.includes(op.f) || op.result !== null) return model.step(state, op);
+    if (!withoutResult.includes(op.f) || op.result !== null) return model.step(state, op);
     // Any result fits an operation of this type. It must still take effect before its completion.
     const after = model.step(state, copyOperation(op, { type: "info" }));
-    (after === INCONSISTENT ? tried : accepted).add(op.f);
+    (after === INCONSISTENT ? rejected : accepted).add(op.f);
     return after;
   };
 
-  let needed = names;
+  let needed = withoutResult;
   if (builtInName(model) !== null) {
-    needed = names.filter(returnsValue);
-  } else if (names.length > 0 && isViolated({ ...model, step })) {
-    // A model that does not look at the type accepts none of them either way.
-    needed = [...tried].filter((f) => !accepted.has(f));
+    needed = withoutResult.filter(returnsValue);
+  } else if (withoutResult.length > 0 && isViolated({ ...model, step })) {
+    // The violation remains with the results ignored. But a model that does not look at `op.type`
+    // cannot ignore them, which shows in operations that it has never accepted.
+    needed = [...rejected].filter((f) => !accepted.has(f));
   }
 
   if (needed.length === 0) return;
@@ -48,16 +50,17 @@ export function requireResults(
 }
 
 /**
- * Finds a model that looks for a result in `value`: its answer depends on `value` and not on
- * `result`, for an operation that it never accepts with an argument. A model that uses `value` both
- * as the argument and as the result is not found.
+ * Detects a model that looks for an operation's result in `op.value` instead of `op.result`. The
+ * sign is an operation for which the model's answer depends on `value` and not on `result`, and
+ * which the model never accepts with an argument. A model that uses `value` both as the argument
+ * and as the result is not detected.
  *
  * @throws ModelError if it finds that mistake
  */
 export function requireUseOfResults(model: Model<unknown>, history: History): void {
   if (builtInName(model) !== null) return;
 
-  const takeArguments = new Set<string>();
+  const acceptedWithArgument = new Set<string>();
   const suspects: Operation[] = [];
   for (const part of splitIntoParts(model, effective(history, model))) {
     // Any states will do, but those of a nearly legal order make the model accept some results.
@@ -67,11 +70,11 @@ export function requireUseOfResults(model: Model<unknown>, history: History): vo
       const after = tryStep(model, state, op);
       if (after === INCONSISTENT) continue;
       state = after;
-      if (op.type === "ok" && op.value !== null) takeArguments.add(op.f);
+      if (op.type === "ok" && op.value !== null) acceptedWithArgument.add(op.f);
     }
   }
 
-  const op = suspects.find(({ f }) => !takeArguments.has(f));
+  const op = suspects.find(({ f }) => !acceptedWithArgument.has(f));
   if (op !== undefined) {
     throw new ModelError(
       `the model ${model.name} looks for the result of ${op.f} in op.value, which is its argument (${JSON.stringify(op.value)}): use op.result (${JSON.stringify(op.result)})`,
@@ -79,6 +82,10 @@ export function requireUseOfResults(model: Model<unknown>, history: History): vo
   }
 }
 
+/**
+ * Tries all four ways to put the recorded argument and result into `value` and `result`, and
+ * returns whether the model's answer changes with `value` but not with `result`.
+ */
 function dependsOnlyOnValue(model: Model<unknown>, state: unknown, op: Operation): boolean {
   const accepts = (value: Operation["value"], result: Operation["result"]): boolean =>
     tryStep(model, state, copyOperation(op, { value, result })) !== INCONSISTENT;

@@ -1,8 +1,8 @@
 /**
- * Decides a string with get, put and append if every result can be composed of the writes in only
- * one way. It is then a register with distinct values (`distinct.ts`): an append that some get
- * returned is a cas from the text before it, and any other write is a write of a value that nobody
- * reads.
+ * Decides a string with get, put and append, if the result of every get can be composed of the
+ * writes in only one way. The string is then a register with distinct values (`distinct.ts`). An
+ * append that is part of some result becomes a cas from the text before it. Any other write becomes
+ * a plain write.
  */
 
 import { endOf, type Operation } from "../history/operation.js";
@@ -20,22 +20,26 @@ export function checkText(
   if (operations.some((op) => isPut(op) && textOf(op) === "")) return "declined";
   const findPieces = indexPieces(operations);
 
-  // The value that a write produces has the number of its position + 1.
+  // The columns of the register. The write at position i produces the value i + 1, because the
+  // value 0 is the initial one.
   const positions = new Map(operations.map((op, i) => [op, i]));
   const from = new Int32Array(operations.length).fill(NONE);
   const to = from.map((_, i) => (isGet(operations[i]!) ? NONE : i + 1));
 
   // Split each text into the writes that it consists of. `readers` has the first get of each write.
   const readers = new Int32Array(operations.length).fill(NONE);
-  const known = new Map<string, number>();
+  const valueOfText = new Map<string, number>();
   for (const [i, get] of operations.entries()) {
     if (!isGet(get)) continue;
 
     const text = textOf(get);
-    let value = known.get(text) ?? INIT;
+    let value = valueOfText.get(text) ?? INIT;
     if (value === INIT) {
       const pieces = findPieces(text);
+      // A text that the writes cannot produce is a violation by itself.
       if (text !== "" && !pieces.some(({ end }) => end === text.length)) return [get];
+
+      // The split is unique if each piece has one write, and begins where the previous one ends.
       const isAmbiguous = pieces.some(
         ({ start, writes }, at) => writes.length > 1 || start !== (pieces[at - 1]?.end ?? 0),
       );
@@ -53,7 +57,7 @@ export function checkText(
         }
         value = write + 1;
       }
-      known.set(text, value);
+      valueOfText.set(text, value);
     }
     from[i] = value;
   }
