@@ -53,14 +53,14 @@ function createContainer(
       op.f === put
         ? `${put} ${canonical(op.value)}`
         : operationIdentity(copyOperation(op, { value: null })),
-    // An answer of "empty" only reads the state and can be left out. A take of unknown outcome
-    // cannot.
+    // A take that answered "empty" only reads the state, so a counterexample can leave it out. A
+    // take of unknown outcome may have removed an element, so it must stay.
     group: (op) =>
       op.f !== put && op.type === "ok" && op.result === null ? `read ${op.invoked}` : null,
     // Removing all operations on one element keeps a legal history legal for the other elements.
     elements: (op) => elementOf(op, put),
     restrict: (op, kept) => (elementOf(op, put).every((element) => kept.has(element)) ? op : null),
-    // An element that may have been added and was never returned explains nothing.
+    // An addition of unknown outcome is dropped if no operation returned its element.
     prepare(operations) {
       const returned = new Set(
         operations.flatMap((op) => (op.f === put ? [] : elementOf(op, put))),
@@ -94,6 +94,9 @@ export const stackModel: Model<State> = createContainer("stack", (state, value) 
   ...state,
 ]);
 
+/**
+ * Returns an `insert` function that keeps the state sorted. Equal elements stay in arrival order.
+ */
 const sortedBy =
   (isBefore: (a: Json, b: Json) => boolean) =>
   (state: State, value: Json): State => {

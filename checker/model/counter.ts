@@ -3,7 +3,8 @@
  * Initially 0, which may be read as null.
  *
  * A number that an update returns is its argument, the new count or the old count. The whole
- * history must follow one of these conventions. The result `{ count: n }` is not the argument.
+ * history must follow one of these conventions. A result of the form `{ count: n }` is always the
+ * new or the old count.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -20,8 +21,8 @@ const OLD_COUNT = 4;
 const ANY = ARGUMENT | NEW_COUNT | OLD_COUNT;
 
 /**
- * The count, and the bits of the conventions that are still possible once an update has returned a
- * number.
+ * The count. Once an update has returned a number, the state also has the bits of the conventions
+ * that all results so far agree with.
  */
 export type CounterState = number | readonly [count: number, conventions: number];
 
@@ -36,8 +37,8 @@ const returnsNumber = (op: Operation): boolean =>
   op.type === "ok" && typeof numberIn(op.result) === "number";
 
 /**
- * The least and the most that a read may return. It includes every update that had completed, and
- * at most those that had begun.
+ * The least and the most that a read may return. The read must include every update that completed
+ * before it began, and may include any other that began before it ended.
  */
 export function findBounds(read: Operation, operations: readonly Operation[], initial: number) {
   let least = initial;
@@ -58,20 +59,20 @@ export const createCounter = (initial: number): Model<CounterState> => ({
   init: initial,
   operations: MODEL_OPERATIONS.counter,
   step(state, op) {
-    const [count, possible] = typeof state === "number" ? [state, ANY] : state;
+    const [count, conventions] = typeof state === "number" ? [state, ANY] : state;
     if (op.f === "read") {
       return op.type !== "ok" || (op.result ?? 0) === count ? state : INCONSISTENT;
     }
 
     const after = count + amountOf(op);
-    if (!returnsNumber(op)) return possible === ANY ? after : [after, possible];
+    if (!returnsNumber(op)) return conventions === ANY ? after : [after, conventions];
 
     const result = numberIn(op.result);
     const fitting =
       (op.result === op.value ? ARGUMENT : 0) |
       (result === after ? NEW_COUNT : 0) |
       (result === count ? OLD_COUNT : 0);
-    return (possible & fitting) === 0 ? INCONSISTENT : [after, possible & fitting];
+    return (conventions & fitting) === 0 ? INCONSISTENT : [after, conventions & fitting];
   },
   effect: (op) => (op.f === "read" ? "read" : "update"),
   // Incrementing by 1 and decrementing by -1 are equivalent, so the search need not try both.

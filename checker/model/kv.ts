@@ -69,9 +69,9 @@ interface Piece {
 }
 
 /**
- * Returns a function that splits a text of a key that `isText` into the writes that produced it: a
- * put or delete, and then appends. It lists the pieces of all ways to do that, in order. If there
- * is no way, it lists those of the text's beginning.
+ * Returns a function that splits a text into the writes that produced it: a put or delete, and then
+ * appends. The key must satisfy `isText`. The function lists the pieces of all possible splits, in
+ * order. If the text cannot be split, it lists the pieces that fit its beginning.
  */
 export function indexPieces(operations: readonly Operation[]): (text: string) => readonly Piece[] {
   const puts = new Map<string, Operation[]>();
@@ -136,8 +136,9 @@ function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
     return isArray(state) ? [...state, op.value] : toText(state) + toText(op.value);
   }
   if (op.f === "delete") {
-    const isMissing = state === null;
-    return reportedExistence(op) === isMissing ? INCONSISTENT : null;
+    const existed = reportedExistence(op);
+    const isAnswerWrong = existed !== null && existed !== (state !== null);
+    return isAnswerWrong ? INCONSISTENT : null;
   }
   if (op.f !== "cas") return op.value;
 
@@ -171,7 +172,10 @@ function problem(op: Operation): string | null {
 const readVersioned = (op: Operation): readonly [Json, Json] | null =>
   casPair({ value: op.result ?? [null, 0] });
 
-/** Counts versions only for keys that use them, because otherwise equal states would differ. */
+/**
+ * Creates the model of one key. Versions are counted only for keys whose operations use them,
+ * because a version would make states with equal values differ.
+ */
 export const createKv = (initial: Json): Model => ({
   name: "kv",
   init: initial,
@@ -201,7 +205,10 @@ const createVersionedKv = (initial: Json): Model<Versioned> => ({
 
     // A put must be refused exactly if it names another version.
     const put = op.f === "versioned-put" ? casPair(op) : null;
-    if (put !== null && (put[0] === state.version) === isRefused(op)) return INCONSISTENT;
+    if (put !== null) {
+      const namesOtherVersion = put[0] !== state.version;
+      if (namesOtherVersion !== isRefused(op)) return INCONSISTENT;
+    }
 
     const value = put === null ? step(state.value, op) : put[1];
     if (value === INCONSISTENT) return value;
@@ -234,7 +241,7 @@ function withoutUnobserved(initial: Json, operations: readonly Operation[]): rea
   const unseen = new Set(operations.filter(({ type }) => type === "info"));
   if (unseen.size === 0 || !isText(initial, operations)) return operations;
 
-  // One write stands for all completed ones of its text, which need not be listed.
+  // The completed writes are needed only to split the texts, so one example of each is enough.
   const completed = operations.filter((op) => op.type === "ok" && !isGet(op)).reverse();
   const examples = new Map(completed.map((op) => [`${isPut(op)} ${textOf(op)}`, op]));
   const findSources = indexSources([...unseen, ...examples.values()]);

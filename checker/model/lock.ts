@@ -13,8 +13,10 @@ export const lockModel: Model<boolean> = {
   init: false,
   operations: MODEL_OPERATIONS.lock,
   step(held, op) {
-    // A release is also refused if another client holds the lock.
+    // An acquire is refused only if the lock is held. A release may be refused in any state,
+    // because the lock may also be held by another client.
     if (isRefused(op)) return held || op.f === "release" ? held : INCONSISTENT;
+
     const needsFreeLock = op.f === "acquire";
     if (held === needsFreeLock) return INCONSISTENT;
     return !held;

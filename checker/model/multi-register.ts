@@ -46,10 +46,10 @@ export const createMultiRegister = (initial: State): Model<State> => ({
   restrict(op, kept) {
     const micros = listSteps(op).filter((micro) => kept.has(elementOf(micro)));
     if (micros.length === 0) return null;
-    const left = micros.map(
+    const keptSteps = micros.map(
       ({ write, key, value }): Json => [write ? "write" : "read", key, value],
     );
-    return copyOperation(op, { value: left, result: op.type === "ok" ? left : null });
+    return copyOperation(op, { value: keptSteps, result: op.type === "ok" ? keptSteps : null });
   },
   problem: (op) => {
     if (parseMicroOperations(op) === null) {
@@ -88,7 +88,7 @@ const listSteps = (op: Operation): readonly RegisterStep[] => parseMicroOperatio
 
 const hasWrite = (op: Operation): boolean => listSteps(op).some(({ write }) => write);
 
-/** States are equal only if their keys are in the same order. */
+/** States count as equal only if their keys are in the same order, so the keys are kept sorted. */
 const sortKeys = (state: State): State =>
   Object.fromEntries(Object.entries(state).sort(([a], [b]) => (a < b ? -1 : 1)));
 

@@ -1,6 +1,10 @@
 /**
  * Reads that select rows: `scan` by a range of keys, and `rp` by value, as in Elle's
  * closed-predicate test.
+ *
+ * Stores differ in what a scan means: how keys are sorted, whether a limit of 0 is a limit, and
+ * what reversed bounds select. So a scan is required to return a row only if every plausible
+ * meaning selects it, and is allowed to return a row if any meaning does.
  */
 
 import { isArray, isCount, isObject, type Json } from "../base/json.js";
@@ -13,15 +17,15 @@ export interface Predicate {
   /** A scan selects no key below the first bound or above the second. */
   readonly bounds?: readonly [low: Bound, high: Bound];
   /**
-   * If a scan shows only a part of its range: the keys that it returned, on which that part
-   * depends.
+   * The keys that a scan returned. They are given if the scan shows only a part of its range,
+   * because that part depends on them.
    */
   readonly returned?: readonly string[];
 }
 
 /**
- * Numbers select numeric keys by size, texts select in the orders of `selectRows`, and null is no
- * bound.
+ * A bound of a scan. A number compares numeric keys by size, a text compares keys as texts (see
+ * `selectRows`), and null is no bound.
  */
 type Bound = string | number | null;
 
@@ -82,15 +86,16 @@ const isBound = (bound: Json): bound is Bound =>
   bound === null || typeof bound === "string" || typeof bound === "number";
 
 /**
- * A key in the form in which it is compared. A key that is no number is neither below nor above a
- * number.
+ * Converts a key to the form in which it is compared: `String` or `Number`. A key that is no number
+ * becomes NaN, which is neither below nor above any number.
  */
 type Order = (key: string) => string | number;
 
 /**
- * Most stores sort texts by code points, which is the order of their bytes in UTF-8. Those in Java
- * or JavaScript may sort by UTF-16 code units. A scan must have returned the keys that it selects
- * in each of these orders that its rows fit.
+ * Returns what a scan selects, given the rows that it returned. Most stores sort texts by code
+ * points, which is the order of their bytes in UTF-8. Stores in Java or JavaScript may sort by
+ * UTF-16 code units. Of these two orders, only those that fit the returned rows are considered, and
+ * a key counts as selected if all of them select it.
  */
 function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
   const keys = rows.map(([key]) => key);
@@ -123,7 +128,8 @@ function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
 
 /**
  * Moves the surrogates (D800 to DFFF) above all other code units, so that `<` compares texts by
- * their code points.
+ * their code points. The surrogates go up by 0x2000 to F800..FFFF, and the units E000..FFFF go down
+ * by 0x800 into the gap.
  */
 const toCodePointOrder = (text: string): string =>
   text.replace(/[\ud800-\uffff]/g, (unit) => {
@@ -147,8 +153,8 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
     (low === null || (isReversed ? order(key) > low : order(key) >= low)) &&
     (high === null || order(key) < high);
 
-  // A scan that has not reached its limit shows its whole range. A limit of 0 means no limit to
-  // some stores.
+  // A scan is full if it has reached its limit. Otherwise it shows its whole range. To some stores
+  // a limit of 0 means no limit, so such a scan is full only if it returned nothing.
   const isFull = limit !== null && (limit === 0 ? keys.length === 0 : keys.length >= limit);
   if (!isFull && !isReversed) return Object.assign(isInside, { bounds });
   if (isFull && keys.length > limit) return Object.assign(() => false, { bounds, returned: keys });
@@ -158,14 +164,18 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
     low === null && high === null && !keys.map(Number).some(Number.isNaN)
       ? [String, Number]
       : [order];
+
   // A full scan says nothing about the keys beyond its last row, in any order that it may have
-  // used.
-  const stops = (isFull && keys.length > 0 ? orders : []).map((one: Order) => {
-    const sorted = keys.map(one).sort((a, b) => (a < b ? -1 : 1));
-    const mayDescend = isDescending ?? (keys.length > 1 && one(keys[0]!) > one(keys.at(-1)!));
+  // used. There is one test for each such order.
+  const beyondTests = (isFull && keys.length > 0 ? orders : []).map((convert: Order) => {
+    const sorted = keys.map(convert).sort((a, b) => (a < b ? -1 : 1));
+    const lowest = sorted[0]!;
+    const highest = sorted.at(-1)!;
+    const mayAscend = isDescending !== true;
+    const mayDescend =
+      isDescending ?? (keys.length > 1 && convert(keys[0]!) > convert(keys.at(-1)!));
     return (key: string): boolean =>
-      (mayDescend && !(one(key) > sorted[0]!)) ||
-      (isDescending !== true && !(one(key) < sorted.at(-1)!));
+      (mayDescend && !(convert(key) > lowest)) || (mayAscend && !(convert(key) < highest));
   });
 
   // Reversed numbers may be a start and a count, which would explain a single row at the start.
@@ -178,7 +188,7 @@ function selectKeys(scan: Scan, keys: readonly string[]): Predicate {
   const selects = (key: string): boolean =>
     returned.has(key)
       ? isInside(key) || (isReversed && bounds.includes(order(key)))
-      : showsRange && isInside(key) && !stops.some((isBeyond) => isBeyond(key));
+      : showsRange && isInside(key) && !beyondTests.some((isBeyond) => isBeyond(key));
   return Object.assign(selects, { bounds, returned: keys });
 }
 
@@ -197,11 +207,11 @@ export function indexRows<Item extends { readonly name: string }>(
   return ({ bounds: [low, high] = [null, null] }) => {
     const isNumeric = typeof (low ?? high) === "number";
     const sorted = isNumeric ? bySize : byText;
-    const at = (i: number): string | number =>
+    const keyAt = (i: number): string | number =>
       isNumeric ? Number(sorted[i]!.name) : sorted[i]!.name;
     return sorted.slice(
-      countWhile(sorted.length, (i) => low !== null && at(i) < low),
-      countWhile(sorted.length, (i) => high === null || at(i) <= high),
+      countWhile(sorted.length, (i) => low !== null && keyAt(i) < low),
+      countWhile(sorted.length, (i) => high === null || keyAt(i) <= high),
     );
   };
 }
@@ -210,16 +220,17 @@ function parseCondition(condition: Json): Predicate | null {
   if (condition === true || condition === "true") return () => true;
   if (!isArray(condition)) return null;
 
-  const [test, a = null, b] = condition;
+  const [test, operand = null, remainder] = condition;
   if (test === "=" && condition.length === 2) {
-    return (_, value) => canonical(value) === canonical(a);
+    return (_, value) => canonical(value) === canonical(operand);
   }
 
-  if (typeof a !== "number" || condition.length !== (test === "mod" ? 3 : 2)) return null;
-  if (test === "<") return (_, value) => typeof value === "number" && value < a;
-  if (test === ">") return (_, value) => typeof value === "number" && value > a;
-  return test === "mod" && a > 0
-    ? (_, value) => typeof value === "number" && ((value % a) + a) % a === b
+  if (typeof operand !== "number" || condition.length !== (test === "mod" ? 3 : 2)) return null;
+  if (test === "<") return (_, value) => typeof value === "number" && value < operand;
+  if (test === ">") return (_, value) => typeof value === "number" && value > operand;
+  return test === "mod" && operand > 0
+    ? (_, value) =>
+        typeof value === "number" && ((value % operand) + operand) % operand === remainder
     : null;
 }
 
@@ -279,8 +290,11 @@ export function findPredicateProblem(name: string, argument: Json, answer: Json)
     );
   }
 
-  if ((low === null) === (high === null) || rows.length === 0) return null;
-  // With only one bound, the argument does not show whether the bounds are reversed.
+  // With only one bound, the argument does not show whether the bounds are reversed. Rows that all
+  // lie on the wrong side of that bound suggest that they are.
+  const hasOneBound = (low === null) !== (high === null);
+  if (!hasOneBound || rows.length === 0) return null;
+
   const isInside = selectRows({ ...scan, limit: null }, rows);
   const isOpposite = rows.every(([key, value]) => !isInside(key, value) || key === nameKey(low));
   return isOpposite && rows.some(([key]) => key !== nameKey(low))

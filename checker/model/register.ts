@@ -33,11 +33,14 @@ function step(state: Json, op: Operation): Json | typeof INCONSISTENT {
   if (op.f === "write") return op.value;
   if (op.f === "delete") return state === null ? state : INCONSISTENT;
 
-  // A read or a cas needs the register to hold a value, and a refused cas needs it not to.
+  // A read or a cas needs the register to hold a certain value. A refused cas needs it to hold any
+  // other value.
   const pair = op.f === "cas" ? casPair(op) : null;
   const needed = pair === null ? op.result : pair[0];
-  if (isSameValue(state, needed) === isRefused(op)) return INCONSISTENT;
-  return pair === null || isRefused(op) ? state : pair[1];
+  const holdsNeeded = isSameValue(state, needed);
+  if (isRefused(op)) return holdsNeeded ? INCONSISTENT : state;
+  if (!holdsNeeded) return INCONSISTENT;
+  return pair === null ? state : pair[1];
 }
 
 function effect(op: Operation): OperationEffect {

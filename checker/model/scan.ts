@@ -21,7 +21,7 @@ import {
 } from "./predicate.js";
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";
 
-/** The value of each key, by its number; null if it is missing. */
+/** The value of each key, or null if it is missing. A key's number is its place in sorted order. */
 type State = readonly Json[];
 
 export const isScan = ({ f }: Operation): boolean => f === "scan";
@@ -50,7 +50,8 @@ function indexKeys(names: Iterable<string>): (scan: Operation) => readonly strin
 }
 
 /**
- * `Model.partition`: scans and all keys in their ranges are one part, and each other key is one.
+ * Implements `Model.partition`. The scans and all keys in their ranges form one part, whose name is
+ * null. Every other key is a part of its own.
  */
 export function partitionByScans(
   operations: readonly Operation[],
@@ -58,27 +59,27 @@ export function partitionByScans(
   const scans = operations.filter(isScan);
   if (scans.length === 0) return ({ key }) => key;
 
-  const free = new Set(operations.flatMap(({ key }) => key ?? []));
-  const listKeys = indexKeys(free);
+  const unscanned = new Set(operations.flatMap(({ key }) => key ?? []));
+  const listKeys = indexKeys(unscanned);
   for (const scan of scans) {
-    for (const key of free.size === 0 ? [] : listKeys(scan)) free.delete(key);
+    for (const key of unscanned.size === 0 ? [] : listKeys(scan)) unscanned.delete(key);
   }
-  return (op) => (!isScan(op) && free.has(op.key!) ? op.key : null);
+  return (op) => (!isScan(op) && unscanned.has(op.key!) ? op.key : null);
 }
 
 const listElements = (op: Operation): readonly string[] =>
   isScan(op) ? rowsOf(op).map(([key]) => key) : [op.key!];
 
 /**
- * The operations of each key, in which a scan is a get of each key that it selects or returned.
- * `rows` are the keys that have an initial value.
+ * Returns the operations of each key. A scan appears as a get of each key that it selects.
+ * `initialKeys` are the keys that have an initial value.
  */
 export function projectToKeys(
   operations: readonly Operation[],
-  rows: readonly string[],
+  initialKeys: readonly string[],
 ): ReadonlyMap<string | null, readonly Operation[]> {
   const named = operations.filter((op) => isScan(op) || op.key !== null);
-  const listKeys = indexKeys(new Set([...rows, ...named.flatMap(listElements)]));
+  const listKeys = indexKeys(new Set([...initialKeys, ...named.flatMap(listElements)]));
 
   const byKey = new Map<string | null, Operation[]>();
   for (const op of operations) {
@@ -98,14 +99,14 @@ export function projectToKeys(
 
 /**
  * The model of all keys that scans tie together. `modelOf` returns the model of one key, with its
- * initial value. `rows` are the keys that have an initial value, even if no operation names them.
+ * initial value. `initialKeys` have an initial value, even if no operation names them.
  */
 export function createScannedKv(
   operations: readonly Operation[],
   modelOf: (key: string) => Model,
-  rows: readonly string[],
+  initialKeys: readonly string[],
 ): Model<State> {
-  const keys = [...new Set([...rows, ...operations.flatMap(listElements)])].sort();
+  const keys = [...new Set([...initialKeys, ...operations.flatMap(listElements)])].sort();
   const numbers = new Map(keys.map((key, number) => [key, number]));
   const listKeys = indexKeys(keys);
   const kv = modelOf("");
@@ -123,9 +124,8 @@ export function createScannedKv(
       number: numbers.get(key)!,
       value: returned.get(key) ?? null,
     }));
-    return required.filter(({ value }) => value !== null).length === rowsOf(scan).length
-      ? required
-      : null;
+    const selectedRows = required.filter(({ value }) => value !== null).length;
+    return selectedRows === rowsOf(scan).length ? required : null;
   });
 
   const restrict = (op: Operation, kept: ReadonlySet<string>): Operation | null => {
@@ -154,19 +154,19 @@ export function createScannedKv(
 
   // A write of unknown outcome explains nothing if nobody returned its value, and no other update
   // can have built on it.
-  const dropUnseenWrites = (some: readonly Operation[]): readonly Operation[] => {
-    const uncertain = some.filter((op) => op.type !== "ok" && kv.effect(op) === "blind");
-    if (uncertain.length === 0) return some;
+  const dropUnseenWrites = (part: readonly Operation[]): readonly Operation[] => {
+    const uncertain = part.filter((op) => op.type !== "ok" && kv.effect(op) === "blind");
+    if (uncertain.length === 0) return part;
 
     const isUpdate = (op: Operation): boolean =>
       !isScan(op) && kv.effect(op) !== "blind" && answerOf(op.f) !== "value";
-    const updated = new Set(some.filter(isUpdate).map(({ key }) => key));
+    const updated = new Set(part.filter(isUpdate).map(({ key }) => key));
 
     // A get returns the empty text for a missing key.
     const nameRow = (key: string | null, value: Json): string =>
       canonical([key, value === "" ? null : value]);
     const seen = new Set<string>();
-    for (const op of some) {
+    for (const op of part) {
       if (isScan(op)) {
         for (const { number, value } of listRequired(op) ?? []) {
           seen.add(nameRow(keys[number]!, value));
@@ -179,7 +179,7 @@ export function createScannedKv(
     const isSeen = ({ f, key, value }: Operation): boolean =>
       updated.has(key) || seen.has(nameRow(key, f === "delete" ? null : value));
     const unseen = new Set(uncertain.filter((op) => !isSeen(op)));
-    return some.filter((op) => !unseen.has(op));
+    return part.filter((op) => !unseen.has(op));
   };
 
   return markBuiltIn({
@@ -206,10 +206,11 @@ export function createScannedKv(
       ),
     effect: (op) => (kv.effect(op) === "read" ? "read" : "update"),
     replacesKey: (op) => kv.effect(op) === "blind",
-    prepare: (some) => ({ operations: dropUnseenWrites(some) }),
+    prepare: (part) => ({ operations: dropUnseenWrites(part) }),
     identity: (op) =>
       isScan(op) ? `${op.invoked}` : `${JSON.stringify(op.key)} ${operationIdentity(op)}`,
-    // Without its operations, a key would keep its initial value, which scans would have to return.
+    // A counterexample can leave out keys only if all begin empty. Without its operations, a key
+    // would otherwise keep its initial value, which the scans would have to return.
     ...(init.every((value) => value === null) ? { elements: listElements, restrict } : {}),
     problem: () => null,
   });
@@ -217,10 +218,12 @@ export function createScannedKv(
 
 /** The same scan with only the rows of the keys in `kept`. */
 export function restrictScan(scan: Operation, kept: ReadonlySet<string>): Operation {
-  const left = rowsOf(scan).filter(([key]) => kept.has(key));
-  return left.length === rowsOf(scan).length
+  const keptRows = rowsOf(scan).filter(([key]) => kept.has(key));
+  return keptRows.length === rowsOf(scan).length
     ? scan
-    : copyOperation(scan, { result: isArray(scan.result) ? left : Object.fromEntries(left) });
+    : copyOperation(scan, {
+        result: isArray(scan.result) ? keptRows : Object.fromEntries(keptRows),
+      });
 }
 
 /**
@@ -237,7 +240,8 @@ export function findScanPattern(operations: readonly Operation[]): string | null
   const lastChanges = new Map(changes.map((op) => [op.key!, op]));
   for (const [key, { f, value }] of lastChanges) {
     const isDeleted = f === "delete" || value === null;
-    if (rangeOf(scan)(key, true) && returned.has(key) === isDeleted) {
+    const missesChange = returned.has(key) === isDeleted;
+    if (rangeOf(scan)(key, true) && missesChange) {
       return isDeleted ? "deleted row" : "phantom";
     }
   }

@@ -41,6 +41,8 @@ export const setModel: Model<State> = {
     const had = state.includes(element);
     const changed = op.f === "add" ? !had : had;
 
+    // `contains` answers whether the element was there, which is also whether `remove` changes the
+    // set.
     if (op.type === "ok" && typeof op.result === "boolean" && op.result !== changed) {
       return INCONSISTENT;
     }

@@ -89,7 +89,10 @@ const WORKLOAD_OPERATIONS: Signatures = {
   watch: { argument: "other", answer: "other", writes: false },
 };
 
-/** The signature of each name. Where its declarations differ, only what all promise is left. */
+/**
+ * The signature of each name across all models and workloads. Where the declarations of a name
+ * differ, it has only what they have in common.
+ */
 const COMMON = new Map<string, Signature>();
 for (const signatures of [...Object.values<Signatures>(MODEL_OPERATIONS), WORKLOAD_OPERATIONS]) {
   for (const [f, one] of Object.entries(signatures)) {
@@ -103,8 +106,8 @@ for (const signatures of [...Object.values<Signatures>(MODEL_OPERATIONS), WORKLO
 }
 
 /**
- * What an operation is, as far as its name says that before the model is known; null if nothing
- * declares the name.
+ * What the name of an operation says about it before the model is known. Returns null if no model
+ * or workload declares the name.
  */
 export const signatureOf = (f: string): Signature | null => COMMON.get(f) ?? null;
 

@@ -13,7 +13,10 @@ const DEPTH_MAX = 24;
 export const isPrimitive = (value: unknown): boolean =>
   value === null || (typeof value !== "object" && typeof value !== "function");
 
-/** Whether two states have the same structure. `path` has the objects that contain `a`. */
+/**
+ * Whether two states have the same structure. `path` has the objects that enclose `a`, so that
+ * cycles are noticed.
+ */
 export function isSameState(a: unknown, b: unknown, path: object[] = []): boolean {
   if (Object.is(a, b)) return true;
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
@@ -37,17 +40,19 @@ export function isSameState(a: unknown, b: unknown, path: object[] = []): boolea
 }
 
 /**
- * A 32-bit hash of everything that is visible in a state. `size` is increased by its size, in units
- * of 4 bytes.
+ * A 32-bit hash of everything that is visible in a state. The estimated memory of the state is
+ * added to `size`, in units of 4 bytes.
  */
 export function hashState(state: unknown, size = { units: 0 }, path: object[] = []): number {
   if (typeof state === "number") return (state | 0) === state ? state | 0 : hashText(`${state}`);
   if (typeof state === "string") return hashText(state);
   if (typeof state === "bigint") return hashText(`${state}`);
+  // The two constants are arbitrary. False, null, undefined, functions and symbols share one.
   if (typeof state !== "object" || state === null) return state === true ? 0x51ed270b : 0x2f0b4c47;
   if (!canEnter(state, path)) return 0;
 
   const content = listContent(state);
+  // This estimates an object's header and its entries.
   size.units += 8 + (Array.isArray(state) ? 2 : 4) * content.length;
 
   path.push(state);

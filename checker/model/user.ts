@@ -153,8 +153,9 @@ export function defineModel(
 }
 
 /**
- * Whether a step returned true, false or undefined, although neither the states nor the operation
- * have such a value.
+ * Whether a step seems to have answered "is this legal?" instead of returning a state. That is the
+ * case if it returned true, false or undefined, although the current and the initial state have
+ * another type, and the operation has no such value.
  */
 const isMeantAsAnswer = (after: unknown, state: unknown, init: unknown, op: Operation): boolean =>
   (typeof after === "boolean" || after === undefined) &&
