@@ -7,10 +7,9 @@ export interface StaleRead {
   /** Time of the read's invocation, in ns since the start of the run. */
   readonly time: number;
   readonly node: string | null;
-  /**
-   * Lower bounds: how long before the read the value was overwritten, and by how many newer writes.
-   */
+  /** A lower bound on how long before the read its value had been overwritten. */
   readonly staleForMs: number;
+  /** A lower bound on the number of newer writes that the read missed. */
   readonly versionsBehind: number;
   /** Event index of the invocation of the newer write that was acknowledged first. */
   readonly overwrittenBy: number;
@@ -34,8 +33,9 @@ export interface StalenessDetails {
    * are not stale.
    */
   readonly inversions: number;
-  /** stale / reads, 0..1, with its 95 % Wilson interval; null if there were no reads. */
+  /** The share of stale reads, 0..1, or null if there were no reads. */
   readonly share: number | null;
+  /** The 95 % Wilson interval of `share`. */
   readonly interval: readonly [number, number] | null;
   /**
    * Reads that were not checked because operations other than read, write and cas changed their

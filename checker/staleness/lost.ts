@@ -4,8 +4,12 @@ import { endOf, type Operation } from "../history/operation.js";
 import { INITIAL_ID, type Register } from "../history/registers.js";
 import { countBelow } from "../base/lists.js";
 
+/** An event index before all events. */
+const BEFORE_HISTORY = -1;
+
 /**
- * Finds acknowledged writes that disappeared, in order of invocation. Here the write of 2 has:
+ * Finds acknowledged writes that disappeared, in order of invocation. Here the write of 2 has
+ * disappeared:
  *
  *     0: |-w1-| |-w2-|        |-w3-|
  *     1:               |-r1-|        |-r3-|
@@ -26,9 +30,10 @@ export function findDisappearedWrites({
   siblings,
 }: Register): Operation[] {
   // For each value: the last event at which one of its writes may have taken effect.
-  const lastWritten = new Map<number, number>([[INITIAL_ID, -1]]);
+  const lastWritten = new Map<number, number>([[INITIAL_ID, BEFORE_HISTORY]]);
   for (const [i, op] of writes.entries()) {
-    lastWritten.set(written[i]!, Math.max(lastWritten.get(written[i]!) ?? -1, endOf(op)));
+    const previous = lastWritten.get(written[i]!) ?? BEFORE_HISTORY;
+    lastWritten.set(written[i]!, Math.max(previous, endOf(op)));
   }
 
   // Going backwards, find for each read the oldest value that it or a later read returned.
@@ -38,7 +43,7 @@ export function findDisappearedWrites({
   for (let i = reads.length - 1; i >= 0; i--) {
     const values = [returned[i]!, ...(siblings.get(i) ?? [])];
     for (const value of values) {
-      lastRead.set(value, Math.max(lastRead.get(value) ?? -1, endOf(reads[i]!)));
+      lastRead.set(value, Math.max(lastRead.get(value) ?? BEFORE_HISTORY, endOf(reads[i]!)));
     }
 
     // A phantom value gives no evidence about overwritten writes.
@@ -53,7 +58,7 @@ export function findDisappearedWrites({
     if (op.type !== "ok") return false;
 
     // Did a read that began after the write was last seen return a value from before the write?
-    const lastSeen = Math.max(endOf(op), lastRead.get(written[i]!) ?? -1);
+    const lastSeen = Math.max(endOf(op), lastRead.get(written[i]!) ?? BEFORE_HISTORY);
     const firstLaterRead = countBelow(invocations, lastSeen);
     return oldestSince[firstLaterRead]! < op.invoked;
   });

@@ -31,13 +31,13 @@ export interface Miss {
   /** The write that they missed. */
   readonly write: Operation;
   /**
-   * The operation that shows that the value of the read had been written before `write`; null: it
-   * is the initial value.
+   * The operation that shows that the value of the read had been written before `write`. Null if
+   * the read returned the initial value.
    */
   readonly source: Operation | null;
   /**
-   * By node: the invocation of its last read before `read` that was up to date, if that began after
-   * the write.
+   * For each node, the invocation of its last up-to-date read before `read`. A node is listed only
+   * if that read began after `write` had completed.
    */
   readonly lastRight: ReadonlyMap<string | null, number>;
   /**
@@ -68,13 +68,14 @@ function findMissesOf(register: Register): readonly Miss[] {
   if (missed.every((position) => position === FRESH)) return [];
 
   const { reads, writes } = register;
-  const writtenBy = findLatestSources(register);
+  const sourceEnd = findLatestSources(register);
 
-  // Group the stale reads by write and node. `fresh` has each node's latest up-to-date read.
+  // Group the stale reads by write and node. `freshByNode` has the position of each node's latest
+  // up-to-date read.
   const misses = new Map<string, Miss & { readonly at: number }>();
-  const fresh = new Map<string | null, number>();
+  const freshByNode = new Map<string | null, number>();
   for (const [at, read] of reads.entries()) {
-    if (overwriter[at] === FRESH) fresh.set(findAnsweringNode(read), at);
+    if (overwriter[at] === FRESH) freshByNode.set(findAnsweringNode(read), at);
     if (missed[at] === FRESH) continue;
 
     const write = writes[missed[at]!]!;
@@ -86,7 +87,7 @@ function findMissesOf(register: Register): readonly Miss[] {
       write,
       source: inPlaceBy[at] === NOBODY ? null : register.operation(inPlaceBy[at]!),
       lastRight: new Map(
-        [...fresh].flatMap(([node, i]) =>
+        [...freshByNode].flatMap(([node, i]) =>
           reads[i]!.invoked > endOf(write) ? [[node, reads[i]!.invoked]] : [],
         ),
       ),
@@ -99,33 +100,38 @@ function findMissesOf(register: Register): readonly Miss[] {
   // Go backwards in the same way, to find the next read that was up to date after each miss.
   const byPosition = new Map([...misses.values()].map(({ at, ...miss }) => [at, miss]));
   const found: Miss[] = [];
-  fresh.clear();
-  let next = -1;
+  freshByNode.clear();
+  let nextFresh: number | undefined;
   for (let at = reads.length - 1; at >= 0; at--) {
     if (overwriter[at] === FRESH) {
-      next = at;
-      fresh.set(findAnsweringNode(reads[at]!), at);
+      nextFresh = at;
+      freshByNode.set(findAnsweringNode(reads[at]!), at);
     }
     const miss = byPosition.get(at);
     if (miss === undefined) continue;
 
-    const showsOldWrite = (position = -1): boolean =>
-      position >= 0 && writtenBy[position]! < miss.read.invoked;
-    const here = fresh.get(findAnsweringNode(miss.read));
+    // An up-to-date read shows that the missed write was kept only if its value had been written
+    // before the miss. Otherwise a newer write may have come first.
+    const showsOldWrite = (position: number | undefined): boolean =>
+      position !== undefined && sourceEnd[position]! < miss.read.invoked;
+    const nextFreshAtNode = freshByNode.get(findAnsweringNode(miss.read));
     let fate: "missing" | "kept" | "overwritten" = "overwritten";
-    if (next < 0) fate = "missing";
-    else if (showsOldWrite(next)) fate = "kept";
+    if (nextFresh === undefined) fate = "missing";
+    else if (showsOldWrite(nextFresh)) fate = "kept";
 
     found.push({
       ...miss,
-      caughtUp: showsOldWrite(here) ? reads[here!]!.invoked : null,
+      caughtUp: showsOldWrite(nextFreshAtNode) ? reads[nextFreshAtNode!]!.invoked : null,
       fate,
     });
   }
   return found;
 }
 
-/** For each read: the last event at which a write that it can have seen took effect. */
+/**
+ * For each read, the latest completion of the writes that it can have seen, or -1 if there are
+ * none. Goes through the reads in order of completion, and adds the writes that had begun by then.
+ */
 function findLatestSources({
   readSpans,
   writeSpans,
@@ -133,18 +139,21 @@ function findLatestSources({
   written,
   valueCount,
 }: Register): Float64Array {
-  const ends = new Float64Array(valueCount).fill(-1);
+  const latestEndByValue = new Float64Array(valueCount).fill(-1);
   const latest = new Float64Array(returned.length);
   const byEnd = Uint32Array.from(returned.keys()).sort(
     (a, b) => readSpans.end[a]! - readSpans.end[b]!,
   );
 
-  let next = 0;
+  let write = 0;
   for (const at of byEnd) {
-    for (; next < written.length && writeSpans.start[next]! < readSpans.end[at]!; next++) {
-      ends[written[next]!] = Math.max(ends[written[next]!]!, writeSpans.end[next]!);
+    for (; write < written.length && writeSpans.start[write]! < readSpans.end[at]!; write++) {
+      latestEndByValue[written[write]!] = Math.max(
+        latestEndByValue[written[write]!]!,
+        writeSpans.end[write]!,
+      );
     }
-    latest[at] = ends[returned[at]!]!;
+    latest[at] = latestEndByValue[returned[at]!]!;
   }
   return latest;
 }

@@ -24,6 +24,14 @@ export const FRESH = -1;
 export const UNWRITTEN = -2;
 /** In `provenBy` and `inPlaceBy`: no operation. */
 export const NOBODY = -1;
+/** No entry of `Candidates`, or no position of a write. */
+const NOT_FOUND = -1;
+/**
+ * The position of the write of the initial value, which is not among the writes of the register.
+ */
+const INITIAL_WRITE = -1;
+/** An event index before all events. */
+const BEFORE_HISTORY = -1;
 
 /** One entry per read (`register.reads`) or per write (`register.writes`). */
 export interface ReadBounds {
@@ -72,9 +80,9 @@ export const computeReadBounds = memoize((register: Register) =>
 /** Computes the bounds of every read of the register. */
 export const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBounds => {
   const { readSpans, writeSpans, returned, siblings } = register;
-  const found = candidatesByValue(register);
-  if (readsProve) attributeReads(register, found);
-  rankCandidates(found);
+  const byValue = candidatesByValue(register);
+  if (readsProve) attributeReads(register, byValue);
+  rankCandidates(byValue);
 
   const count = readSpans.rows.length;
   const overwriter = new Int32Array(count).fill(FRESH);
@@ -82,42 +90,43 @@ export const computeBounds = (register: Register, { readsProve }: BoundOptions):
   const candidates = new Int32Array(count);
   const inPlaceBy = new Int32Array(count).fill(NOBODY);
 
-  const { provenBy, provenAt } = collectProofs(writeSpans.rows.length, found);
+  const { provenBy, provenAt } = collectProofs(writeSpans.rows.length, byValue);
   const earliest = earliestInPlaceFrom(provenAt);
   const earliestAcknowledged = earliestInPlaceFrom(writeSpans.end);
-  // Position of the first write invoked after F, for the stale reads.
-  const after = new Int32Array(count);
+  // For each read with an overwriter, the position of the first write that was invoked after F.
+  const firstAfterF = new Int32Array(count);
 
   for (let i = 0; i < count; i++) {
     // Find the newest write that the read may have read from. Its `at` is the event F.
     const completed = readSpans.end[i]!;
-    let source = freshestCandidate(found, returned[i]!, completed);
-    candidates[i] = countInvokedBefore(found, returned[i]!, completed);
+    let source = freshestCandidate(byValue, returned[i]!, completed);
+    candidates[i] = countInvokedBefore(byValue, returned[i]!, completed);
     for (const id of siblings.get(i) ?? []) {
-      candidates[i]! += countInvokedBefore(found, id, completed);
-      const other = freshestCandidate(found, id, completed);
-      if (source < 0 || (other >= 0 && found.at[other]! > found.at[source]!)) source = other;
+      candidates[i]! += countInvokedBefore(byValue, id, completed);
+      const other = freshestCandidate(byValue, id, completed);
+      if (other === NOT_FOUND) continue;
+      if (source === NOT_FOUND || byValue.at[other]! > byValue.at[source]!) source = other;
     }
-    if (source < 0) {
+    if (source === NOT_FOUND) {
       overwriter[i] = UNWRITTEN;
       continue;
     }
 
     // The read has an overwriter if a write that began after F was in place before the read began.
-    const from = countBelow(writeSpans.start, found.at[source]!);
-    const first = from < earliest.length ? earliest[from]! : -1;
-    if (first === -1 || provenAt[first]! >= readSpans.start[i]!) continue;
+    const from = countBelow(writeSpans.start, byValue.at[source]!);
+    const first = from < earliest.length ? earliest[from]! : NOT_FOUND;
+    if (first === NOT_FOUND || provenAt[first]! >= readSpans.start[i]!) continue;
 
     overwriter[i] = first;
     const acknowledged = earliestAcknowledged[from]!;
-    if (acknowledged !== -1 && writeSpans.end[acknowledged]! < readSpans.start[i]!) {
+    if (acknowledged !== NOT_FOUND && writeSpans.end[acknowledged]! < readSpans.start[i]!) {
       missed[i] = acknowledged;
     }
-    after[i] = from;
-    inPlaceBy[i] = found.by[source]!;
+    firstAfterF[i] = from;
+    inPlaceBy[i] = byValue.by[source]!;
   }
 
-  const versionsBehind = countOverwriters(register, { overwriter, after, provenAt });
+  const versionsBehind = countOverwriters(register, { overwriter, firstAfterF, provenAt });
   return { overwriter, missed, versionsBehind, candidates, provenBy, provenAt, inPlaceBy };
 };
 
@@ -128,15 +137,13 @@ export const computeBounds = (register: Register, { readsProve }: BoundOptions):
  */
 interface Candidates {
   readonly first: Int32Array;
-  /** Position in `register.writes`; -1: the initial value. */
+  /** The position of the write in `register.writes`, or INITIAL_WRITE. */
   readonly position: Int32Array;
-  /** Index of the invocation; -1: the initial value. */
+  /** The event index of its invocation. The initial value has BEFORE_HISTORY. */
   readonly invoked: Float64Array;
-  /**
-   * Event index by which the write certainly took effect (-1: from the start), and the row that
-   * completed then.
-   */
+  /** The event index by which the write had certainly taken effect. */
   readonly at: Float64Array;
+  /** The row of the operation that completed at that event, or NOBODY. */
   readonly by: Int32Array;
   /** Among this and the earlier entries of the same value: the one with the largest `at`. */
   readonly latest: Int32Array;
@@ -158,13 +165,14 @@ const candidatesByValue = ({ valueCount, writeSpans, written }: Register): Candi
   const at = new Float64Array(count);
   const by = new Int32Array(count);
 
-  // The position -1 is the initial value.
-  for (let i = -1; i < rows.length; i++) {
-    const entry = next[i === -1 ? INITIAL_ID : written[i]!]!++;
+  // Put each write into the next free entry of its value, beginning with the initial one.
+  for (let i = INITIAL_WRITE; i < rows.length; i++) {
+    const isInitial = i === INITIAL_WRITE;
+    const entry = next[isInitial ? INITIAL_ID : written[i]!]!++;
     position[entry] = i;
-    invoked[entry] = i === -1 ? -1 : start[i]!;
-    at[entry] = i === -1 ? -1 : end[i]!;
-    by[entry] = i === -1 ? NOBODY : rows[i]!;
+    invoked[entry] = isInitial ? BEFORE_HISTORY : start[i]!;
+    at[entry] = isInitial ? BEFORE_HISTORY : end[i]!;
+    by[entry] = isInitial ? NOBODY : rows[i]!;
   }
   return { first, position, invoked, at, by, latest: new Int32Array(count) };
 };
@@ -176,27 +184,27 @@ const countInvokedBefore = ({ first, invoked }: Candidates, id: number, index: n
 };
 
 /**
- * Of the writes of a value that were invoked before `index`, the entry that took effect last; -1:
- * there are none.
+ * Of the writes of a value that were invoked before `index`, the entry that took effect last, or
+ * NOT_FOUND if there are none.
  */
-const freshestCandidate = (found: Candidates, id: number, index: number): number => {
-  const some = countInvokedBefore(found, id, index);
-  return some === 0 ? -1 : found.latest[found.first[id]! + some - 1]!;
+const freshestCandidate = (byValue: Candidates, id: number, index: number): number => {
+  const invoked = countInvokedBefore(byValue, id, index);
+  return invoked === 0 ? NOT_FOUND : byValue.latest[byValue.first[id]! + invoked - 1]!;
 };
 
 /**
  * A read that completed before the second write of its value was invoked must have read from the
- * first.
+ * first. So that write had taken effect when the read completed, which may lower its `at`.
  */
-const attributeReads = ({ siblings, readSpans, returned }: Register, found: Candidates): void => {
+const attributeReads = ({ siblings, readSpans, returned }: Register, byValue: Candidates): void => {
   const { rows, end } = readSpans;
   for (let i = 0; i < rows.length; i++) {
     if (siblings.size > 0 && siblings.has(i)) continue;
     const id = returned[i]!;
-    const entry = found.first[id]!;
-    if (end[i]! >= found.at[entry]! || countInvokedBefore(found, id, end[i]!) !== 1) continue;
-    found.at[entry] = end[i]!;
-    found.by[entry] = rows[i]!;
+    const entry = byValue.first[id]!;
+    if (end[i]! >= byValue.at[entry]! || countInvokedBefore(byValue, id, end[i]!) !== 1) continue;
+    byValue.at[entry] = end[i]!;
+    byValue.by[entry] = rows[i]!;
   }
 };
 
@@ -219,7 +227,7 @@ const collectProofs = (
   const provenAt = new Float64Array(writes).fill(Number.POSITIVE_INFINITY);
   for (let entry = 0; entry < position.length; entry++) {
     const write = position[entry]!;
-    if (write < 0 || at[entry] === Number.POSITIVE_INFINITY) continue;
+    if (write === INITIAL_WRITE || at[entry] === Number.POSITIVE_INFINITY) continue;
     provenBy[write] = by[entry]!;
     provenAt[write] = at[entry]!;
   }
@@ -227,12 +235,12 @@ const collectProofs = (
 };
 
 /**
- * `earliest[i]`: among the writes from position i on, the one that was proven first; -1 if none is
- * proven.
+ * For each position, the write that was proven first among those from that position on, or
+ * NOT_FOUND if none of them is proven.
  */
 const earliestInPlaceFrom = (provenAt: Float64Array): Int32Array => {
   const earliest = new Int32Array(provenAt.length);
-  let best = -1;
+  let best = NOT_FOUND;
   let bestAt = Number.POSITIVE_INFINITY;
   for (let i = provenAt.length - 1; i >= 0; i--) {
     if (provenAt[i]! < bestAt) {
@@ -245,17 +253,18 @@ const earliestInPlaceFrom = (provenAt: Float64Array): Int32Array => {
 };
 
 /**
- * For every stale read: the number of writes at or after position `after` that were proven before
- * it was invoked. Writes enter a Fenwick tree in the order of their proofs, and reads query it in
- * the order of their invocations.
+ * For every read with an overwriter, counts the writes from its position in `firstAfterF` on that
+ * were proven before the read was invoked. Writes enter a Fenwick tree in the order of their
+ * proofs, and reads query it in the order of their invocations. The tree counts the entered writes
+ * below a position, and the others are the overwriters.
  */
 const countOverwriters = (
   { readSpans }: Register,
   {
     overwriter,
-    after,
+    firstAfterF,
     provenAt,
-  }: Pick<ReadBounds, "overwriter" | "provenAt"> & { readonly after: Int32Array },
+  }: Pick<ReadBounds, "overwriter" | "provenAt"> & { readonly firstAfterF: Int32Array },
 ): Int32Array => {
   const versionsBehind = new Int32Array(overwriter.length);
   if (overwriter.every((position) => position < 0)) return versionsBehind;
@@ -276,9 +285,9 @@ const countOverwriters = (
       entered++;
     }
 
-    let before = 0;
-    for (let node = after[i]!; node > 0; node -= node & -node) before += tree[node]!;
-    versionsBehind[i] = entered - before;
+    let enteredBelow = 0;
+    for (let node = firstAfterF[i]!; node > 0; node -= node & -node) enteredBelow += tree[node]!;
+    versionsBehind[i] = entered - enteredBelow;
   }
   return versionsBehind;
 };

@@ -42,7 +42,7 @@ export const checkWeakRegister = (
   kind: WeakRegister,
 ): Verdict<RegularDetails> => {
   const registers = registersOf(history);
-  const bad: Violation[] = [];
+  const violations: Violation[] = [];
   let reads = 0;
   let overlapped = 0;
   let ambiguous = 0;
@@ -55,34 +55,37 @@ export const checkWeakRegister = (
 
     reads += register.reads.length;
     const overlaps = overlapsOf(register);
-    overlapped += overlaps.reduce((count, some) => count + (some ? 1 : 0), 0);
+    overlapped += overlaps.reduce((count, doesOverlap) => count + (doesOverlap ? 1 : 0), 0);
     for (const violation of findViolations(register)) {
-      if (kind === "regular" || !(overlaps[violation.position] ?? false)) bad.push(violation);
+      const isPermitted = kind !== "regular" && (overlaps[violation.position] ?? false);
+      if (!isPermitted) violations.push(violation);
     }
   }
 
-  bad.sort((a, b) => a.read.invoked - b.read.invoked);
-  const [worst] = bad;
+  violations.sort((a, b) => a.read.invoked - b.read.invoked);
+  const [earliest] = violations;
   return {
     checker: kind,
     status: toValidity({
-      isViolated: worst !== undefined,
+      isViolated: earliest !== undefined,
       isUndecided: reads === 0 || ambiguous > 0,
     }),
     because:
-      worst === undefined
+      earliest === undefined
         ? describeNoViolation(kind, reads, ambiguous)
-        : describeViolation(kind, worst, bad.length),
+        : describeViolation(kind, earliest, violations.length),
     witness:
-      worst === undefined
+      earliest === undefined
         ? []
-        : eventsOf([worst.read, worst.source, worst.overwriter].filter((op) => op !== null)),
+        : eventsOf(
+            [earliest.read, earliest.source, earliest.overwriter].filter((op) => op !== null),
+          ),
     details: {
       reads,
       overlapped,
-      violations: bad.length,
+      violations: violations.length,
       ambiguous,
-      first: bad.slice(0, FIRST_MAX).map(({ read }) => read.invoked),
+      first: violations.slice(0, FIRST_MAX).map(({ read }) => read.invoked),
     },
   };
 };
@@ -123,9 +126,12 @@ const overlapsOf = ({ reads, writes }: Register): boolean[] => {
   const invoked = writes.map((write) => write.invoked);
   const ended = Float64Array.from(writes, endOf).sort();
   return reads.map((read) => {
+    // The overlapping writes are those that began before the read ended, except for those that
+    // ended before it began. A cas is among the writes itself.
     const begun = countBelow(invoked, endOf(read));
     const finished = countBelow(ended, read.invoked);
-    return begun - finished > (read.f === "cas" ? 1 : 0);
+    const ownWrites = read.f === "cas" ? 1 : 0;
+    return begun - finished > ownWrites;
   });
 };
 

@@ -33,11 +33,13 @@ const WORST_MAX = 1000;
  * proof uses the order of events; recorded times only express the gap in milliseconds.
  *
  * A successful cas counts as a read of its first argument and a write of its second. An `info`
- * write may take effect at any time after its invocation, so missing it is not stale. After a read
- * has returned it, that is an inversion. The initial value of a key is null. If a value was written
- * several times, the read is compared with the newest write that it can have seen. Reads of keys
- * that other operations changed are not checked (`ambiguous`). Reads of phantom values are not
- * stale but wrong; without any stale read they make the verdict `unknown`.
+ * write may take effect at any time after its invocation, so missing it is not stale. Missing it
+ * after another read has returned it is called an inversion. The initial value of a key is null. If
+ * a value was written several times, the read is compared with the newest write that it can have
+ * seen.
+ *
+ * Reads of keys that other operations changed are not checked (`ambiguous`). Reads of phantom
+ * values are not stale but wrong; without any stale read they make the verdict `unknown`.
  *
  * The bounds are per-read lower bounds of k and Δ as defined by Golab, Li and Shah, PODC 2011.
  */
@@ -79,7 +81,7 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
 };
 
 /** A stale read, with the operations that prove it. */
-interface Found {
+interface ProvenStaleRead {
   readonly stale: StaleRead;
   readonly read: Operation;
   readonly overwriter: Operation;
@@ -96,17 +98,18 @@ interface Tally {
   several: number;
   inversions: number;
   unwritten: { readonly count: number; readonly first: Operation } | null;
-  readonly found: Found[];
+  readonly found: ProvenStaleRead[];
 }
 
+/** Adds the reads of one register to the tally. */
 const judgeReads = (register: Register, tally: Tally, history: History): void => {
   const isLoad = markLoad(history);
   const { f, names } = columnsOf(history);
   const bounds = computeReadBounds(register);
 
   for (let i = 0; i < bounds.overwriter.length; i++) {
-    const position = bounds.overwriter[i]!;
-    if (position === UNWRITTEN) {
+    const overwriter = bounds.overwriter[i]!;
+    if (overwriter === UNWRITTEN) {
       const first = tally.unwritten?.first ?? register.reads[i]!;
       tally.unwritten = { count: (tally.unwritten?.count ?? 0) + 1, first };
       continue;
@@ -114,28 +117,28 @@ const judgeReads = (register: Register, tally: Tally, history: History): void =>
 
     // The many reads after a trial, when nothing is written, would lower the share of stale ones.
     const row = register.readSpans.rows[i]!;
-    if (position === FRESH && isLoad[row] === 0) continue;
+    if (overwriter === FRESH && isLoad[row] === 0) continue;
 
     tally.reads++;
     if (isLoad[row] === 0) tally.readBacks++;
     else if (names[f[row]!] === "cas") tally.compares++;
     if (bounds.candidates[i]! > 1) tally.several++;
     if (bounds.missed[i] !== FRESH) tally.found.push(describeStaleRead(register, bounds, i));
-    else if (position !== FRESH) tally.inversions++;
+    else if (overwriter !== FRESH) tally.inversions++;
   }
 };
 
-const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): Found => {
+const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): ProvenStaleRead => {
   const read = register.reads[i]!;
   const overwriter = register.writes[bounds.missed[i]!]!;
   const source = bounds.inPlaceBy[i]!;
-  const since = overwriter.completedTime ?? read.invokedTime;
+  const overwrittenNs = overwriter.completedTime ?? read.invokedTime;
   const stale: StaleRead = {
     invoked: read.invoked,
     key: read.key,
     time: read.invokedTime,
     node: findAnsweringNode(read),
-    staleForMs: Math.max(0, (read.invokedTime - since) / 1e6),
+    staleForMs: Math.max(0, (read.invokedTime - overwrittenNs) / 1e6),
     versionsBehind: bounds.versionsBehind[i]!,
     overwrittenBy: overwriter.invoked,
   };
@@ -185,8 +188,8 @@ const describeNoStaleRead = ({ reads, ambiguous, unwritten }: Tally): string => 
       ? "No read succeeded, so there are no stale reads to find."
       : `${formatCount(ambiguous, "read")} could not be checked: operations other than read, write and cas changed their keys.`;
   }
-  const left = ambiguous === 0 ? "" : `; ${ambiguous} more could not be checked`;
-  return `None of ${formatCount(reads, "read")} is proven stale (95 % confidence: at most ${formatPercent(wilsonInterval(0, reads)[1])} of such reads are)${left}.`;
+  const unchecked = ambiguous === 0 ? "" : `; ${ambiguous} more could not be checked`;
+  return `None of ${formatCount(reads, "read")} is proven stale (95 % confidence: at most ${formatPercent(wilsonInterval(0, reads)[1])} of such reads are)${unchecked}.`;
 };
 
 const describeInversions = ({ inversions }: Tally): string =>
@@ -194,7 +197,7 @@ const describeInversions = ({ inversions }: Tally): string =>
     ? ""
     : ` ${formatCount(inversions, "read")} missed only a write in progress that another read had returned (inversions).`;
 
-const describeWorstRead = (worst: Found, { found, reads }: Tally): string => {
+const describeWorstRead = (worst: ProvenStaleRead, { found, reads }: Tally): string => {
   const { read, overwriter, stale } = worst;
   const newer = formatValue(valueWritten(overwriter));
   const overwritten = `client ${clientOf(overwriter)}'s ${overwriter.f} ${overwriter.f === "cas" ? "to" : "of"} ${newer} (#${overwriter.invoked}) had completed`;
