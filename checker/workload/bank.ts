@@ -58,14 +58,14 @@ export const checkBank = (history: History, options: BankOptions): Verdict<BankD
     return { status: "valid", checker, because, witness: [], details };
   }
 
-  const bad = new Set(errors.flatMap(({ proof }) => proof));
+  const wrongReads = new Set(errors.flatMap(({ proof }) => proof));
   const worst = errors.reduce((a, b) => (b.deviation > a.deviation ? b : a));
   const kinds = Object.entries(details.counts).map(([kind, count]) => `${kind} ${count} times`);
   return {
     status: "invalid",
     checker,
-    because: `${bad.size} of ${formatCount(reads.length, "read")} returned impossible balances (${kinds.join(", ")}). ${worst.because}`,
-    witness: collectWitness([...bad]),
+    because: `${wrongReads.size} of ${formatCount(reads.length, "read")} returned impossible balances (${kinds.join(", ")}). ${worst.because}`,
+    witness: collectWitness([...wrongReads]),
     example: listInvocations(worst.proof),
     details,
   };
@@ -89,30 +89,35 @@ const findErrors = (
   // In a list, accounts are numbered from 0.
   const balances = new Map<string, Json>(Object.entries(op.result));
   const unexpected = [...balances.keys()].filter((account) => !accounts.includes(account));
-  const missing = accounts.filter(
+  const withoutNumber = accounts.filter(
     (account) => balances.has(account) && typeof balances.get(account) !== "number",
   );
   const numbers = [...balances.values()].filter((balance) => typeof balance === "number");
-  const total = missing.length > 0 ? null : sumBalances(numbers);
-  const below = accounts.filter((account) => Number(balances.get(account) ?? 0) < 0);
+  const total = withoutNumber.length > 0 ? null : sumBalances(numbers);
+  const overdrawn = accounts.filter((account) => Number(balances.get(account) ?? 0) < 0);
 
   const errors: BankError[] = [];
   if (unexpected.length > 0) {
     errors.push(error("unexpected-account", `unknown accounts ${unexpected.join(", ")}`));
   }
-  if (missing.length > 0) {
-    errors.push(error("missing-balance", `no balance of ${missing.join(", ")}`));
+  if (withoutNumber.length > 0) {
+    errors.push(error("missing-balance", `no balance of ${withoutNumber.join(", ")}`));
   }
   if (total !== null && total !== expected) {
     errors.push(
       error("wrong-total", `a total of ${total}, expected ${expected}`, Math.abs(total - expected)),
     );
   }
-  if (!negative && below.length > 0) {
-    errors.push(error("negative-balance", `a negative balance of ${below.join(", ")}`));
+  if (!negative && overdrawn.length > 0) {
+    errors.push(error("negative-balance", `a negative balance of ${overdrawn.join(", ")}`));
   }
   return errors;
 };
+
+/** A double has 15 reliable digits. Two are given up for the rounding errors of the additions. */
+const SIGNIFICANT_DIGITS = 13;
+/** The largest argument that `toFixed` accepts. */
+const DECIMALS_MAX = 100;
 
 /**
  * Decimal amounts are rounded to the digits that floating point keeps, so that 0.1 + 0.2 is 0.3.
@@ -121,7 +126,10 @@ const findErrors = (
 export const sumBalances = (balances: readonly number[]): number => {
   const sum = balances.reduce((a, b) => a + b, 0);
   if (balances.every(Number.isInteger)) return sum;
-  const digits = Math.ceil(Math.log10(balances.reduce((a, b) => a + Math.abs(b), 0)));
+
+  const magnitude = balances.reduce((a, b) => a + Math.abs(b), 0);
+  const integerDigits = Math.ceil(Math.log10(magnitude));
+  const decimals = Math.min(DECIMALS_MAX, Math.max(0, SIGNIFICANT_DIGITS - integerDigits));
   // Adding 0 turns -0 into 0.
-  return Number(sum.toFixed(Math.min(100, Math.max(0, 13 - digits)))) + 0;
+  return Number(sum.toFixed(decimals)) + 0;
 };

@@ -31,23 +31,26 @@ export const checkCausalReverse = (history: History): Verdict<FindingDetails> =>
  * is reversed, then this one is.
  */
 const reversalOf = (read: GroupRead, writes: ReadonlyMap<string, KeyWrite>): readonly Finding[] => {
-  let latest: KeyWrite | null = null;
-  let earliest: KeyWrite | null = null;
+  let latestSeen: KeyWrite | null = null;
+  let earliestMissed: KeyWrite | null = null;
   for (const [i, write] of read.seen.entries()) {
     if (write !== null) {
-      if (latest === null || write.op.invoked > latest.op.invoked) latest = write;
+      if (latestSeen === null || write.op.invoked > latestSeen.op.invoked) latestSeen = write;
       continue;
     }
 
     const missed = writes.get(read.keys[i] ?? "");
     if (missed === undefined || missed.op.type !== "ok") continue;
-    if (earliest === null || endOf(missed.op) < endOf(earliest.op)) earliest = missed;
+    if (earliestMissed === null || endOf(missed.op) < endOf(earliestMissed.op)) {
+      earliestMissed = missed;
+    }
   }
 
-  if (latest === null || earliest === null || endOf(earliest.op) > latest.op.invoked) return [];
+  if (latestSeen === null || earliestMissed === null) return [];
+  if (endOf(earliestMissed.op) > latestSeen.op.invoked) return [];
 
   const because =
-    `client ${clientOf(read.op)} saw the write of ${JSON.stringify(latest.key)} (#${latest.op.invoked}) but not that of ` +
-    `${JSON.stringify(earliest.key)} (#${earliest.op.invoked}), which had completed before the other began`;
-  return [{ kind: "reversal", because, proof: [earliest.op, latest.op, read.op] }];
+    `client ${clientOf(read.op)} saw the write of ${JSON.stringify(latestSeen.key)} (#${latestSeen.op.invoked}) but not that of ` +
+    `${JSON.stringify(earliestMissed.key)} (#${earliestMissed.op.invoked}), which had completed before the other began`;
+  return [{ kind: "reversal", because, proof: [earliestMissed.op, latestSeen.op, read.op] }];
 };

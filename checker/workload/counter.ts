@@ -134,30 +134,31 @@ const distance = ({ low, value, high }: CounterRead): number => {
 };
 
 /**
- * The bounds of each read. They follow from the sums of the additions that completed before it
- * began, and of those that were invoked before it ended.
+ * Computes the bounds of each read. A read must include the additions that completed before it
+ * began, and may include all that were invoked before it ended. So its lowest value has only the
+ * certain increases and all possible decreases, and its highest value the reverse.
  */
 const computeExpectedRanges = (
   adds: readonly Operation[],
   reads: readonly Operation[],
 ): readonly CounterRead[] => {
   const counting = adds.filter(({ type, value }) => type !== "fail" && typeof value === "number");
-  const done = prefixSums(
+  const sumCompletedBefore = prefixSums(
     counting.filter(({ type }) => type === "ok"),
     endOf,
   );
-  const begun = prefixSums(counting, ({ invoked }) => invoked);
+  const sumInvokedBefore = prefixSums(counting, ({ invoked }) => invoked);
 
   return reads.map(({ invoked, completed, result }) => {
     const end = completed ?? invoked;
-    const before = done(invoked);
-    const until = begun(end);
+    const certain = sumCompletedBefore(invoked);
+    const possible = sumInvokedBefore(end);
     return {
       invoked,
       completed: end,
-      low: before.positive + until.negative,
+      low: certain.positive + possible.negative,
       value: result,
-      high: until.positive + before.negative,
+      high: possible.positive + certain.negative,
     };
   });
 };
@@ -169,17 +170,18 @@ const computeExpectedRanges = (
 const raiseToEarlierReads = (reads: readonly CounterRead[]): readonly CounterRead[] => {
   const byEnd = reads.filter((read) => !isError(read)).sort((a, b) => a.completed - b.completed);
   let next = 0;
+  // The highest value that a completed read has returned, and the invocation of that read.
   let highest = 0;
-  let after = -1;
+  let highestRead = -1;
   return reads.map((read) => {
     for (; next < byEnd.length && byEnd[next]!.completed < read.invoked; next++) {
       const { value, invoked } = byEnd[next]!;
       if (typeof value === "number" && value > highest) {
         highest = value;
-        after = invoked;
+        highestRead = invoked;
       }
     }
-    return highest > read.low ? { ...read, low: highest, after } : read;
+    return highest > read.low ? { ...read, low: highest, after: highestRead } : read;
   });
 };
 
@@ -188,7 +190,10 @@ interface Sums {
   readonly negative: number;
 }
 
-/** Returns a function for the sums over all additions whose event precedes a given one. */
+/**
+ * Returns a function that sums the positive and the negative additions before a given event.
+ * `eventOf` says at which event an addition counts, such as its invocation or its completion.
+ */
 export const prefixSums = (
   adds: readonly Operation[],
   eventOf: (op: Operation) => number,

@@ -106,12 +106,16 @@ export function detectWorkload(
   return null;
 }
 
-/** Whether some transactions add to counters. The reader does not take those for transactions. */
+/** Whether some transactions add to counters. */
 const isMonotonic = (history: History): boolean => {
+  // The history reader does not parse such operations as transactions. So if it has parsed every
+  // `txn`, the slower look at their values is not needed.
   const columns = columnsOf(history);
   const txn = columns.names.indexOf("txn");
-  const row = columns.f.findIndex((f, at) => f === txn && (columns.transaction?.[at] ?? -1) === -1);
-  if (row === -1) return false;
+  const hasUnparsedTxn = columns.f.some(
+    (f, row) => f === txn && (columns.transaction?.[row] ?? -1) === -1,
+  );
+  if (!hasUnparsedTxn) return false;
 
   return history.operations.some(
     ({ f, value }) =>
@@ -128,9 +132,10 @@ const readsAccounts = (history: History): boolean =>
   history.operations.some(({ result }) => !isArray(result) && result !== null);
 
 /**
- * The total according to the first complete read. If later reads differ, at least one is wrong in
- * any case. The accounts are those of that read and of the transfers, because an account without
- * money may have no row. Accounts may not be overdrawn, as in Jepsen's test.
+ * Infers the options of a bank test. The total is that of the first complete read: if a later read
+ * differs, one of the two is wrong in any case. The accounts are those of that read and of the
+ * transfers, because an account without money may have no row. Accounts may not be overdrawn, as in
+ * Jepsen's test.
  */
 function bankOptionsOf({ operations }: History): BankOptions {
   for (const { f, type, result } of operations) {

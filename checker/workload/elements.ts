@@ -22,8 +22,8 @@ export interface ElementTable {
 }
 
 /**
- * `fs` are the operations that add an element, such as `add` or `enqueue`. `idOf` also numbers
- * values that were never added.
+ * Collects the elements that are added. `fs` are the names of the operations that add one, such as
+ * `add` or `enqueue`. The returned `idOf` also numbers values that were never added.
  */
 export const collectElements = (history: History, ...fs: readonly string[]): ElementTable => {
   const ids = new Interner();
@@ -44,12 +44,13 @@ export interface SetRead {
   readonly op: Operation;
   /** Event index of the completion. Elements added later cannot be in the result. */
   readonly completed: number;
+  /** How often the result contains each element, by the element's number. */
   readonly counts: ReadonlyMap<number, number>;
 }
 
 /**
- * ok reads sorted by invocation. A null result is the empty set; any other result that is not a
- * list is an error.
+ * Parses the successful reads, in order of invocation. A null result is the empty set. Any other
+ * result that is not a list is an error, and its operation is returned.
  */
 export const parseSetReads = (
   history: History,

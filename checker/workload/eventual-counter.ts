@@ -89,8 +89,8 @@ const isInteger = (value: Json): boolean =>
   Number.isInteger(value) || (typeof value === "string" && /^-?\d+$/.test(value));
 
 /**
- * The sums for every subset of the additions with an unknown outcome. Their number is limited by
- * the range of sums.
+ * All sums that the counter can end with: the acknowledged additions plus any subset of those with
+ * an unknown outcome. Equal sums are merged, so the set is no larger than the range of the sums.
  */
 const possibleSums = (adds: readonly Operation[]): ReadonlySet<number> => {
   const acknowledged = adds.filter(({ type }) => type === "ok");

@@ -28,7 +28,7 @@ export interface EventualSetDetails extends SetFullDetails {
  */
 export const checkEventualSet = (history: History): Verdict<EventualSetDetails> => {
   const checker = "eventual-set";
-  const full = checkSetFull(history, { linearizable: false });
+  const setFull = checkSetFull(history, { linearizable: false });
   const adds = history.operations.filter(({ f }) => f === "add" || f === "broadcast");
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
   const known = collectKnownElements(adds, reads);
@@ -46,16 +46,16 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   );
 
   const details: EventualSetDetails = {
-    ...full.details,
+    ...setFull.details,
     ...(finalReads.length === 0
       ? {}
       : { lostCount: gone.length, lost: gone.slice(0, SAMPLES_MAX) }),
     missing: Object.fromEntries([...byNode].map(([node, missing]) => [node, missing.length])),
   };
-  if (incomplete.length === 0) return { ...full, checker, details };
+  if (incomplete.length === 0) return { ...setFull, checker, details };
 
-  const { duplicatedCount, phantomCount } = full.details;
-  const other = duplicatedCount + phantomCount > 0 ? `. Also: ${full.because}` : "";
+  const { duplicatedCount, phantomCount } = setFull.details;
+  const otherErrors = duplicatedCount + phantomCount > 0 ? `. Also: ${setFull.because}` : "";
 
   // One missing element per node is proof enough.
   const shown = incomplete.slice(0, NODES_MAX);
@@ -67,7 +67,7 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   return {
     status: "invalid",
     checker,
-    because: `${describeMissing(byNode)}${other}`,
+    because: `${describeMissing(byNode)}${otherErrors}`,
     witness: collectWitness(proof),
     details,
   };
@@ -75,7 +75,8 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
 
 /**
  * The last read of each process, if it was invoked after all additions had completed. If the
- * history marks its final reads, only those count. `all` are the reads in order of invocation.
+ * history marks its final reads, only those count. `all` are the reads in order of invocation, and
+ * `adds` are the operations that they must follow.
  */
 export const findFinalReads = (
   history: History,
@@ -109,7 +110,7 @@ const findMissing = (read: Operation, known: ReadonlyMap<string, Json>): readonl
   return [...known].filter(([name]) => !seen.has(name)).map(([, value]) => value);
 };
 
-/** A reason names so many nodes, and counts the others. */
+/** The text of a verdict names this many nodes, and only counts the others. */
 const NODES_MAX = 3;
 
 const describeMissing = (byNode: ReadonlyMap<string, readonly Json[]>): string => {

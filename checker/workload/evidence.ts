@@ -42,8 +42,8 @@ export const formatCounts = ({ counts }: FindingDetails): string =>
     .join(", ");
 
 /**
- * The invalid verdict for one or more findings. It counts all, and explains the one whose proof is
- * complete first.
+ * The invalid verdict for one or more findings. It counts all of them, and explains the one that
+ * the history proves first, which is the one whose last operation completes earliest.
  */
 export function reportFindings<Details>(
   checker: string,
@@ -53,9 +53,9 @@ export function reportFindings<Details>(
   const sorted = findings
     .map((finding) => ({
       ...finding,
-      at: finding.proof.reduce((at, op) => Math.max(at, completionOf(op)), 0),
+      provenAt: finding.proof.reduce((last, op) => Math.max(last, completionOf(op)), 0),
     }))
-    .sort((a, b) => a.at - b.at);
+    .sort((a, b) => a.provenAt - b.provenAt);
   const found = summarizeFindings(sorted);
   const { because, proof } = sorted[0]!;
   return {

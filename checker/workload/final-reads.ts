@@ -22,10 +22,12 @@ import { collectWitness, unknownVerdict } from "./evidence.js";
  * Compares the final reads of each key (`findFinalReads`). A scan is a read of each key that it
  * selects.
  *
- * `invalid`: two of them differ, which assumes that the recorder waited long enough after the last
- * write. Nobody can wait for a write of unknown outcome, which may take effect at any time, so a
- * difference that such writes can explain is `unknown`. `valid`: every key that was written was
- * read at two nodes or more, and no read that is marked as final failed.
+ * - `invalid`: two final reads differ. This assumes that the recorder waited long enough after the
+ *   last write.
+ * - `unknown`: writes of unknown outcome can explain the difference. Such a write may take effect
+ *   at any time, so nobody can wait for it.
+ * - `valid`: every key that was written was read at two nodes or more, and no read that is marked
+ *   as final failed.
  */
 export function checkFinalReads(history: History): Verdict<null> {
   const checker = "converges";
@@ -34,14 +36,14 @@ export function checkFinalReads(history: History): Verdict<null> {
   if (unreadable !== undefined) return unknownVerdict(checker, unreadable, null);
 
   const isSame = (a: Json, b: Json): boolean => describeState(a, names) === describeState(b, names);
-  const rows = [...initial.keys()].filter((key) => key !== null);
+  const initialKeys = [...initial.keys()].filter((key) => key !== null);
   const allWrites = history.operations.filter(isWrite);
   const writesWithoutKey = allWrites.filter(({ key }) => key === null);
 
   // The first reason for an unknown verdict is kept, but a later key may still prove a violation.
   let problem: string | null = null;
   const compared = new Set<number>();
-  for (const [key, operations] of projectToKeys(history.operations, rows)) {
+  for (const [key, operations] of projectToKeys(history.operations, initialKeys)) {
     const ofKey = key === null ? "" : ` of key ${key}`;
 
     // An operation without a key may read or write any key.
@@ -122,7 +124,7 @@ function describeState(state: Json, names: readonly string[]): string {
   return canonical(state === "" && isKeyValueStore ? null : state);
 }
 
-/** A pair of reads for any two states that were returned. */
+/** For every two different states that were returned, a pair of reads that returned them. */
 function listDifferences(reads: readonly Operation[], names: readonly string[]): readonly Pair[] {
   const byState = new Map<string, Operation[]>();
   for (const read of reads) addTo(byState, describeState(read.result, names), read);
@@ -143,9 +145,9 @@ const findWrittenValue = (op: Operation): Json => {
 };
 
 /**
- * The writes of unknown outcome, without those that had taken effect by the end of one of the
- * `earlier` reads. A read proves that if it returned the value or element of the write, and nothing
- * else can have put it there.
+ * The pending writes: those of unknown outcome that may not have taken effect yet. A write is no
+ * longer pending if one of the `earlier` reads returned its value or element, and neither another
+ * write nor the initial state can have put it there.
  */
 function findPendingWrites(
   writes: readonly Operation[],
@@ -160,6 +162,8 @@ function findPendingWrites(
     const value = findWrittenValue(write);
     if (!(replacesValue(write) ? states : elements).has(canonical(value))) return false;
 
+    // Another write may have produced the value if it writes the same one. A write of the other
+    // kind (replacing instead of adding, or the reverse) is assumed to be able to produce anything.
     const mayProduceIt = (other: Operation): boolean =>
       replacesValue(write) !== replacesValue(other) || sameJson(findWrittenValue(other), value);
     const wasInitial = [initial, ...(isArray(initial) ? initial : [])].some((one) =>
@@ -176,15 +180,15 @@ function findPendingWrites(
  * and not the other.
  */
 function canExplain(pending: readonly Operation[], [first, second]: Pair, isSame: IsSame): boolean {
-  // Other writes may do anything, and so may all of them to a read that returns more than the value
-  // of their key.
+  // A pending write whose effect is not understood can explain any difference. So can every pending
+  // write if a read returns a version together with the value.
   const isUnderstood = (op: Operation): boolean =>
     op.key === first.key && (replacesValue(op) || changesByValue(op));
   const hasVersion = first.f === "versioned-get" || second.f === "versioned-get";
   if (pending.some((op) => hasVersion || !isUnderstood(op))) return true;
 
-  // Two states may be the same but for the pending changes: lists but for those elements, and sums
-  // but for those amounts.
+  // One state may become another through the pending changes. Two lists may differ in the changed
+  // elements, and two sums by the total of the changed amounts.
   const changes = pending.filter(changesByValue).map(({ value }) => value);
   const isUnchanged = (element: Json): boolean =>
     !changes.some((change) => sameJson(change, element));

@@ -32,19 +32,21 @@ export const hasGrowingRows = ({ operations }: History): boolean =>
  */
 export function checkGrowingRows({ operations }: History): Verdict<unknown> {
   const checker = "monotonic";
-  const done = operations.filter(({ type }) => type === "ok");
+  const succeeded = operations.filter(({ type }) => type === "ok");
   const rowsOf = ({ f, result }: Operation) =>
     f === "read" && isArray(result) ? result : [result];
-  const odd = done.find((op) => !rowsOf(op).every(isTimestampedRow));
-  if (odd !== undefined) {
-    return unsupportedHistory(checker, odd, "expected rows with a val and an sts", null);
+  const malformed = succeeded.find((op) => !rowsOf(op).every(isTimestampedRow));
+  if (malformed !== undefined) {
+    return unsupportedHistory(checker, malformed, "expected rows with a val and an sts", null);
   }
 
   const valuesOf = (op: Operation): number[] =>
     rowsOf(op).flatMap((row) => (isTimestampedRow(row) ? row.val : []));
-  const reads = done.filter(({ f }) => f === "read");
-  const last = reads.at(-1);
-  if (last === undefined) return unknownVerdict(checker, "no read of the table succeeded", null);
+  const reads = succeeded.filter(({ f }) => f === "read");
+  const lastRead = reads.at(-1);
+  if (lastRead === undefined) {
+    return unknownVerdict(checker, "no read of the table succeeded", null);
+  }
 
   const findings: Finding[] = [];
   const report = (kind: string, because: string, ...proof: Operation[]) =>
@@ -52,30 +54,31 @@ export function checkGrowingRows({ operations }: History): Verdict<unknown> {
 
   // Each value is inserted once, and stays.
   const adds = new Map<number, Operation>();
-  const kept = new Set(valuesOf(last));
-  for (const op of done.filter(({ f }) => f !== "read")) {
+  const kept = new Set(valuesOf(lastRead));
+  for (const op of succeeded.filter(({ f }) => f !== "read")) {
     const value = valuesOf(op)[0]!;
     const other = adds.get(value);
     if (other !== undefined) {
       const because = `clients ${clientOf(other)} and ${clientOf(op)} both inserted ${value}`;
       report("repeated", because, other, op);
-    } else if (!kept.has(value) && endOf(op) < last.invoked) {
+    } else if (!kept.has(value) && endOf(op) < lastRead.invoked) {
       const because = `client ${clientOf(op)} inserted ${value}, which the last read lacks`;
-      report("lost", because, op, last);
+      report("lost", because, op, lastRead);
     }
     adds.set(value, op);
   }
 
-  // Each read has its rows in order, and no more unknown ones than there are unanswered additions.
+  // Each read must have its rows in order. A row that no successful addition returned needs an
+  // addition of unknown outcome to explain it.
   const indefinite = operations.filter(({ f, type }) => f === "add" && type === "info");
   for (const read of reads) {
     const rows = rowsOf(read).filter(isTimestampedRow);
-    const at = rows.findIndex(
+    const outOfOrder = rows.findIndex(
       ({ val, sts }, i) =>
         i > 0 && (val <= rows[i - 1]!.val || Number(sts) < Number(rows[i - 1]!.sts)),
     );
-    if (at !== -1) {
-      const [first, second] = [rows[at - 1]!, rows[at]!].map(
+    if (outOfOrder !== -1) {
+      const [first, second] = [rows[outOfOrder - 1]!, rows[outOfOrder]!].map(
         ({ val, sts }) => `${val} (timestamp ${canonical(sts)})`,
       );
       report("out of order", `client ${clientOf(read)} read ${first} before ${second}`, read);

@@ -24,10 +24,13 @@ export const DRAIN_INTERVAL_MS = 100;
  * - `renew` has the value `{ owner, leaseMs, job }`.
  * - `complete` has the value `{ owner, job }`.
  *
- * Each job is a lock for `checkLock`: `take` acquires it, and `complete` releases it. For
- * `checkTotalQueue`, a `complete` that may have happened dequeues its job, at least once. An empty
- * queue may only hide jobs, so it counts as empty when it has been so, after everything else, for a
- * lease and `redeliveryMs`. Without that the verdict is at best `unknown`.
+ * The history is translated for two other checkers. For `checkLock`, each job is a lock: `take`
+ * acquires it, and `complete` releases it. For `checkTotalQueue`, a `complete` that may have
+ * happened dequeues its job, at least once.
+ *
+ * A queue that looks empty may only be hiding jobs that are leased. So it counts as empty only if,
+ * after all other activity, it has stayed empty for a lease plus `redeliveryMs`. Otherwise the
+ * verdict is at best `unknown`.
  */
 export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const { operations } = history;
@@ -40,12 +43,12 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
     return unsupportedHistory(CHECKER, malformed, expected, null);
   }
 
-  const empty = findFinalEmpty(history);
-  const asQueue = operations.flatMap((op) => toQueueOperation(op, empty));
+  const finalEmpty = findFinalEmpty(history);
+  const asQueue = operations.flatMap((op) => toQueueOperation(op, finalEmpty));
   const queue = checkTotalQueue(withOperations(history, asQueue), {}, "job");
   const taken = takes.filter(({ type, result }) => type === "ok" && result !== null);
-  const again = taken.length - new Set(taken.map(({ result }) => canonical(result))).size;
-  const details = { ...queue.details, taken: taken.length, takenAgain: again };
+  const takenAgain = taken.length - new Set(taken.map(({ result }) => canonical(result))).size;
+  const details = { ...queue.details, taken: taken.length, takenAgain };
 
   // The gravest violation is reported: two workers, then a lost job, then a lost lease.
   const asLocks = withOperations(history, operations.flatMap(toLockOperation));
@@ -63,10 +66,10 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   if (lostLeases.length > 0) return reportFindings(CHECKER, lostLeases, details);
 
   if (queue.status === "unknown") return unknownVerdict(CHECKER, "no job was completed", details);
-  if (empty === null) {
+  if (finalEmpty === null) {
     return unknownVerdict(CHECKER, "the queue did not stay empty at the end", details);
   }
-  const because = `none of ${formatCount(details.acknowledged, "job")} was lost or had two workers within a lease (${again} taken again)`;
+  const because = `none of ${formatCount(details.acknowledged, "job")} was lost or had two workers within a lease (${takenAgain} taken again)`;
   return { status: "valid", checker: CHECKER, because, witness: [], details };
 }
 
@@ -75,7 +78,7 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
  * operation on it.
  */
 function findLastSightings({ operations }: History): readonly number[] {
-  const open = new Map<string, number>();
+  const lastSeen = new Map<string, number>();
   const completed = new Set<string>();
   for (const op of operations) {
     let jobId: Json;
@@ -84,10 +87,11 @@ function findLastSightings({ operations }: History): readonly number[] {
     else jobId = fieldsOf(op)["job"] ?? null;
 
     const job = canonical(jobId);
+    const isSighting = op.type === "ok" && (op.f === "enqueue" || lastSeen.has(job));
     if (op.f === "complete" && op.type !== "fail") completed.add(job);
-    else if (op.type === "ok" && (op.f === "enqueue" || open.has(job))) open.set(job, op.invoked);
+    else if (isSighting) lastSeen.set(job, op.invoked);
   }
-  return [...open].flatMap(([job, invoked]) => (completed.has(job) ? [] : invoked));
+  return [...lastSeen].flatMap(([job, invoked]) => (completed.has(job) ? [] : invoked));
 }
 
 const fieldsOf = ({ value }: Operation): JsonObject => (isObject(value) ? value : {});
@@ -120,7 +124,7 @@ function toQueueOperation(op: Operation, empty: Operation | null): Operation | [
   });
 }
 
-/** The `take` after which no job can be waiting for its redelivery; null: there is none. */
+/** The `take` after which no job can be waiting for its redelivery, or null if there is none. */
 function findFinalEmpty({ operations, faults }: History): Operation | null {
   const isEmpty = ({ f, type, result }: Operation): boolean =>
     f === "take" && type === "ok" && result === null;
@@ -132,8 +136,8 @@ function findFinalEmpty({ operations, faults }: History): Operation | null {
   let emptyMs = 0;
   let previous: Operation | null = null;
   for (const op of operations.filter(({ invoked }) => invoked > busyUntil)) {
-    // The library that returns a job may run inside kvtest, so the time in which that stood still
-    // does not count.
+    // The library that redelivers jobs may run inside kvtest. A long pause between two takes may
+    // mean that kvtest stood still, so it counts only as two intervals.
     const pauseMs = (op.invokedTime - (previous ?? op).invokedTime) / 1e6;
     emptyMs += Math.min(2 * DRAIN_INTERVAL_MS, pauseMs);
     previous = op;

@@ -246,28 +246,31 @@ class LogCheck {
 
   #checkPoll({ op, from, messages }: Poll, offsets: readonly number[]): void {
     const node = op.node ?? "a node";
-    let next = from;
+    let lowestExpected = from;
     for (const [offset] of messages) {
-      if (offset < next) {
+      if (offset < lowestExpected) {
         const before =
-          next === from ? `for a poll from offset ${from}` : `after offset ${next - 1}`;
+          lowestExpected === from
+            ? `for a poll from offset ${from}`
+            : `after offset ${lowestExpected - 1}`;
         this.#add("nonmonotonic-poll", `${node} returned offset ${offset} ${before}`, [op]);
         return;
       }
 
-      const skipped = offsets[countBelow(offsets, next)];
+      const skipped = offsets[countBelow(offsets, lowestExpected)];
       if (skipped !== undefined && skipped < offset) {
         const missed = this.#byOffset.get(skipped)!;
         const what = `${node} returned offset ${offset} without message ${format(missed.message)} at offset ${skipped} for a poll from offset ${from}`;
         this.#add("skip", what, [missed.op, op]);
       }
-      next = offset + 1;
+      lowestExpected = offset + 1;
     }
   }
 
   /**
-   * Clients commit the highest offset of each poll. The commits of polls that were invoked before
-   * may have happened.
+   * Checks that no committed offset lies beyond what clients can have committed. A client commits
+   * the highest offset of each poll, so every poll that has been invoked may have committed its
+   * offsets.
    */
   #checkCommitted(offsets: readonly number[]): void {
     const { polls } = this.#log;
@@ -276,7 +279,8 @@ class LogCheck {
       .toSorted((a, b) => a.op.invoked - b.op.invoked);
     const byCompletion = polls.toSorted((a, b) => completionOf(a.op) - completionOf(b.op));
 
-    // `highest` is the highest offset that anybody can have committed by then.
+    // `highest` is the highest offset that anybody can have committed by the end of the current
+    // poll, or -1 if nothing can have been committed.
     let next = 0;
     let highest = -1;
     for (const { op, committed } of byCompletion) {

@@ -1,5 +1,10 @@
 /**
  * Checks locks with leases: one holder at a time, and fencing tokens in the order of the holders.
+ *
+ * An *owner* is the name under which one `acquire` asks for a lock. A *grant* is a successful
+ * `acquire`, or a `renew` that came after the lease had run out. A *period* is the time after a
+ * grant in which the owner certainly has the lock, and a *holder* is an owner during one such
+ * period.
  */
 
 import { isObject } from "../base/json.js";
@@ -21,15 +26,20 @@ import { type Extent, findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "lock";
 
-/** The kind of the findings about refusals. They are reported only if there is no other. */
+/**
+ * The kind of the findings about refusals, which are reported only if there is no other finding.
+ */
 export const WRONGLY_REFUSED = "wrongly refused";
 /**
- * Share of a lease that allows for clocks that run at different speeds or round, and for timers
- * that are late.
+ * The share of a lease that is not relied on. It allows for clocks that run at different speeds or
+ * round their time, and for timers that are late.
  */
 export const LEASE_MARGIN = 0.1;
 const CERTAIN_SHARE = 1 - LEASE_MARGIN;
-/** A few refusals of a released lock may be due to a next holder whose reply was late or lost. */
+/**
+ * Releases count as ignored only if this many were followed by a refusal. A few such refusals may
+ * be due to a next holder whose reply was late or lost.
+ */
 const IGNORED_RELEASES_MIN = 5;
 
 /**
@@ -91,7 +101,8 @@ export function checkLock(history: History): Verdict<unknown> {
   if (wrongRefusals.length > 0) return reportFindings(CHECKER, wrongRefusals, details);
 
   // No violation was found. That counts only if the locks were really contended.
-  if (holders.length === locks.length) {
+  const hasEachLockOneHolder = holders.length === locks.length;
+  if (hasEachLockOneHolder) {
     return unknownVerdict(CHECKER, "no lock had a second holder", details);
   }
   if (refusals.length === 0) {
@@ -127,7 +138,7 @@ export function checkLock(history: History): Verdict<unknown> {
 interface Holder extends Extent {
   /** The operation with which the hold began. */
   readonly acquire: Operation;
-  /** The operation that prolonged it last. */
+  /** The operation that last prolonged the hold. */
   readonly last: Operation;
   readonly release: Operation | null;
   /** The renewal or release that was refused although the lease was certain. */
@@ -145,8 +156,8 @@ const identify = ({ key, value }: Operation): string =>
   canonical([key, isObject(value) ? (value["owner"] ?? null) : null]);
 
 /**
- * The holders of each lock, in the order of their grants. One whose lease was renewed after it had
- * run out counts twice.
+ * The holders of each lock, in the order of their grants. An owner that renewed its lease after it
+ * had run out counts as two holders.
  */
 function listHolders({ operations, faults }: History): readonly (readonly Holder[])[] {
   const byOwner = new Map<string, Operation[]>();
@@ -166,7 +177,9 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
   const listOfLock = (operationsOfLock: readonly Operation[]): readonly Holder[] => {
     const grants = operationsOfLock.toSorted((a, b) => a.completed! - b.completed!);
 
-    // A period ends at a time, and an extent at an event: the first grant after that time.
+    // A period ends at a time, but holders are compared by event indexes. So its end becomes the
+    // first grant after that time. A period that is not certain to last, as during a clock fault,
+    // ends with the invocation of its own grant.
     const findEnd = ({ grant, untilNs }: Period): number => {
       if (untilNs === null || overlapsAny(wrongClocks, grant.invokedTime, untilNs)) {
         return grant.invoked;
@@ -181,19 +194,23 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
       const isAutomatic = renewal === "automatic";
 
       // The owner stops with its release, or with its first request that does not succeed.
-      const later = (byOwner.get(identify(acquire)) ?? []).filter(
+      const ownerOperations = (byOwner.get(identify(acquire)) ?? []).filter(
         ({ invoked }) => invoked > acquire.invoked,
       );
-      const stop = later.find(({ f, type }) => f === "release" || type !== "ok");
-      const kept = later.filter(({ invoked }) => invoked < (stop?.invoked ?? Infinity));
+      const stop = ownerOperations.find(({ f, type }) => f === "release" || type !== "ok");
+      const beforeStop = ownerOperations.filter(
+        ({ invoked }) => invoked < (stop?.invoked ?? Infinity),
+      );
       const periods = isAutomatic
-        ? [findPeriodBeforeLoss(acquire, kept, leaseMs)]
-        : listLeases(acquire, kept, leaseMs);
+        ? [findPeriodBeforeLoss(acquire, beforeStop, leaseMs)]
+        : listLeases(acquire, beforeStop, leaseMs);
       const token = fencing !== false && typeof acquire.result === "number" ? acquire.result : null;
 
       return periods.map((period, i): Holder => {
+        // Without fencing, the owner acts as the holder until it stops, even after its lease.
         const reliesOnLock =
           fencing === false && !isAutomatic && stop !== undefined && i === periods.length - 1;
+        // The owner was refused as a holder while its lease was still certain.
         const isLostEarly =
           !isAutomatic &&
           stop?.type === "fail" &&
@@ -206,7 +223,7 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
           earlyLoss: isLostEarly ? stop : null,
           acquire: period.grant,
           last: period.last,
-          release: later.find(({ f }) => f === "release") ?? null,
+          release: ownerOperations.find(({ f }) => f === "release") ?? null,
           leaseMs,
           isAutomatic,
           expiryNs: leaseFromNs + CERTAIN_SHARE * leaseMs * 1e6,
@@ -234,8 +251,8 @@ interface Request {
 }
 
 /**
- * A time in which a lock is certain without a break. `untilNs` is null if that is so only at some
- * moment of its grant.
+ * A time in which an owner certainly has a lock, without a break. `untilNs` is null if the lock is
+ * certain only at some moment during the grant.
  */
 interface Period {
   readonly grant: Operation;
@@ -280,8 +297,8 @@ export const findSecondHolders = (history: History, noun: string): readonly Find
   );
 
 /**
- * Finds leases on such things that ended early. Only the first lease of a job counts, because a
- * late worker may complete it.
+ * Like `findSecondHolders`, but finds leases that ended early. Only the first lease of each job
+ * counts, because a late worker may complete the job while a later one holds it.
  */
 export const findLostLeases = (history: History, noun: string): readonly Finding[] =>
   listHolders(history).flatMap((lock) => findEarlyLosses(lock.slice(0, 1), noun));
@@ -297,9 +314,10 @@ const findEarlyLosses = (lock: readonly Holder[], noun = "lock"): readonly Findi
   });
 
 /**
- * A lock is certainly free after its holder has released it, until another request may have got it.
- * Requests at the same time may block each other. A library that renews by itself gives no reason
- * when it does not get a lock, so it claims nothing.
+ * Finds requests that were refused although the lock was certainly free. That is the case after its
+ * holder has released it, until another request may have got it. Requests that overlap may block
+ * each other, so only a request that is alone counts. A library that renews by itself gives no
+ * reason when it does not get a lock, so its refusals are not checked.
  */
 function findRefusalsOfFreeLock(
   lock: readonly Holder[],
@@ -313,8 +331,9 @@ function findRefusalsOfFreeLock(
   const holders = new Map(lock.map((holder) => [holder.acquire.invoked, holder]));
   const requests = acquires.filter(({ key }) => key === lock[0]!.acquire.key);
   const findings: Finding[] = [];
-  // The holders that no later one has certainly replaced, and the end of all requests so far.
+  // The holders that no later one has certainly replaced.
   let latest: Holder[] = [];
+  // The latest completion of the requests so far.
   let busyUntil = -1;
 
   for (const [i, op] of requests.entries()) {
@@ -342,8 +361,9 @@ function findRefusalsOfFreeLock(
 }
 
 /**
- * Locks that change hands only when a lease runs out exclude each other, but nobody has seen a
- * release work.
+ * Whether releases seem to have no effect: no lock changed hands before its lease ran out, and
+ * several were refused after their release. Such locks do exclude each other, but only through
+ * their leases.
  */
 function areReleasesIgnored(
   locks: readonly (readonly Holder[])[],
@@ -425,8 +445,12 @@ function findWrongTokens(holders: readonly Holder[]): readonly Finding[] {
       return [{ kind: "repeated tokens", because, proof: [previous.acquire, holder.acquire] }];
     }
 
-    // If the other cannot come first either, they overlap, which is reported as that.
-    if (longest!.lastsUntil <= holder.begunBy || holder.lastsUntil > longest!.begunBy) return [];
+    // This holder must be able to follow `longest`. If neither can follow the other, they overlap,
+    // which `findOverlaps` reports.
+    const canComeAfter = longest!.lastsUntil <= holder.begunBy;
+    const canComeBefore = holder.lastsUntil <= longest!.begunBy;
+    if (canComeAfter || !canComeBefore) return [];
+
     const because = `${nameClient(longest!)} got the fencing token ${longest!.token} for ${nameLock(holder)}, although ${nameClient(holder)} had held it before with the greater token ${holder.token}`;
     return [{ kind: "decreasing tokens", because, proof: [holder.acquire, longest!.acquire] }];
   });

@@ -1,5 +1,7 @@
 /**
  * Checks that reads of several growing counters fit into one order in which no counter decreases.
+ * An *observation* is what one transaction has read, and a *level* is the value that it saw for one
+ * key.
  */
 
 import { canonical } from "../history/canonical.js";
@@ -79,11 +81,11 @@ export const checkMonotonic = (
 
   const cycle = findCycle(observations, realTime);
   if (cycle.length > 0) {
-    const shown = cycle.map((each, i) => ({
-      completed: completionOf(each.op),
-      because: explainPrecedence(each, cycle[(i + 1) % cycle.length] ?? each),
+    const shown = cycle.map((step, i) => ({
+      completed: completionOf(step.op),
+      because: explainPrecedence(step, cycle[(i + 1) % cycle.length] ?? step),
     }));
-    const because = `some key decreases in every order: ${shown.map((each) => each.because).join("; ")}`;
+    const because = `some key decreases in every order: ${shown.map((step) => step.because).join("; ")}`;
     return {
       status: "invalid",
       checker,
@@ -126,24 +128,27 @@ const parseObservations = (history: History): Read => {
     }
     if (op.type !== "ok") continue;
 
-    const done = isOfJepsen
+    const completed = isOfJepsen
       ? Object.entries(op.result).map(([key, value]): MicroOp => ["r", key, value])
       : parseMicroOps(op.result);
-    if (done === null) {
+    if (completed === null) {
       return refuse(`returned ${JSON.stringify(op.result)}, expected micro-operations`);
     }
 
     const seen = new Map<string, number>();
     const added = new Set<string>();
-    for (const [f, name, value] of done) {
+    for (const [f, name, value] of completed) {
       const key = canonical(name);
       if (f === "add") added.add(key);
       if (f !== "r") continue;
 
       const level = parseLevel(value);
-      if (level === null)
+      if (level === null) {
         return refuse(`read ${JSON.stringify(value)} of ${key}, expected a number`);
-      if (seen.has(key) && seen.get(key) !== level && !added.has(key)) torn ??= { op, key };
+      }
+
+      const hasChangedByItself = seen.has(key) && seen.get(key) !== level && !added.has(key);
+      if (hasChangedByItself) torn ??= { op, key };
       seen.set(key, level);
     }
     if (seen.size > 0) observations.push({ op, seen });
@@ -217,18 +222,20 @@ const addLevels = (
   list: { readonly level: number; readonly node: number }[],
 ): number => {
   let nodes = first;
-  let before = -1;
+  let previousLevelNode: number | null = null;
   let level: number | null = null;
-  for (const each of list.sort((a, b) => ascending(a.level, b.level))) {
-    if (each.level !== level) {
+  for (const observation of list.sort((a, b) => ascending(a.level, b.level))) {
+    if (observation.level !== level) {
       // The node of the previous value, if any, precedes all observations of this one.
-      before = level === null ? -1 : nodes - 1;
-      if (before >= 0) edges.add(before, nodes);
-      level = each.level;
+      previousLevelNode = level === null ? null : nodes - 1;
+      if (previousLevelNode !== null) edges.add(previousLevelNode, nodes);
+      level = observation.level;
       nodes++;
     }
-    if (before >= 0) edges.add(before, each.node);
-    edges.add(each.node, nodes - 1);
+
+    const levelNode = nodes - 1;
+    if (previousLevelNode !== null) edges.add(previousLevelNode, observation.node);
+    edges.add(observation.node, levelNode);
   }
   return nodes;
 };

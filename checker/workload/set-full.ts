@@ -101,17 +101,17 @@ export const checkSetFull = (
     return unknownVerdict(checker, "no read of the set succeeded", details);
   }
 
-  const bad = timelines.filter(
+  const wrong = timelines.filter(
     ({ fate, phantom, twice }) =>
       fate === "lost" || phantom !== null || twice !== null || (linearizable && fate === "stale"),
   );
-  if (bad.length > 0) {
-    const first = withFirstAbsence(bad[0]!, read.reads);
+  if (wrong.length > 0) {
+    const first = withFirstAbsence(wrong[0]!, read.reads);
     return {
       status: "invalid",
       checker,
       because: describeErrors(first, details, linearizable),
-      witness: collectWitness([first, ...bad].flatMap(collectProof)),
+      witness: collectWitness([first, ...wrong].flatMap(collectProof)),
       example: listInvocations(collectProof(first)),
       details,
     };
@@ -126,8 +126,8 @@ export const checkSetFull = (
 };
 
 /**
- * The first read that lacks a lost element shows when it was lost. A fault that begins after that
- * read is not the cause.
+ * For a lost element, replaces the last read that lacks it by the first such read, which shows when
+ * the element was lost. A fault that begins after that read is not the cause.
  */
 function withFirstAbsence(timeline: ElementTimeline, reads: readonly SetRead[]): ElementTimeline {
   const { fate, known, lastPresent } = timeline;
@@ -200,11 +200,12 @@ const classifyElement = ({
   lastAbsent,
 }: Omit<ElementTimeline, "fate">): ElementTimeline["fate"] => {
   if (element.attempts.length === 0) return "phantom";
-  const present = lastPresent?.op.invoked ?? -1;
-  const absent = lastAbsent?.op.invoked ?? -1;
-  const missed = known !== null && known.event < absent;
-  if (present > absent) return missed ? "stale" : "stable";
-  return missed ? "lost" : "never-read";
+
+  const presentAt = lastPresent?.op.invoked ?? -1;
+  const absentAt = lastAbsent?.op.invoked ?? -1;
+  const wasMissedWhenKnown = known !== null && known.event < absentAt;
+  if (presentAt > absentAt) return wasMissedWhenKnown ? "stale" : "stable";
+  return wasMissedWhenKnown ? "lost" : "never-read";
 };
 
 const findKnownSince = ({ attempts }: Element, seen: SetRead | null): KnownSince | null => {
@@ -223,22 +224,22 @@ const findKnownSince = ({ attempts }: Element, seen: SetRead | null): KnownSince
 
 /**
  * Finds for every element the last read (by invocation) that misses it. Goes backwards through the
- * reads and drops an element once a read misses it. All other elements are in that read, so the
- * work is bounded by the size of the reads.
+ * reads and drops an element once a read misses it. Every element that remains is in that read, so
+ * the work is bounded by the size of the reads.
  */
 const findLastAbsences = (
   elements: readonly Element[],
   reads: readonly SetRead[],
 ): ReadonlyMap<number, SetRead> => {
   const absences = new Map<number, SetRead>();
-  let open = elements.flatMap(({ attempts }, id) => {
+  let remaining = elements.flatMap(({ attempts }, id) => {
     const [first] = attempts;
     return first === undefined ? [] : [{ id, begun: first.invoked }];
   });
-  for (let i = reads.length - 1; i >= 0 && open.length > 0; i--) {
+  for (let i = reads.length - 1; i >= 0 && remaining.length > 0; i--) {
     const read = reads[i];
     if (read === undefined) continue;
-    open = open.filter(({ id, begun }) => {
+    remaining = remaining.filter(({ id, begun }) => {
       // This read and all earlier ones were invoked before the addition, so they cannot miss the
       // element.
       if (read.op.invoked < begun) return false;
@@ -257,7 +258,7 @@ const describeStaleElement = ({ element, known, lastAbsent }: ElementTimeline): 
   latencyMs: Math.max(0, ((lastAbsent?.op.invokedTime ?? 0) - (known?.time ?? 0)) / 1e6),
 });
 
-/** The details list so many of the elements that were stale for the longest time. */
+/** The details list this many of the elements that were stale for the longest time. */
 const WORST_MAX = 8;
 
 const detailsOf = (timelines: readonly ElementTimeline[], reads: number): SetFullDetails => {

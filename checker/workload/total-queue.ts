@@ -74,7 +74,7 @@ export const checkTotalQueue = (
 
   const { lost, unexpected, duplicated } = found;
   const hasForbiddenCopies = delivery !== "at-least-once" && duplicated.length > 0;
-  const bad = [
+  const errors = [
     ...(delivery === "at-most-once" ? [] : describeElements(lost, `acknowledged ${noun}`, "lost")),
     ...describeElements(unexpected, noun, "never enqueued"),
     ...(delivery === "at-least-once"
@@ -82,7 +82,7 @@ export const checkTotalQueue = (
       : describeElements(duplicated, noun, "dequeued more often than enqueued")),
   ];
 
-  if (bad.length === 0) {
+  if (errors.length === 0) {
     const again =
       duplicated.length === 0 ? "" : `, ${duplicated.length} more than once (allowed: ${delivery})`;
     const because = `${formatCount(details.dequeued, "element")} dequeued of ${details.acknowledged} acknowledged${again}; ${details.remaining} may still be in the queue`;
@@ -92,7 +92,7 @@ export const checkTotalQueue = (
   return {
     status: "invalid",
     checker,
-    because: [...bad, ...(hasForbiddenCopies ? [RETRY_HINT] : [])].join("; "),
+    because: [...errors, ...(hasForbiddenCopies ? [RETRY_HINT] : [])].join("; "),
     witness: collectWitness(collectProof(queue, found)),
     details,
   };
@@ -111,24 +111,24 @@ const classifyElements = ({ elements, removals, empties, silent }: QueueHistory)
   const byElement: Removal[][] = elements.map(() => []);
   for (const removal of removals) byElement[removal.element]?.push(removal);
 
-  // Whatever was enqueued before the last look at an empty queue must have been taken by then.
+  // Whatever was enqueued before the queue was last found empty must have been dequeued.
   const lastEmpty = empties.reduce((last, { op }) => Math.max(last, op.invoked), -1);
   const missing: Element[] = [];
   let remaining = 0;
   for (const [id, element] of elements.entries()) {
     const taken = byElement[id]?.length ?? 0;
-    const inBefore = element.attempts.filter((op) => endOf(op) < lastEmpty).length;
-    for (let i = taken; i < inBefore; i++) missing.push(element);
+    const enqueuedBeforeEmpty = element.attempts.filter((op) => endOf(op) < lastEmpty).length;
+    for (let i = taken; i < enqueuedBeforeEmpty; i++) missing.push(element);
     const acknowledged = element.attempts.filter(({ type }) => type === "ok").length;
-    remaining += Math.max(0, acknowledged - Math.max(taken, inBefore));
+    remaining += Math.max(0, acknowledged - Math.max(taken, enqueuedBeforeEmpty));
   }
 
   // Each dequeue of unknown outcome may have taken one of the missing elements.
   const takenUnseen = silent.filter(({ invoked }) => invoked < lastCompletion(empties)).length;
-  const explained = missing.length <= takenUnseen;
+  const areAllExplained = missing.length <= takenUnseen;
   return {
-    lost: explained ? [] : missing,
-    unaccounted: explained ? missing.length : 0,
+    lost: areAllExplained ? [] : missing,
+    unaccounted: areAllExplained ? missing.length : 0,
     remaining,
     unexpected: elements.filter((element, id) =>
       byElement[id]?.some(({ completed }) => countAttemptsBefore(element, completed) === 0),
@@ -138,8 +138,8 @@ const classifyElements = ({ elements, removals, empties, silent }: QueueHistory)
       return element.attempts.length > 0 && taken > element.attempts.length;
     }),
     recovered: elements.filter(({ attempts }, id) => {
-      const unsure = attempts.length > 0 && attempts.every(({ type }) => type !== "ok");
-      return unsure && (byElement[id]?.length ?? 0) > 0;
+      const isUnacknowledged = attempts.length > 0 && attempts.every(({ type }) => type !== "ok");
+      return isUnacknowledged && (byElement[id]?.length ?? 0) > 0;
     }).length,
   };
 };
@@ -150,9 +150,9 @@ const lastCompletion = (empties: QueueHistory["empties"]): number =>
 const collectProof = (queue: QueueHistory, { lost, unexpected, duplicated }: Found) => {
   const wrong = new Set([...unexpected, ...duplicated]);
   const ids = new Set(queue.elements.flatMap((element, id) => (wrong.has(element) ? [id] : [])));
-  const last = queue.empties.toSorted((a, b) => b.op.invoked - a.op.invoked).slice(0, 1);
+  const lastEmpty = queue.empties.toSorted((a, b) => b.op.invoked - a.op.invoked).slice(0, 1);
   return [
-    ...(lost.length > 0 ? last.map(({ op }) => op) : []),
+    ...(lost.length > 0 ? lastEmpty.map(({ op }) => op) : []),
     ...queue.removals.filter(({ element }) => ids.has(element)).map(({ op }) => op),
     ...[...lost, ...wrong].flatMap(({ attempts }) => attempts),
   ];

@@ -51,10 +51,10 @@ export const checkUniqueIds = (history: History): Verdict<FindingDetails> => {
 };
 
 const describeDuplicate = (proof: readonly Operation[]): Finding => {
-  const [a, b] = proof.map((op) => `${clientOf(op)} (#${op.invoked})`);
+  const [first, second] = proof.map((op) => `${clientOf(op)} (#${op.invoked})`);
   return {
     kind: "duplicated",
-    because: `Client ${a} and client ${b} both got ${JSON.stringify(proof[0]!.result)}`,
+    because: `Client ${first} and client ${second} both got ${JSON.stringify(proof[0]!.result)}`,
     proof,
   };
 };

@@ -1,6 +1,10 @@
 /**
  * Checks streams of changes: every subscriber must receive each write once, and all in the same
  * order.
+ *
+ * A *poll* is one `watch` operation. A *subscription* is one unbroken stream of a subscriber, which
+ * starts a new one after a compaction. A subscription is *owed* every acknowledged write that was
+ * invoked after it began.
  */
 
 import { isArray, isObject } from "../base/json.js";
@@ -30,16 +34,19 @@ const RECEIVED_SHARE_MIN = 0.5;
  * Operations:
  *
  * - `write` has a key and a value, a pair that no other write has.
- * - `watch` has the value `{ subscriber }`. Its result is `{ stream, changes: [[key, value], ...]
- *   }`: what the subscriber has received since its last successful `watch`. `stream` is "new" if it
- *   has just subscribed, at first or after a compaction; "resumed" if it has connected again to
- *   continue where it was; otherwise "open". A subscriber has one `watch` at a time.
+ * - `watch` has the value `{ subscriber }` and the result `{ stream, changes }`. `changes` lists
+ *   the pairs `[key, value]` that the subscriber has received since its last successful `watch`.
+ *   `stream` is "new" if the subscriber has just subscribed, at first or after a compaction;
+ *   "resumed" if it has connected again to continue where it was; otherwise "open". A subscriber
+ *   has one `watch` at a time.
  *
- * The history is invalid exactly if there is no order of the writes that respects real time, of
- * which every subscription received an unbroken part that omits nothing written after it began. It
- * is valid only if, in addition, every subscriber has caught up at the end, they have received half
- * of the changes, and not every attempt to resume ended in a new subscription: a stream that is
- * silent contradicts nothing.
+ * There must be one order of the writes that respects real time. Every subscription must have
+ * received an unbroken part of that order, which omits nothing that was written after the
+ * subscription began. The history is invalid exactly if there is no such order.
+ *
+ * A silent stream contradicts nothing, so a valid history needs more: every subscriber has caught
+ * up at the end, the subscribers have received half of the changes, and not every attempt to resume
+ * ended in a new subscription.
  */
 export function checkWatch({ operations }: History): Verdict<unknown> {
   const writes = new Map<string, Write>();
@@ -83,13 +90,16 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
     subscribers.set(poll.subscriber, { last: op, subscription });
   }
 
-  // Then look for changes that were skipped, and only without any finding for a wrong order.
+  // Then look for changes that were skipped. The order is checked only if nothing else was found.
   const acknowledged = [...writes.values()].filter(({ op }) => op.type === "ok");
   const invocations = acknowledged.map(({ op }) => op.invoked);
   const findOwed = ({ start }: Subscription) =>
     acknowledged.slice(countAtMost(invocations, completionOf(start)));
-  const all = findings.concat(subscriptions.flatMap((one) => findMissed(one, findOwed(one))));
-  const found = all.length > 0 ? all : findDisorder(subscriptions, acknowledged);
+  const deliveryFindings = findings.concat(
+    subscriptions.flatMap((one) => findMissed(one, findOwed(one))),
+  );
+  const found =
+    deliveryFindings.length > 0 ? deliveryFindings : findDisorder(subscriptions, acknowledged);
 
   const renewed =
     subscriptions.length - new Set(subscriptions.map(({ subscriber }) => subscriber)).size;
@@ -135,7 +145,9 @@ interface Write {
   readonly name: string;
   /** The writes that are invoked after this event come later than this one. */
   doneBy: number;
-  /** The operation that shows that. */
+  /**
+   * The operation that completes at `doneBy`: the write itself, or a poll that proves it earlier.
+   */
   doneIn: Operation;
 }
 
@@ -190,7 +202,8 @@ function receive(
     return [{ kind: "repeated", because, proof: [write.op, first, poll] }];
   }
 
-  // Nothing that is written after a subscription has begun may precede its first change.
+  // A received change precedes every write that begins after the poll. The first change of a
+  // subscription even precedes every other write that begins after the subscription did.
   const doneIn = received.size === 0 ? start : poll;
   if (completionOf(doneIn) < write.doneBy) {
     write.doneBy = completionOf(doneIn);
@@ -201,14 +214,17 @@ function receive(
 }
 
 /**
- * `owed` are the acknowledged writes since the subscription began. One of them is missed if a later
- * one has arrived without it.
+ * Finds the writes that a subscription has skipped. `owed` are the acknowledged writes since it
+ * began. One of them is missed if it has not arrived, although a write that began after its
+ * completion has.
  */
 function findMissed(
   { subscriber, start, received }: Subscription,
   owed: readonly Write[],
 ): readonly Finding[] {
   const arrivals = [...received.keys()];
+  // For each arrival, the latest invocation so far. It ascends, so a binary search finds the first
+  // arrival that was invoked after a given event.
   let latest = -1;
   const latestInvoked = arrivals.map(({ op }) => (latest = Math.max(latest, op.invoked)));
   return owed
@@ -230,7 +246,10 @@ interface Link {
 }
 
 /**
- * Joins the subscriptions to chains of consecutive writes, and tries to put the chains in order.
+ * Looks for a violation of the order. Writes that a subscriber received directly after each other
+ * must be neighbours in the order, so the subscriptions join into chains of consecutive writes.
+ * Each chain must respect real time, and the chains must be able to follow one another without
+ * interleaving.
  */
 function findDisorder(
   subscriptions: readonly Subscription[],
@@ -246,10 +265,10 @@ function findDisorder(
     for (const [to, poll] of received) {
       if (from !== null) {
         const link: Link = { from, to, who: nameAt(subscriber, poll), poll };
-        const other: Link = outgoing.get(from) ?? incoming.get(to) ?? link;
-        if (other.from !== from || other.to !== to) {
-          forks.push(describeFork(other, link));
-        } else if (other === link) {
+        const known: Link = outgoing.get(from) ?? incoming.get(to) ?? link;
+        if (known.from !== from || known.to !== to) {
+          forks.push(describeFork(known, link));
+        } else if (known === link) {
           outgoing.set(from, link);
           incoming.set(to, link);
         }
@@ -275,7 +294,7 @@ function findDisorder(
     return [chain];
   });
 
-  // A write that is in no chain has no beginning before it, so it is on a cycle.
+  // Every chain begins at a write without a predecessor, so a write in no chain is on a cycle.
   const chained = new Set(chains.flat());
   const circular = [...outgoing.values()].filter(({ from }) => !chained.has(from));
   if (circular.length > 0) {
@@ -301,7 +320,7 @@ const describeFork = (a: Link, b: Link): Finding => ({
   proof: [a.poll, b.poll, ...[a.from, a.to, b.from, b.to].map(({ op }) => op)],
 });
 
-/** The first write of a sequence that belongs before an earlier one. */
+/** Finds the first write of a sequence that was done before an earlier one in it was invoked. */
 function findInversion(
   sequence: readonly Write[],
   receiverOf: (write: Write) => readonly [subscriber: string, poll: Operation],
@@ -322,7 +341,10 @@ function findInversion(
   return [];
 }
 
-/** A chain as a period: from the first write that is done to the last one that begins. */
+/**
+ * The time that a chain certainly covers: from the earliest `doneBy` of its writes to their latest
+ * invocation.
+ */
 function measureChain(chain: readonly Write[]) {
   const first = chain.reduce((a, b) => (b.doneBy < a.doneBy ? b : a));
   const last = chain.reduce((a, b) => (b.op.invoked > a.op.invoked ? b : a));

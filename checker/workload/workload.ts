@@ -44,19 +44,19 @@ const forEachKey =
 
     const status = worstValidity(verdicts);
     const worst = verdicts.filter((one) => one.status === status);
-    const { key, lostWrites: _, ...first } = worst[0]!;
+    const { key, lostWrites: _, ...firstWorst } = worst[0]!;
     const more = worst.length === 1 ? "" : ` (and ${formatCount(worst.length - 1, "more key")})`;
 
-    // A write belongs to one key, so the losses add up. If some key was not measured, to find none
-    // at the others says nothing.
+    // A write belongs to one key, so the losses add up. A sum of zero counts only if the losses of
+    // every key were measured.
     const counts = verdicts.flatMap(({ lostWrites }) => lostWrites?.count ?? []);
-    const count = counts.reduce((sum, own) => sum + own, 0);
+    const count = counts.reduce((sum, ofKey) => sum + ofKey, 0);
     const isMeasured = count > 0 || counts.length === verdicts.length;
 
     return {
-      ...first,
-      because: `key ${key}: ${first.because}${more}`,
-      // The figures of one key would be taken for those of all.
+      ...firstWorst,
+      because: `key ${key}: ${firstWorst.because}${more}`,
+      // The details of one key would be mistaken for those of all keys.
       details: null,
       ...(isMeasured && { lostWrites: { count, possibly: 0 } }),
     };

@@ -54,8 +54,8 @@ interface WriteOnceHistory {
 }
 
 /**
- * Jepsen records a `write` of an id, and a `read` that lists the ids under its key. These are
- * transactions on one key for each id, in which a read covers all ids.
+ * Jepsen records a `write` of an id, and a `read` that lists the ids under its key. This translates
+ * them into transactions in which each id is a key of its own, and a read covers all those keys.
  */
 function toTransactions(operations: readonly Operation[]): readonly Operation[] {
   const nameOf = (key: string | null, id: Json): Json =>
@@ -69,12 +69,14 @@ function toTransactions(operations: readonly Operation[]): readonly Operation[] 
     }
     if (op.f !== "read") return op;
 
+    // The result first has every id as unwritten, and then the listed ones as written. `readOf`
+    // lets the written entry win.
     const listed = op.result ?? [];
-    const read = (value: Json) => (id: Json) => ["r", nameOf(op.key, id), value];
-    const all = (ids.get(op.key) ?? []).map(read(null));
+    const toRead = (value: Json) => (id: Json) => ["r", nameOf(op.key, id), value];
+    const readsOfAllIds = (ids.get(op.key) ?? []).map(toRead(null));
     return copyOperation(op, {
-      value: all,
-      result: isArray(listed) ? [...all, ...listed.map(read(true))] : listed,
+      value: readsOfAllIds,
+      result: isArray(listed) ? [...readsOfAllIds, ...listed.map(toRead(true))] : listed,
     });
   });
 }
@@ -135,6 +137,7 @@ const parseWriteOnceHistory = (history: History): WriteOnceHistory => {
   return { writes, reads, phantoms, problem: null };
 };
 
+/** Finds the write behind each value that a transaction read. A value without one is a phantom. */
 const readOf = (
   op: Operation,
   mops: readonly MicroOp[],
@@ -150,9 +153,9 @@ const readOf = (
       continue;
     }
 
-    const real =
+    const wasWritten =
       write !== null && write.op.type !== "fail" && canonical(write.value) === canonical(value);
-    if (real && write.op.invoked < endOf(op)) seen.set(name, write);
+    if (wasWritten && write.op.invoked < endOf(op)) seen.set(name, write);
     else phantoms.push(describePhantomRead(op, { key, value, write }));
   }
 
@@ -164,16 +167,17 @@ const readOf = (
 };
 
 /**
- * The verdict of a checker. `find` returns the contradictions between the reads, and `describe`
- * says what they are. Only reads that saw a part of their keys can show one.
+ * Runs a checker on a history in which each key is written once. Only a read that saw some of its
+ * keys written and others not can show a contradiction, so without such a read the verdict is
+ * unknown.
  */
 export function judgeWriteOnce(
   history: History,
   { checker, find, describe, confirm }: WriteOnceChecker,
 ): Verdict<FindingDetails> {
-  const once = parseWriteOnceHistory(history);
-  const { reads, phantoms, problem } = once;
-  const found = find(once);
+  const parsed = parseWriteOnceHistory(history);
+  const { reads, phantoms, problem } = parsed;
+  const found = find(parsed);
   const details = summarizeFindings([...found, ...phantoms]);
 
   if (problem !== null) return unsupportedHistory(checker, problem.op, problem.why, details);
@@ -202,9 +206,11 @@ export function judgeWriteOnce(
 
 interface WriteOnceChecker {
   readonly checker: string;
-  readonly find: (once: WriteOnceHistory) => readonly Finding[];
+  /** Returns the contradictions between the reads. */
+  readonly find: (parsed: WriteOnceHistory) => readonly Finding[];
+  /** Names this many contradictions, as in "2 long forks". */
   readonly describe: (count: number) => string;
-  /** Says what these reads show if there is no contradiction. */
+  /** Says what the reads show if there is no contradiction. It gets a text such as "5 reads". */
   readonly confirm: (reads: string) => string;
 }
 
