@@ -15,10 +15,14 @@ import type { Counterexample } from "./linearizability/details.js";
 import type { SecondCheck } from "./linearizability/object-key.js";
 import type { Model } from "./model/model.js";
 
-/** A step of such a model takes about as long as this many steps of the isolation checker. */
+/** One step of the model's search takes about as long as this many of the isolation checker. */
 const MODEL_STEP_COST = 100;
 
-/** Returns null if the operations do more than read and write registers. */
+/**
+ * Returns a check that can be called repeatedly. Each call gets a budget that takes about as long
+ * as `modelSteps` steps of the model's search. Returns null if the operations do more than read and
+ * write registers.
+ */
 export function checkAsTransactions(
   { registers }: Model<unknown>,
   operations: readonly Operation[],
@@ -32,7 +36,8 @@ export function checkAsTransactions(
   let stepsMax = 0;
 
   return (modelSteps) => {
-    if (stepsMax === STEPS_MAX) return "unknown";
+    const hasTriedLargestBudget = stepsMax === STEPS_MAX;
+    if (hasTriedLargestBudget) return "unknown";
     stepsMax = Math.min(MODEL_STEP_COST * modelSteps, STEPS_MAX);
 
     const verdict = check(stepsMax);

@@ -1,6 +1,12 @@
 /**
  * Checks a history that kvtest did not record itself. The command line and the matchers both go
  * through here, so that a file has one verdict.
+ *
+ * A file from another tool can be ambiguous, for example about what the keys held at first. Each
+ * such ambiguity is a "doubt", and a "reading" is the history under one way to resolve it. A
+ * lenient reading allows more behaviour than the default one, and a strict reading allows less. A
+ * violation is reported only if it remains under the lenient readings, and a history is valid only
+ * if it remains so under the strict ones.
  */
 
 import { memoize } from "./base/memoize.js";
@@ -52,7 +58,7 @@ export interface CheckOptions
 export interface CheckedHistory {
   /** The history that the verdict refers to. */
   readonly history: History;
-  /** null: objects that are checked for linearizability. */
+  /** Null if the history is one of plain objects, such as registers, that a model describes. */
   readonly workload: CheckableWorkload | null;
   readonly verdict: RunVerdict;
   /** How the input was read, and what was assumed. */
@@ -101,7 +107,7 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
   if ("ok" in given && "history" in given) return given;
   if (!("operations" in given && "faults" in given)) throw refuseInput();
 
-  const unread = {
+  const defaults = {
     format: "json",
     transactions: null,
     hasRealTime: true,
@@ -109,7 +115,7 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
   } as const;
   return {
     ok: true,
-    ...unread,
+    ...defaults,
     history: given,
     notes: [],
     doubts: [],
@@ -151,11 +157,12 @@ function separateInit(
   const initial = { kind: "by key", values } as const;
   if (transactionsOf(history)?.workload === "rw-register") return { initial, rest: history };
 
+  // `init` is the first operation of the history.
   const rest = withChanges(history, (_, row) => (row === 0 ? null : {}));
-  const hasRows = ["register", "cas-register", "kv"].includes(suggestModel(rest) ?? "");
-  return hasRows && rest.operations.every(({ f, key }) => key !== null || f === "scan")
-    ? { initial, rest }
-    : null;
+  const hasRowModel = ["register", "cas-register", "kv"].includes(suggestModel(rest) ?? "");
+  const hasRows =
+    hasRowModel && rest.operations.every(({ f, key }) => key !== null || f === "scan");
+  return hasRows ? { initial, rest } : null;
 }
 
 /**
@@ -182,7 +189,7 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     ...(availability === undefined ? [] : (["available"] as const)),
   ];
   const judge = createJudge(read, { ...options, claims, availability }, workload);
-  const first = judge(read.history);
+  const asRead = judge(read.history);
 
   // The file may leave open how some of it is meant. The verdict must hold under each reading.
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
@@ -195,25 +202,26 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const doubts = [
     ...read.doubts,
     ...(options.model === undefined && read.doubts.length > 0 ? [NAMED_LOCKS] : []),
-    ...(isStartKnown ? [] : [doubtInitial(proofOf(first.verdict), isObserved)]),
+    ...(isStartKnown ? [] : [doubtInitial(proofOf(asRead.verdict), isObserved)]),
   ];
 
   const readings = { history: read.history, doubts, judge };
-  let judged = first;
-  if (first.verdict.status === "invalid") judged = confirmViolation(first, readings);
-  if (first.verdict.status === "valid") judged = confirmValid(first, readings);
+  let judged = asRead;
+  if (asRead.verdict.status === "invalid") judged = confirmViolation(asRead, readings);
+  if (asRead.verdict.status === "valid") judged = confirmValid(asRead, readings);
 
   // Some doubts have no other reading to try. If one affects the verdict, the user must settle it.
   const { model = "auto" } = options;
   let builtIn: ModelName | null = null;
   if (workload === null && typeof model !== "object") {
-    builtIn = model === "auto" ? suggestModel(first.history) : model;
+    builtIn = model === "auto" ? suggestModel(asRead.history) : model;
   }
   for (const doubt of judged.verdict.status === "unknown" ? [] : doubts) {
     const because = doubt.affects?.(proofOf(judged.verdict), builtIn) ?? null;
     if (because !== null) throw new HistoryError([{ line: 0, message: because }]);
   }
 
+  // If the user has named no workload, model or claim, reads may have been meant to lag.
   const isDetected =
     workload === null && options.workload?.name === undefined && options.model === undefined;
   const { history, verdict, notes } =
@@ -230,7 +238,7 @@ function createJudge(
 ): Readings["judge"] {
   // Whether a run was tested to its end does not depend on the keys that are checked.
   const record = readRunRecord(read.history);
-  const evidence: JudgeOptions["knownVerdicts"] =
+  const fromRunRecord: JudgeOptions["knownVerdicts"] =
     record === null ? {} : { completed: checkCompletion(read.history, record) };
 
   // Where the states of the replicas were not recorded, the final reads stand for them.
@@ -244,7 +252,7 @@ function createJudge(
     record === null &&
     read.history.dumps === undefined;
 
-  // The user's checkers may use what the informational ones found, so they need all of those.
+  // The user's checkers may use the verdicts of the informational checkers, which then always run.
   const hasOwnCheckers = (options.checkers ?? []).length > 0;
 
   return (reading, onlyClaims = false) => {
@@ -257,7 +265,7 @@ function createJudge(
       informational: onlyClaims && !hasOwnCheckers ? [] : options.informational,
       workload: workload ?? undefined,
       knownVerdicts: {
-        ...evidence,
+        ...fromRunRecord,
         ...(usesFinalReads ? { converges: checkFinalReads(history) } : {}),
         ...(reading === read.history ? options.knownVerdicts : {}),
       },
@@ -304,10 +312,14 @@ interface Readings {
 const proofOf = ({ verdicts, claims }: RunVerdict): readonly number[] =>
   verdicts.flatMap(({ checker, witness }) => (claims.includes(checker) ? witness : []));
 
-/** Applies one lenient reading after the other, as long as there is a violation. */
-function confirmViolation(first: Judged, { history, doubts, judge }: Readings): Judged {
-  const judgeClaims = memoize((one: History) => (one === history ? first : judge(one, true)));
-  let judged = first;
+/**
+ * Applies one lenient reading after the other, as long as there is a violation. The readings add
+ * up: each is applied to the history that the previous one has left. If the violation disappears,
+ * the verdict becomes unknown.
+ */
+function confirmViolation(asRead: Judged, { history, doubts, judge }: Readings): Judged {
+  const judgeClaims = memoize((one: History) => (one === history ? asRead : judge(one, true)));
+  let judged = asRead;
   let current = history;
 
   for (const doubt of doubts) {
@@ -315,20 +327,21 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
     if (reading === null) continue;
     if (reading.isOpen === true) return leaveOpen(judged, doubt, reading.because);
 
-    const other = judgeClaims(reading.history);
+    const lenient = judgeClaims(reading.history);
+    // An unlikely reading only adds a note. It does not change the verdict.
     if (reading.isRemote === true) {
-      if (other.verdict.because !== judged.verdict.because) {
+      if (lenient.verdict.because !== judged.verdict.because) {
         judged = { ...judged, notes: [...judged.notes, reading.because] };
       }
       continue;
     }
 
-    if (other.verdict.status !== "invalid") {
+    if (lenient.verdict.status !== "invalid") {
       return leaveOpen({ ...judge(reading.history), notes: judged.notes }, doubt, reading.because);
     }
 
     current = reading.history;
-    if (other.verdict.because !== judged.verdict.because) {
+    if (lenient.verdict.because !== judged.verdict.because) {
       judged = {
         ...judge(current),
         notes: [
@@ -341,8 +354,8 @@ function confirmViolation(first: Judged, { history, doubts, judge }: Readings): 
   return judged;
 }
 
-/** Applies one strict reading after the other. The history is valid only if it is under each. */
-function confirmValid(first: Judged, { history, doubts, judge }: Readings): Judged {
+/** Applies one strict reading after the other. The history must remain valid under each. */
+function confirmValid(asRead: Judged, { history, doubts, judge }: Readings): Judged {
   let current = history;
   for (const doubt of doubts) {
     const reading = doubt.strict?.(current) ?? null;
@@ -350,10 +363,10 @@ function confirmValid(first: Judged, { history, doubts, judge }: Readings): Judg
 
     current = reading.history;
     if (judge(current, true).verdict.status !== "valid") {
-      return leaveOpen(first, doubt, reading.because);
+      return leaveOpen(asRead, doubt, reading.because);
     }
   }
-  return first;
+  return asRead;
 }
 
 /**

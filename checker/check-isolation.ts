@@ -54,8 +54,8 @@ export interface IsolationOptions {
    */
   readonly stepsMax?: number;
   /**
-   * Nobody reads which other levels hold, so those that take long are left undecided. Default:
-   * false.
+   * Set this if only the claimed levels are of interest. Other levels that take long are then left
+   * undecided. Default: false.
    */
   readonly isBrief?: boolean;
   /** The history of the transactions. Its nodes and final reads can prove that appends are lost. */
@@ -70,8 +70,8 @@ export const STEPS_MAX = 1e9;
  */
 const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
 /**
- * The one budget for finding and minimizing all counterexamples: enough for any short one, and a
- * part of one more pass.
+ * The budget that is shared by finding and minimizing all counterexamples. It is enough for any
+ * short counterexample, plus a quarter of a pass over all transactions.
  */
 const explainStepsMax = (committed: Committed): number => 4e7 + countPassSteps(committed) / 4;
 /** What a search for an order of commits costs for each micro-operation, even if it is easy. */
@@ -98,7 +98,8 @@ export const checkIsolation = (
   const problems = levelProblems(consistency);
   if (problems.length > 0) throw new RangeError(problems.join("; "));
 
-  // A claim of real time becomes one of program order if only that is known.
+  // Each claim is replaced by the strongest level that it implies and that this history can show.
+  // In a history without times, a claim about real time thus becomes one about program order.
   const levels = levelsShownBy(history);
   const claimed = [
     ...new Set(
@@ -107,11 +108,11 @@ export const checkIsolation = (
         .map((claim) => levels.findLast((level) => implies(claim, level))!),
     ),
   ];
-  const empty = emptyDetails(history, listNames(claimed));
+  const baseDetails = emptyDetails(history, listNames(claimed));
   const unknown = (because: string, details: IsolationDetails): Verdict<IsolationDetails> => {
     return { status: "unknown", checker: "isolation", because, witness: [], details };
   };
-  if (history.problemCount > 0) return unknown(describeProblems(history), empty);
+  if (history.problemCount > 0) return unknown(describeProblems(history), baseDetails);
 
   const retries = findRetries(history);
   if (retries.size > 0) {
@@ -121,17 +122,17 @@ export const checkIsolation = (
 
   const separated = separateWrites(withMissedRows(history));
   const observed = observe(separated);
-  const counted =
+  const withLostAppends =
     workload === "list-append"
       ? {
-          ...empty,
+          ...baseDetails,
           lostAppends: countLostAppends(separated.history, observed.writers, options.source),
         }
-      : empty;
+      : baseDetails;
   if (observed.committed.txns === 0) {
-    return unknown("no transaction committed: there was nothing to check", counted);
+    return unknown("no transaction committed: there was nothing to check", withLostAppends);
   }
-  return judgeLevels(separated.history, observed, claimed, counted, options);
+  return judgeLevels(separated.history, observed, claimed, withLostAppends, options);
 };
 
 /**
@@ -167,6 +168,7 @@ const listLevels = (hasPredicates: boolean): readonly Level[] =>
     hasPredicates && level.name === "serializable" ? [REPEATABLE_READ, level] : level,
   );
 
+/** The level with this name in a list of one, or an empty list if the name is not a level's. */
 const levelOf = (name: string, hasPredicates = false): readonly Level[] => {
   const named = levelNamed(name, hasPredicates);
   return named.kind === "level" ? [named.level] : [];
@@ -203,7 +205,7 @@ const judgeLevels = (
   history: TxnHistory,
   observed: Observed,
   claimed: readonly Level[],
-  empty: IsolationDetails,
+  baseDetails: IsolationDetails,
   {
     stepsMax: budget,
     isBrief = false,
@@ -213,7 +215,8 @@ const judgeLevels = (
   const { committed, findings, writers, missedOwnWrites } = observed;
   const stepsMax = budget ?? STEPS_MAX;
 
-  // The same rule with a given order is often the fastest way to decide a claim.
+  // A level proves a claim if it has the same rule and is at least as strong. Such a level also
+  // fixes part of the order, so it is often the fastest way to decide the claim.
   const provesClaim = (level: Level): boolean =>
     claimed.some((claim) => claim.rule === level.rule && implies(level, claim));
   const decisions = decideAll(committed, {
@@ -233,12 +236,14 @@ const judgeLevels = (
   const violated = listDecided("violated");
   const weakestViolated = weakestOf(violated);
 
-  // Count the anomalies that single reads prove, apart by whether a claim forbids them.
+  // Count the anomalies that single reads prove: in `counts` if a claim forbids them, and in
+  // `tolerated` if none does.
   const types = findings.types.filter((type) => claimed.some((level) => forbids(level, type)));
   const counts: { [type: string]: number } = {};
   const tolerated: { [type: string]: number } = {};
   for (const type of findings.types) {
-    (types.includes(type) ? counts : tolerated)[type] = findings.counts.get(type)!;
+    const tally = types.includes(type) ? counts : tolerated;
+    tally[type] = findings.counts.get(type)!;
   }
   const candidates = [...candidatesOf(history, writers, findings, types)];
 
@@ -253,35 +258,42 @@ const judgeLevels = (
   }
 
   // Add the anomalies between committed transactions. The forbidden ones get the budget first.
-  const broken = claimed.filter((level) => decisions.get(level)!.kind === "violated");
-  const isForbidden = (level: Level): boolean => broken.some((one) => implies(one, level));
+  const brokenClaims = claimed.filter((level) => decisions.get(level)!.kind === "violated");
+  const isForbidden = (level: Level): boolean => brokenClaims.some((one) => implies(one, level));
   const weakest = weakestViolated.toSorted(
     (a, b) => Number(isForbidden(b)) - Number(isForbidden(a)),
   );
-  const explaining = { left: explainStepsMax(committed) };
-  const contradictions = findContradictions(observed, { decisions, weakest, broken }, explaining);
+  const explainBudget = { left: explainStepsMax(committed) };
+  const contradictions = findContradictions(
+    observed,
+    { decisions, weakest, broken: brokenClaims },
+    explainBudget,
+  );
   for (const contradiction of contradictions) {
     const { level } = contradiction;
-    const { type, txns, explain } = describeContradiction(history, contradiction, explaining);
-    const into = isForbidden(level) ? counts : tolerated;
-    into[type] = (into[type] ?? 0) + 1;
+    const { type, txns, explain } = describeContradiction(history, contradiction, explainBudget);
+    const tally = isForbidden(level) ? counts : tolerated;
+    tally[type] = (tally[type] ?? 0) + 1;
     if (isForbidden(level)) candidates.push({ type, txns, explain });
   }
   const { anomalies, txns } = selectAnomalies(history, candidates);
 
-  const open = claimed.filter((level) => decisions.get(level)!.kind === "unknown");
-  const status = toValidity({ isViolated: broken.length > 0, isUndecided: open.length > 0 });
+  const undecidedClaims = claimed.filter((level) => decisions.get(level)!.kind === "unknown");
+  const status = toValidity({
+    isViolated: brokenClaims.length > 0,
+    isUndecided: undecidedClaims.length > 0,
+  });
   const strongest = strongestOf(listDecided("holds"));
   const anomalyTypes = Object.keys(counts).sort();
 
   // The types of the selected anomalies come first, because those are the clearest.
   const found = new Set([...anomalies.map(({ type }) => type), ...anomalyTypes]);
   const because = {
-    invalid: `not ${listNames(broken).join(" and ")}: ${[...found].join(", ")}. ${anomalies[0]?.because ?? ""}`,
-    unknown: `${listNames(open).join(" and ")} could not be decided within ${stepsMax} steps`,
+    invalid: `not ${listNames(brokenClaims).join(" and ")}: ${[...found].join(", ")}. ${anomalies[0]?.because ?? ""}`,
+    unknown: `${listNames(undecidedClaims).join(" and ")} could not be decided within ${stepsMax} steps`,
     valid: `${listNames(claimed).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
   }[status];
-  const { judged = 0, lost = 0, proven = 0 } = empty.lostAppends ?? {};
+  const { judged = 0, lost = 0, proven = 0 } = baseDetails.lostAppends ?? {};
   const missing = `${lost} of ${judged} acknowledged appends ${lost === 1 ? "is" : "are"} missing in the last reads`;
 
   return {
@@ -291,14 +303,14 @@ const judgeLevels = (
     witness: status === "invalid" ? eventsOf(history, txns) : [],
     ...(judged > 0 && { lostWrites: { count: proven, possibly: lost - proven } }),
     details: {
-      ...empty,
+      ...baseDetails,
       decided: true,
-      ...(broken.length === 0 ? {} : { broken: listNames(broken) }),
+      ...(brokenClaims.length === 0 ? {} : { broken: listNames(brokenClaims) }),
       anomalyTypes,
       counts,
       tolerated,
       anomalies,
-      explainSteps: Math.round(explainStepsMax(committed) - explaining.left),
+      explainSteps: Math.round(explainStepsMax(committed) - explainBudget.left),
       not: listNames(weakestViolated),
       alsoNot: listNames(violated.filter((level) => !weakestViolated.includes(level))),
       strongest: listNames(strongest),
@@ -343,6 +355,7 @@ interface Contradiction {
 const violates = (part: Committed, level: Level, budget: RemainingSteps): boolean =>
   budget.left > 0 && decide(part, level, budget.left / 4, budget).kind === "violated";
 
+/** Shrinks `txns` until no transaction can be left out, or until the budget is used up. */
 const minimizePart = (
   whole: Committed,
   txns: readonly number[],
@@ -376,7 +389,8 @@ const findContradictions = (
   // Half of the budget is kept for describing the contradictions.
   const reserve = budget.left / 2;
 
-  const add = (
+  // Minimizes a violation, and records it under the weakest level that the result contradicts.
+  const addContradiction = (
     whole: Committed,
     { txns, likeliest }: Extract<Decision, { kind: "violated" }>,
     level: Level,
@@ -402,14 +416,16 @@ const findContradictions = (
     // A violation without transactions was proven by single reads, and is explained elsewhere.
     if (decision.kind !== "violated" || decision.txns.length === 0) continue;
 
+    // A contradiction that was already found may refute this level too. One that was too large to
+    // minimize is not searched again: it counts only if this level implies its own.
     const isShown = ({ part, level: other }: Contradiction): boolean =>
       part.alternatives !== null && part.txns > WRITERS_MAX
         ? implies(level, other)
         : violates(part, level, budget);
-    if (budget.left > 0 && !found.some(isShown)) add(committed, decision, level);
+    if (budget.left > 0 && !found.some(isShown)) addContradiction(committed, decision, level);
   }
 
-  // Look for more among the transactions that no explanation has used yet.
+  // Look for more contradictions among the transactions that no explanation has used yet.
   const explained = new Set(
     PROVED_BY_READS.flatMap((type) => findings.samples.get(type) ?? []).flatMap(txnsOf),
   );
@@ -424,7 +440,7 @@ const findContradictions = (
 
       const decision = decide(rest, level, budget.left - reserve, budget);
       if (decision.kind !== "violated") break;
-      add(rest, decision, level);
+      addContradiction(rest, decision, level);
     }
   }
   return found;
@@ -432,7 +448,7 @@ const findContradictions = (
 
 /** Anomalies that are visible both in single reads and between committed transactions. */
 const PROVED_BY_READS = ["lost-update", "internal"];
-/** More would only repeat the same defect. */
+/** Further contradictions would only repeat the same defect. */
 const CONTRADICTIONS_MAX = 10;
 /**
  * If reads have several possible writers, a proof with more transactions than this is too expensive
@@ -482,7 +498,8 @@ const certificateOf = (
     throw new Error(`the order found for ${level.name} does not explain the history`);
   }
 
-  // Transaction t has the events 2t, its beginning, and 2t + 1, its commit.
+  // Transaction t has the events 2t, its beginning, and 2t + 1, its commit. So the commits are the
+  // odd events, and `event >> 1` is the transaction of an event.
   const transactions = committed.txns;
   const commits =
     transactions > COMMITS_SHOWN_MAX

@@ -19,30 +19,34 @@ import { ScannedKeys } from "./linearizability/scanned-keys.js";
 import { effective, isRegisterModel, splitIntoParts } from "./linearizability/split.js";
 
 /**
- * Splits the history into independent parts, and returns a check for each. Those that need no
- * search are already decided.
+ * Splits the history into independent parts, and returns a check for each part. A check that needs
+ * no search is already decided when it is returned. `initial` is the value that all keys begin
+ * with.
  */
 export function createKeyChecks(
   model: Model<unknown>,
   history: History,
   initial?: Json,
 ): KeyCheck[] {
+  // Undefined unless the model is a built-in one that can begin with a given value.
   const name = WITH_INITIAL.find((one) => one === builtInName(model));
 
-  // The value that all keys begin with. The state of these built-in models is JSON.
-  const hasOwnInit = name !== undefined && model.init !== createModel(name).init;
-  const given = initial ?? (hasOwnInit ? (model.init as Json) : undefined);
+  // A value that all keys begin with takes precedence over the history's value for a single key.
+  // The cast is safe because the state of these built-in models is JSON.
+  const hasCustomInit = name !== undefined && model.init !== createModel(name).init;
+  const commonInitial = initial ?? (hasCustomInit ? (model.init as Json) : undefined);
   const modelOf = (key: string | null): Model<unknown> => {
-    const held = name === undefined ? undefined : (given ?? columnsOf(history).initial.get(key));
-    return name === undefined || held === undefined ? model : createModel(name, held);
+    if (name === undefined) return model;
+    const keyInitial = commonInitial ?? columnsOf(history).initial.get(key);
+    return keyInitial === undefined ? model : createModel(name, keyInitial);
   };
-  const rows = [...columnsOf(history).initial.keys()].filter((key) => key !== null);
+  const initialKeys = [...columnsOf(history).initial.keys()].filter((key) => key !== null);
 
   const checkObject = (key: string | null, operations: readonly Operation[]): KeyCheck => {
-    const own = modelOf(key);
+    const keyModel = modelOf(key);
     return (
-      (name === "kv" ? checkAsRegister(own, operations) : null) ??
-      new ObjectKey(own, key, operations, checkAsTransactions)
+      (name === "kv" ? checkAsRegister(keyModel, operations) : null) ??
+      new ObjectKey(keyModel, key, operations, checkAsTransactions)
     );
   };
 
@@ -51,21 +55,21 @@ export function createKeyChecks(
       if (name !== "kv" || !operations.some(isScan)) return checkObject(key, operations);
 
       // A scan ties the keys together, but each key is also checked by itself.
-      const singles = Array.from(projectToKeys(operations, rows), ([one, ofKey]) =>
+      const singleKeyChecks = Array.from(projectToKeys(operations, initialKeys), ([one, ofKey]) =>
         checkObject(one, ofKey),
       );
       // The state of the key-value model is JSON.
       return new ScannedKeys(
-        createScannedKv(operations, modelOf as (key: string) => Model, rows),
+        createScannedKv(operations, modelOf as (key: string) => Model, initialKeys),
         operations,
-        singles,
+        singleKeyChecks,
         checkAsTransactions,
       );
     });
   }
 
   const refusals = findRefusals(history);
-  return registersIn(columnsOf(history), given).map((register) => {
+  return registersIn(columnsOf(history), commonInitial).map((register) => {
     const check = new RegisterKey(register);
     const refused = refusals.get(register.key);
     if (refused === undefined) return check;
@@ -73,7 +77,7 @@ export function createKeyChecks(
   });
 }
 
-/** Objects that may begin with another value for each key. */
+/** The built-in models whose keys can each begin with a value of their own. */
 const WITH_INITIAL = ["register", "cas-register", "kv", "counter", "semaphore"] as const;
 
 /**

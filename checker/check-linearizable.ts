@@ -61,13 +61,14 @@ export function checkLinearizable(
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const chosen = choose(history, options);
   if (chosen.kind === "none") {
-    // Scans change nothing, so a violation without them stands whatever they mean. If one is
-    // ambiguous, the others may be misread too.
-    if (
+    // No model fits the history, which can be due to an ambiguous scan. Scans change nothing, so a
+    // violation without them stands whatever they mean. All scans are dropped, because the others
+    // may be misread too.
+    const isKvWithScans =
       chosen.name === "kv" &&
       typeof options.model !== "object" &&
-      columnsOf(history).names.includes("scan")
-    ) {
+      columnsOf(history).names.includes("scan");
+    if (isKvWithScans) {
       const withoutScans = withChanges(history, ({ f }) => (f === "scan" ? null : {}));
       const verdict = checkLinearizable(withoutScans, { ...options, model: "kv" });
       if (verdict.status === "invalid") return verdict;
@@ -109,15 +110,19 @@ export function checkLinearizable(
 const hasViolation = (checks: readonly KeyCheck[]): boolean =>
   checks.some(({ answer }) => answer === "invalid");
 
-/** After a verdict that took less work, the counterexample follows at once. */
+/**
+ * If the verdict took fewer steps than this, its counterexample follows without a visible delay.
+ */
 const NOTICEABLE_STEPS = 100_000;
-/** Steps of all keys together in which they take turns: about a second. */
+/** The steps that all keys share while they take turns. They take about a second. */
 const SHARED_STEPS = 2_000_000;
+/** Each round of a key's search has this many times the budget of the round before. */
+const ROUND_GROWTH = 10;
 
 /**
- * Keys that are still open after their turns are searched one at a time, until one is invalid. A
- * search may hold a gigabyte, so one that exceeds its budget is removed from `checks`, and only its
- * result is kept.
+ * Lets all keys take turns, and then searches the keys that are still open one at a time, until one
+ * is invalid. A search may hold a gigabyte, so a check that exceeds its budget is removed from
+ * `checks`, and only its result is kept, in `abandoned`.
  */
 function searchKeys(
   checks: KeyCheck[],
@@ -131,7 +136,7 @@ function searchKeys(
     const check = checks[i]!;
     if (!check.isOpen) continue;
 
-    for (let round = ROUND_STEPS; check.isOpen && check.steps < stepsMax; round *= 10) {
+    for (let round = ROUND_STEPS; check.isOpen && check.steps < stepsMax; round *= ROUND_GROWTH) {
       check.search(Math.min(round, stepsMax - check.steps));
     }
 
@@ -147,7 +152,7 @@ function searchKeys(
 function searchInTurn(checks: readonly KeyCheck[], stepsMax: number): void {
   let spent = 0;
   let open = checks.filter(({ isOpen }) => isOpen);
-  for (let round = ROUND_STEPS; open.length > 0 && spent < stepsMax; round *= 10) {
+  for (let round = ROUND_STEPS; open.length > 0 && spent < stepsMax; round *= ROUND_GROWTH) {
     for (const check of open) {
       if (spent >= stepsMax) break;
       const before = check.steps;

@@ -4,6 +4,10 @@
  * A pass needs positive evidence: something was expected, every expectation holds, reads and writes
  * succeeded, and in a run of kvtest the faults took effect, the nodes survived, and the database
  * worked until the end. Missing evidence is unknown.
+ *
+ * A "claim" is a property that the history must have, and is named after the checker that decides
+ * it. An "evidence" checker decides whether the database was really tested. The verdicts of these
+ * two kinds decide the status. All other checkers are informational: their verdicts are only shown.
  */
 
 import { isObject } from "./base/json.js";
@@ -143,7 +147,7 @@ export interface RunVerdict {
   /** Names of the checkers whose verdict counts. */
   readonly claims: readonly string[];
   readonly verdicts: readonly Verdict<unknown>[];
-  /** The acknowledged writes that are missing at the end. Null: that was not measured. */
+  /** The acknowledged writes that are missing at the end, or null if they were not counted. */
   readonly lostWrites: LostWrites | null;
 }
 
@@ -162,16 +166,17 @@ type Check = (
 ) => Verdict<unknown> | null;
 
 /**
- * Step budget for finding the strongest consistency if nobody claims one, for a history of this
- * length. Sequential consistency of repeated values is decided early or not at all, and its search
- * would take most of the time of a check.
+ * The step budget for finding the strongest consistency model if none is claimed. It grows with the
+ * length of the history. It is small, because with repeated values sequential consistency is
+ * decided early or not at all, and its search would take most of the time of a check.
  */
 const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
 
 /**
- * The history in which stale reads and lost writes are looked for. A database may refuse a write
- * and carry it out anyway. If that already fails the test, the refusals are corrected, so that one
- * defect is not reported twice. Otherwise a stale read may be the only sign of it.
+ * Returns the history in which stale reads and lost writes are looked for. A database may refuse a
+ * write and carry it out anyway. If the claim of linearizability has already failed, such refusals
+ * are turned into successes, so that one defect is not reported twice. Otherwise the history stays
+ * as it is, because a stale read may be the only sign of the defect.
  */
 function chooseHistory(
   history: History,
@@ -221,12 +226,12 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
   "not-vacuous": (history, { model = "auto" }) => {
     const record = readRunRecord(history);
     const chosen = model === "auto" ? undefined : model;
-    const given = typeof chosen === "string" ? createModel(chosen) : chosen;
+    const resolvedModel = typeof chosen === "string" ? createModel(chosen) : chosen;
 
     return checkVacuity(
       history,
       record === null ? undefined : { ...record, plannedFaults: record.faults },
-      given,
+      resolvedModel,
     );
   },
 };
@@ -272,8 +277,8 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   const { informational, checkers: ownCheckers = [] } = options;
   const verdictOf = rememberVerdicts(history, options);
 
-  // A checker of the user replaces a built-in one of the same name, unless that decides whether the
-  // database was tested.
+  // A user's checker replaces the built-in checker of the same name. Evidence checkers cannot be
+  // replaced.
   const replaced = ownCheckers
     .map(({ name }) => name)
     .filter((name) => !Object.hasOwn(EVIDENCE_CHECKERS, name));
@@ -292,7 +297,8 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
     .map((verdict) => {
       if (!required.includes(verdict.checker) || verdict.status === "valid") return verdict;
 
-      // Neither a destructive fault nor an undecided end erases what was proven before it.
+      // A violation after a destructive fault does not count, and an unknown verdict proves
+      // nothing. In both cases, an earlier part of the history may still prove a violation.
       const isProof = verdict.status === "invalid" && destruction === undefined;
       const earlier = isProof
         ? null
@@ -316,9 +322,9 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   // The user's checkers come last, because they may use what the built-in ones found.
   const lostWrites = countLostWrites(builtIn, readRunRecord(history)?.hasFinalReads ?? true);
   const found = { verdicts: builtIn, lostWrites };
-  const own = ownCheckers.map((checker) => runOwnChecker(checker, history, found));
-  const isNothingExpected = options.claims.length === 0 && own.length === 0;
-  const added = isNothingExpected ? [reportObservations(found)] : own;
+  const ownVerdicts = ownCheckers.map((checker) => runOwnChecker(checker, history, found));
+  const isNothingExpected = options.claims.length === 0 && ownVerdicts.length === 0;
+  const added = isNothingExpected ? [reportObservations(found)] : ownVerdicts;
 
   const verdicts = [...builtIn, ...added];
   const claims = [
@@ -370,9 +376,9 @@ function listRequired(
     (name) => verdictOf(name) !== null,
   );
 
-  // A run that ended early is no pass in any case, and what it did not get to is no further reason.
+  // A run that ended early cannot pass anyway, so its lack of operations is not reported as well.
   const completion = (verdictOf("completed")?.details ?? {}) as Partial<CompletionDetails>;
-  // Every property holds of a history without operations, so that can never be allowed.
+  // Every property holds for an empty history, so `allowVacuous` does not apply to one.
   const mayBeVacuous =
     completion.endedEarly === true || (allowVacuous && columnsOf(history).count > 0);
 
@@ -425,7 +431,7 @@ const runOwnChecker = (
     checker: checker.name,
   }))!;
 
-/** Step budgets for checks of a part of a history: about a second. */
+/** The step budgets for checking a part of a history. Each takes about a second. */
 const PART_STEPS_MAX = { linearizable: 1e6, isolation: 1e8 };
 
 /** The options for a quick check of these claims, and of nothing else. */
@@ -446,7 +452,11 @@ function narrowOptions(options: JudgeOptions, claims: readonly ClaimName[]): Jud
   };
 }
 
-/** For the checker of a workload, finds out after how many trials the history was still valid. */
+/**
+ * Adds `heldForTrials` to the violation of a workload's checker: the number of trials after which
+ * the history was still valid. It is found by checking beginnings of the history, which is possible
+ * only if the run reads the data back after each trial.
+ */
 function locateViolation(
   verdict: Verdict<unknown>,
   history: History,
@@ -464,7 +474,8 @@ function locateViolation(
   };
   const heldForTrials = countWhile(trials.length - 1, (trial) => checkUpTo(trial) === "valid");
 
-  // If the trial after those is undecided, it is not known to be the one that broke the property.
+  // If the next trial is undecided, it is not known to be the one that broke the property. The last
+  // trial needs no check, because the whole history is invalid.
   const isNextInvalid =
     heldForTrials === trials.length - 1 || checkUpTo(heldForTrials) === "invalid";
   return isNextInvalid ? { ...verdict, heldForTrials } : verdict;
@@ -493,7 +504,7 @@ export function findProofBefore(
     return isEarlier ? { ...verdict, provenBefore: end } : null;
   }
 
-  // A share of all operations cannot be judged by some of them.
+  // Availability is a share of all operations, so a part of the history cannot refute it.
   if (checker === "available") return null;
 
   const checkBefore = (event: number, budget: JudgeOptions): Verdict<unknown> | null => {
@@ -505,11 +516,15 @@ export function findProofBefore(
     if (found?.status === "invalid") return found;
   }
 
-  // Fewer trials may be easier to decide, and they end with a read-back.
+  // Otherwise try the history up to the end of each trial. A shorter history may be easier to
+  // decide, and the end of a trial has the final reads that some checkers need.
   const quick = narrowOptions(options, options.claims);
   const ends = listTrialEnds(history, checker).filter((event) => event < end);
-  const held = countWhile(ends.length, (i) => checkBefore(ends[i]!, quick)?.status === "valid");
-  const found = held < ends.length ? checkBefore(ends[held]!, quick) : null;
+  const validEnds = countWhile(
+    ends.length,
+    (i) => checkBefore(ends[i]!, quick)?.status === "valid",
+  );
+  const found = validEnds < ends.length ? checkBefore(ends[validEnds]!, quick) : null;
   return found?.status === "invalid" ? found : null;
 }
 
@@ -595,7 +610,7 @@ export function linearizable(
   return { name: "linearizable", check };
 }
 
-/** The `check` functions that kvtest has made, so that their results are in its own words. */
+/** The `check` functions that kvtest has created, as opposed to those that a user has written. */
 export const builtInChecks = new WeakSet<Checker["check"]>();
 
 /** The verdict if nothing is expected. Such a test cannot fail, so it must not pass either. */
@@ -603,29 +618,32 @@ function reportObservations({
   verdicts,
   lostWrites,
 }: Pick<RunVerdict, "verdicts" | "lostWrites">): Verdict<null> {
-  const violated = verdicts.filter(
+  const summarized = verdicts.filter(
     ({ status, checker }) => status === "invalid" && checker in SUMMARIES,
   );
-  const others = verdicts.filter(
+  const otherViolations = verdicts.filter(
     ({ status, checker }) => status === "invalid" && checker !== "consistency",
   );
-  const names = (violated.length > 0 ? violated : others).map(describeVerdict);
+  const names = (summarized.length > 0 ? summarized : otherViolations).map(describeVerdict);
 
   const observed = `${names.join(", ") || "no violation"}; lost writes: ${describeLostWrites(lostWrites)}`;
   const because = `the database promises nothing in this test, so say what you expect with --expect. Observed: ${observed}.`;
   return { ...undecided("expected", because), role: "evidence" };
 }
 
-/** Reasons of the claimed checkers, worst first. If all are valid: what they confirmed. */
+/**
+ * Joins the reasons of the deciding verdicts, the worst first. If all verdicts are valid, the text
+ * says what they have confirmed.
+ */
 function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
   const status = worstValidity(deciding);
   if (status === "valid") {
     const held = deciding.filter(
       (verdict) => !isEvidence(verdict) || hasAllowedExits(verdict) || verdict.checker === "logs",
     );
-    const covered = deciding.find(({ checker }) => checker === "completed")?.because ?? "";
+    const coverage = deciding.find(({ checker }) => checker === "completed")?.because ?? "";
     const confirmed = joinSentences(held.map(({ because }) => because));
-    return covered === "" ? confirmed : `${confirmed.replace(/\.$/, "")}. ${covered}`;
+    return coverage === "" ? confirmed : `${confirmed.replace(/\.$/, "")}. ${coverage}`;
   }
 
   // After a violation, missing evidence no longer matters.

@@ -50,11 +50,11 @@ export function keyPhrase(key: Json, rest = ""): Phrase {
 export function finishSentence([first = "", ...rest]: Sentence): Sentence {
   const capitalize = (text: string): string => (/^[\w-]+\d/.test(text) ? text : capital(text));
   const isName = typeof first !== "string" && (first.kind === "node" || first.kind === "key");
-  let start = first;
-  if (typeof first === "string") start = capitalize(first);
-  else if (!isName) start = { ...first, text: capitalize(first.text) };
+  let opening = first;
+  if (typeof first === "string") opening = capitalize(first);
+  else if (!isName) opening = { ...first, text: capitalize(first.text) };
 
-  return [start, ...rest, ...(/[.!?]$/.test(sentenceText([start, ...rest])) ? [] : ["."])];
+  return [opening, ...rest, ...(/[.!?]$/.test(sentenceText([opening, ...rest])) ? [] : ["."])];
 }
 
 export const joinSentences = (...sentences: readonly Sentence[]): Sentence =>

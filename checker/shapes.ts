@@ -16,7 +16,10 @@ export interface Shape {
   readonly value?: (n: number) => Json;
   /** What the first number of a key is sent as. */
   readonly first?: Json;
-  /** What is put before a key, and a text that a careless store confuses with that. */
+  /**
+   * Two texts to put before a key. They differ in a way that a careless store ignores, such as the
+   * case of letters.
+   */
   readonly pads?: readonly [string, string];
   /** Whether the pads are put after the key instead. Default: no. */
   readonly isPaddedAtEnd?: boolean;
@@ -24,7 +27,7 @@ export interface Shape {
   readonly share?: number;
 }
 
-/** A text of at least this length that has the number at both ends, so that a cut shows. */
+/** A text of at least this length with the number at both ends, so that truncation is noticed. */
 const fill = (length: number, n: number): string => `v${n}`.padEnd(length, "abcdefg") + n;
 
 /** Leaves out the filler of the long values and keys below. What identifies them stays. */
@@ -78,9 +81,10 @@ export function findShape(key: string, used: readonly string[]): ShapeName | nul
 }
 
 /**
- * Invalid if the database returned something that it was never sent, before the run or for a key
- * whose values have a shape. The history has a text in place of such a value. No consistency model
- * allows it. Null: it did not happen.
+ * Finds keys and values that the database has changed: in the probes before the run, or in a read
+ * of a key with a shape. Where a client received something that was never sent, the history has a
+ * text instead of a number. No consistency model allows that, so the verdict is invalid. Returns
+ * null if nothing was changed.
  */
 export function checkIntact(
   history: History,

@@ -26,14 +26,14 @@ export interface Verdict<Details = Json> {
   /** Findings of the checker as JSON of bounded size: counts, counterexamples, samples. */
   readonly details: Details;
   /**
+   * What the verdict is about. Without a role, it decides a property of the database.
    * - evidence: the verdict decides whether the database was tested, and not what it guarantees.
-   * - limit: it compares a measurement with a bound.
-   * - absent: it decides a property of the database.
+   * - limit: the verdict compares a measurement with a bound.
    */
   readonly role?: "evidence" | "limit";
   /**
    * For an invalid verdict: the number of trials, from the first one on, after which the property
-   * still held. Absent: that is not known.
+   * still held. Absent if that number is not known.
    */
   readonly heldForTrials?: number;
   /**
@@ -42,8 +42,8 @@ export interface Verdict<Details = Json> {
    */
   readonly provenBefore?: number;
   /**
-   * The acknowledged writes that this checker found missing. Absent: it does not measure that, or
-   * could not.
+   * The acknowledged writes that this checker found missing. Absent if the checker does not count
+   * them, or could not.
    */
   readonly lostWrites?: LostWrites;
   /**
@@ -56,7 +56,7 @@ export interface Verdict<Details = Json> {
 export interface LostWrites {
   /** Acknowledged writes that are proven to be missing at the end. */
   readonly count: number;
-  /** Further ones that later reads did not show: lost, or hidden by stale reads. */
+  /** Further writes that later reads did not show. They are lost, or hidden by stale reads. */
   readonly possibly: number;
 }
 
