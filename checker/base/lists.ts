@@ -25,8 +25,8 @@ export const countAtMost = (ascending: ArrayLike<number>, bound: number): number
   countWhile(ascending.length, (i) => ascending[i]! <= bound);
 
 /**
- * The first of 0 .. count - 1 for which the condition does not hold. It must not hold for any later
- * one either.
+ * The first index from 0 to count - 1 for which `holds` is false, or `count` if there is none.
+ * This is a binary search, so `holds` must be false for every later index too.
  */
 export function countWhile(count: number, holds: (i: number) => boolean): number {
   let from = 0;

@@ -100,8 +100,8 @@ export function scanRows(
   read: (key: string) => Json,
 ): JsonObject {
   const found: string[] = [];
-  for (const some of keys) {
-    for (const key of some) if (isInRange(op, key) && read(key) !== null) found.push(key);
+  for (const keyList of keys) {
+    for (const key of keyList) if (isInRange(op, key) && read(key) !== null) found.push(key);
   }
   return Object.fromEntries(found.sort().map((key) => [key, read(key)]));
 }
@@ -126,7 +126,7 @@ function append(op: Op<"append" | "include">, seen: Json): MicroOpResult {
   const list = listOf(seen);
   if (list === null) return { ok: false, why: describeWrongType("a list", key, seen) };
 
-  const isIncluded = f === "include" && list.some((each) => sameJson(each, element));
+  const isIncluded = f === "include" && list.some((member) => sameJson(member, element));
   return { ok: true, done: op, write: isIncluded ? null : { value: [...list, element] } };
 }
 

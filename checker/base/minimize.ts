@@ -10,9 +10,9 @@ export interface RemainingSteps {
 /**
  * Removes smaller and smaller pieces of a list, until no single item can be removed.
  *
- * `keep` gets the list without a piece. It returns null if that is not enough. Otherwise it returns
- * the list, from which it may drop items that are useless without the piece. It also counts its
- * work in `budget`; when that is used up, the result is what is left by then.
+ * `keep` gets the list without a piece, and returns null if the piece is needed. Otherwise `keep`
+ * returns the list, from which it may drop items that are useless without the piece. `keep` also
+ * counts its work in `budget`. When the budget is used up, the result is the shortest list so far.
  */
 export function minimize<Item>(
   items: readonly Item[],
@@ -20,16 +20,19 @@ export function minimize<Item>(
   budget: RemainingSteps = { left: Number.POSITIVE_INFINITY },
 ): readonly Item[] {
   let kept = items;
-  let size = Math.ceil(kept.length / 2);
+  let pieceSize = Math.ceil(kept.length / 2);
 
-  while (size >= 1) {
+  while (pieceSize >= 1) {
     let hasShrunk = false;
-    for (let at = 0; at < kept.length; ) {
+    for (let pieceStart = 0; pieceStart < kept.length; ) {
       if (budget.left <= 0) return kept;
 
-      const rest = keep(kept.toSpliced(at, size), kept.slice(at, at + size));
+      const rest = keep(
+        kept.toSpliced(pieceStart, pieceSize),
+        kept.slice(pieceStart, pieceStart + pieceSize),
+      );
       if (rest === null) {
-        at += size;
+        pieceStart += pieceSize;
       } else {
         kept = rest;
         hasShrunk = true;
@@ -37,7 +40,7 @@ export function minimize<Item>(
     }
 
     // The removal of one item may have made another one useless, so single items are tried again.
-    if (size > 1) size = Math.ceil(Math.min(size, Math.max(1, kept.length)) / 2);
+    if (pieceSize > 1) pieceSize = Math.ceil(Math.min(pieceSize, Math.max(1, kept.length)) / 2);
     else if (!hasShrunk) break;
   }
   return kept;

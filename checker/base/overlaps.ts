@@ -26,6 +26,7 @@ export function findOverlaps<Item extends Extent>(
   const longest: Item[] = [];
   const pairs: (readonly [Item, Item])[] = [];
   for (const [i, item] of sorted.entries()) {
+    // Of the earlier items that began before this item's end, only the longest must be compared.
     const begunBeforeItsEnd = countBelow(beginnings, item.lastsUntil, 0, i);
     const other = longest[begunBeforeItsEnd - 1];
     if (other !== undefined && other.lastsUntil > item.begunBy) pairs.push([other, item]);

@@ -1,8 +1,11 @@
 /** Text for people: plural forms, tables, and messages of errors. */
 
+/** Matches each place before the decimal point that is followed by groups of three digits. */
+const THOUSANDS_BOUNDARY = /(?<!\.\d*)\B(?=(?:\d{3})+(?!\d))/g;
+
 /** Formats a number as `1,234,567.891`. `toLocaleString` would take 20 ms to load its data. */
 export const formatNumber = (n: number): string =>
-  `${Number(n.toFixed(3))}`.replace(/(?<!\.\d*)\B(?=(?:\d{3})+(?!\d))/g, ",");
+  `${Number(n.toFixed(3))}`.replace(THOUSANDS_BOUNDARY, ",");
 
 /** A number with its noun, such as `1,200 reads` or `1 read`. */
 export const formatCount = (count: number, noun: string, plural = `${noun}s`): string =>
@@ -51,13 +54,16 @@ export const formatDuration = (ms: number): string => {
   if (ms === 0) return `0${SPACE}ms`;
   if (ms < 0.01) return `<${SPACE}0.01${SPACE}ms`;
   if (ms < 1) return `${ms.toFixed(2)}${SPACE}ms`;
+
+  // Each of these bounds is the value that would be rounded up to 10 ms, 1000 ms, 10 s or 60 s.
   if (ms < 9.95) return `${ms.toFixed(1)}${SPACE}ms`;
   if (ms < 999.5) return `${ms.toFixed(0)}${SPACE}ms`;
   if (ms < 9995) return `${(ms / 1000).toFixed(2)}${SPACE}s`;
   if (ms < 59_950) return `${trimZero((ms / 1000).toFixed(1))}${SPACE}s`;
 
   const seconds = Math.round(ms / 1000);
-  return `${Math.floor(seconds / 60)}${SPACE}min${SPACE}${String(seconds % 60).padStart(2, "0")}${SPACE}s`;
+  const secondsOfMinute = String(seconds % 60).padStart(2, "0");
+  return `${Math.floor(seconds / 60)}${SPACE}min${SPACE}${secondsOfMinute}${SPACE}s`;
 };
 
 /** Formats a share from 0 to 1 as in `12.4 %`. Never rounds to `0 %` or `100 %`. */
@@ -65,11 +71,11 @@ export const formatPercent = (share: number): string => {
   if (share === 0) return `0${SPACE}%`;
   if (share === 1) return `100${SPACE}%`;
 
-  const hundred = share * 100;
-  if (hundred < 0.01) return `<${SPACE}0.01${SPACE}%`;
-  if (hundred > 99.99) return `>${SPACE}99.99${SPACE}%`;
-  const digits = hundred < 0.1 || hundred > 99.9 ? 2 : 1;
-  return `${hundred.toFixed(digits)}${SPACE}%`;
+  const percent = share * 100;
+  if (percent < 0.01) return `<${SPACE}0.01${SPACE}%`;
+  if (percent > 99.99) return `>${SPACE}99.99${SPACE}%`;
+  const digits = percent < 0.1 || percent > 99.9 ? 2 : 1;
+  return `${percent.toFixed(digits)}${SPACE}%`;
 };
 
 /** Formats operations per second, as in `1,200/s` or `4.5/s`. */
