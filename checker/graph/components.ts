@@ -26,11 +26,12 @@ export const components = (
 ): Components => {
   const { nodes, start, to } = graph;
 
-  // The rank of a node is 0 until it is visited. While the node is open, it is the number of the
-  // oldest open node that it can reach. After that it is its component, counted down from `nodes`,
-  // so that it is larger than the numbers of open nodes.
+  // A node is *open* from its first visit until its component is complete. Its rank is 0 until it
+  // is visited. While the node is open, its rank is the number of the oldest open node that it can
+  // reach. After that, its rank is its component, counted down from `nodes` so that it is larger
+  // than the numbers of open nodes.
   const rank = new Int32Array(nodes);
-  let next = 1;
+  let nextRank = 1;
   let component = nodes;
 
   // The depth-first search keeps its own stack, `path`, and the next edge of each node in `cursor`.
@@ -48,48 +49,49 @@ export const components = (
     let depth = 0;
     let node = first;
     path[0] = node;
-    rank[node] = next++;
+    rank[node] = nextRank++;
     cursor[node] = start[node]!;
 
     while (depth >= 0) {
       // Look for a successor that was not visited yet.
       const end = start[node + 1]!;
       let at = cursor[node]!;
-      let mine = rank[node]!;
+      let ownRank = rank[node]!;
       let child = -1;
       for (; at < end; at++) {
         if (follow !== null && !follow(at)) continue;
         const successor = to[at]!;
-        const other = rank[successor]!;
-        if (other === 0) {
+        const successorRank = rank[successor]!;
+        if (successorRank === 0) {
           child = successor;
           break;
         }
-        if (other < mine) {
-          mine = other;
+        if (successorRank < ownRank) {
+          ownRank = successorRank;
           notRoot[node] = 1;
         }
       }
 
       // The cursor stays at this edge, so that the node takes over the child's rank on its return.
-      rank[node] = mine;
+      rank[node] = ownRank;
       cursor[node] = at;
       if (child >= 0) {
         node = child;
         path[++depth] = node;
-        rank[node] = next++;
+        rank[node] = nextRank++;
         cursor[node] = start[node]!;
         continue;
       }
 
-      // The node is finished. If it is a root, it closes its component.
+      // The node is finished. A root closes its component, which consists of the root and the
+      // pending nodes that are not older. Their numbers are then free for further nodes.
       if (notRoot[node] === 1) {
         pending[pendingCount++] = node;
       } else {
-        next--;
-        while (pendingCount > 0 && mine <= rank[pending[pendingCount - 1]!]!) {
+        nextRank--;
+        while (pendingCount > 0 && ownRank <= rank[pending[pendingCount - 1]!]!) {
           rank[pending[--pendingCount]!] = component;
-          next--;
+          nextRank--;
         }
         rank[node] = component--;
       }
@@ -97,6 +99,7 @@ export const components = (
     }
   }
 
+  // Renumber the components so that they count up from 0.
   for (let node = 0; node < nodes; node++) rank[node] = nodes - rank[node]!;
   return { count: nodes - component, of: rank };
 };

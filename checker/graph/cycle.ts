@@ -25,6 +25,9 @@ export interface Step {
  */
 export const classify = (steps: readonly Step[]): string | null => {
   const has = (kind: number): boolean => steps.some((step) => step.kind === kind);
+
+  // An anti-dependency is a read-write edge. The name depends on how many the cycle has, and on
+  // whether two of them follow each other.
   const isAnti = steps.map((step) => step.kind === RW);
   const antiCount = isAnti.filter(Boolean).length;
   const hasAdjacentAnti = isAnti.some((one, i) => one && isAnti[(i + 1) % isAnti.length] === true);

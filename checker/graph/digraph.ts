@@ -12,6 +12,11 @@ export interface Digraph {
   readonly to: Int32Array;
 }
 
+/**
+ * Room beyond the expected edges. It also keeps the arrays from being empty, so they can double.
+ */
+const SPARE_EDGES = 16;
+
 /** Collects edges, and turns them into a `Digraph`. */
 export class EdgeList {
   #from: Int32Array<ArrayBuffer>;
@@ -20,8 +25,8 @@ export class EdgeList {
 
   /** `expected` is the approximate number of edges. The list grows if there are more. */
   constructor(expected: number) {
-    this.#from = new Int32Array(expected + 16);
-    this.#to = new Int32Array(expected + 16);
+    this.#from = new Int32Array(expected + SPARE_EDGES);
+    this.#to = new Int32Array(expected + SPARE_EDGES);
   }
 
   /** Ignores edges from a node to itself. */
@@ -41,40 +46,48 @@ export class EdgeList {
   }
 
   forwards(nodes: number): Digraph {
-    return sorted(nodes, this.#from, this.#to, this.#count);
+    return groupBySource(nodes, this.#from, this.#to, this.#count);
   }
 
   /** The graph with reversed edges. */
   backwards(nodes: number): Digraph {
-    return sorted(nodes, this.#to, this.#from, this.#count);
+    return groupBySource(nodes, this.#to, this.#from, this.#count);
   }
 }
 
-const sorted = (nodes: number, from: Int32Array, to: Int32Array, count: number): Digraph => {
+const groupBySource = (nodes: number, from: Int32Array, to: Int32Array, count: number): Digraph => {
   const { start, rows } = groupRows(from.subarray(0, count), nodes);
   return { nodes, start, to: pickRows(to, rows, rows) };
 };
 
 /**
- * Returns the nodes in topological order (Kahn's algorithm), or null if there is a cycle. `more`
- * has further edges of the first nodes; those that lead to -1 are ignored.
+ * Returns the nodes in topological order (Kahn's algorithm), or null if there is a cycle.
+ *
+ * `more` holds additional edges that the order must respect. It may cover only the first nodes of
+ * the graph, and its edges that lead to -1 are ignored.
  */
 export const topological = (graph: Digraph, more: Digraph = NO_EDGES): Int32Array | null => {
   // A node joins the sequence once it waits for no predecessor any more.
-  const waiting = new Int32Array(graph.nodes);
-  countRows(graph.to, waiting);
-  countRows(more.to, waiting);
+  const predecessorsLeft = new Int32Array(graph.nodes);
+  countRows(graph.to, predecessorsLeft);
+  countRows(more.to, predecessorsLeft);
 
   const sequence = new Int32Array(graph.nodes);
   let count = 0;
-  for (let node = waiting.indexOf(0); node !== -1; node = waiting.indexOf(0, node + 1)) {
+  for (
+    let node = predecessorsLeft.indexOf(0);
+    node !== -1;
+    node = predecessorsLeft.indexOf(0, node + 1)
+  ) {
     sequence[count++] = node;
   }
 
   const release = ({ start, to }: Digraph, node: number): void => {
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       const next = to[edge]!;
-      if (next >= 0 && waiting[next]!-- === 1) sequence[count++] = next;
+      if (next < 0) continue;
+      const wasLastPredecessor = predecessorsLeft[next]!-- === 1;
+      if (wasLastPredecessor) sequence[count++] = next;
     }
   };
   for (let i = 0; i < count; i++) {

@@ -2,9 +2,11 @@
  * Maintains a topological order while edges are added and removed.
  *
  * Pearce and Kelly, "A dynamic topological sort algorithm for directed acyclic graphs" (JEA 11,
- * 2006): an edge that agrees with the order costs nothing, and others move only the nodes between
- * their ends. Removing an edge never invalidates the order. The initial edges are stored by node,
- * further ones on a stack.
+ * 2006): an edge that agrees with the order costs nothing, and any other edge moves only nodes that
+ * lie between its two ends. Removing an edge never invalidates the order.
+ *
+ * The *initial* edges are those of the graph given to the constructor, and are never removed. The
+ * *added* edges form a stack, and each has a *label* by which the caller recognizes it in a cycle.
  */
 
 import type { Digraph } from "./digraph.js";
@@ -25,9 +27,11 @@ export class IncrementalOrder {
   /** Number of edges visited so far, for budgets. */
   work = 0;
 
-  readonly #out: Digraph;
-  readonly #in: Digraph;
-  // Added edges, as a stack. Each node has linked lists of its outgoing and incoming edges.
+  readonly #forwards: Digraph;
+  readonly #backwards: Digraph;
+
+  // The added edges are numbered by their place on the stack. Each node has one linked list of its
+  // outgoing and one of its incoming added edges, the latest first. A list ends with -1.
   readonly #firstOut: Int32Array;
   readonly #firstIn: Int32Array;
   readonly #from: number[] = [];
@@ -35,11 +39,17 @@ export class IncrementalOrder {
   readonly #label: number[] = [];
   readonly #nextOut: number[] = [];
   readonly #nextIn: number[] = [];
-  // For the current search: the predecessor of each node, and the label of that edge.
-  readonly #seen: Int32Array;
+
+  /** For each node, the number of the latest search that visited it. This saves clearing marks. */
+  readonly #visitedIn: Int32Array;
+  /** For each visited node, the node from which the search reached it. */
   readonly #parent: Int32Array;
+  /** For each visited node, the label of the edge by which the search reached it. */
   readonly #parentLabel: Int32Array;
-  #search = 0;
+  /** The number of the current search. */
+  #searchNumber = 0;
+
+  /** For each node, 1 if it is in `#moved`. */
   readonly #isMoved: Uint8Array;
   #moved: number[] = [];
 
@@ -48,12 +58,12 @@ export class IncrementalOrder {
    * the graph, and is changed in place.
    */
   constructor(graph: Digraph, backwards: Digraph, position: Int32Array) {
-    this.#out = graph;
-    this.#in = backwards;
+    this.#forwards = graph;
+    this.#backwards = backwards;
     this.position = position;
     this.#firstOut = new Int32Array(graph.nodes).fill(-1);
     this.#firstIn = new Int32Array(graph.nodes).fill(-1);
-    this.#seen = new Int32Array(graph.nodes);
+    this.#visitedIn = new Int32Array(graph.nodes);
     this.#parent = new Int32Array(graph.nodes);
     this.#parentLabel = new Int32Array(graph.nodes);
     this.#isMoved = new Uint8Array(graph.nodes);
@@ -90,8 +100,9 @@ export class IncrementalOrder {
   add(from: number, to: number, label: number): Cycle | null {
     const position = this.position;
     if (position[from]! >= position[to]!) {
+      // The edge points backwards. What `to` reaches must move behind what reaches `from`.
       const after = this.#reach(to, from, true);
-      if (after === null) return this.#cycle(from, to, label);
+      if (after === null) return this.#traceCycle(from, to, label);
       const before = this.#reach(from, to, false);
       this.#reorder(before!, after);
     }
@@ -115,7 +126,7 @@ export class IncrementalOrder {
     visit: (successor: number, label: number) => void,
     added = this.added,
   ): void {
-    const { start, to } = this.#out;
+    const { start, to } = this.#forwards;
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) visit(to[edge]!, PERMANENT);
     for (let edge = this.#firstOut[node]!; edge >= 0; edge = this.#nextOut[edge]!) {
       if (edge < added) visit(this.#to[edge]!, this.#label[edge]!);
@@ -123,41 +134,39 @@ export class IncrementalOrder {
   }
 
   /**
-   * Nodes that are reachable from `origin` (backwards: that reach it) between its position and that
-   * of `bound`. Returns null if `bound` is reachable in forward direction.
+   * Collects the nodes that `origin` reaches or, if `forwards` is false, the nodes that reach
+   * `origin`. The search does not go past the position of `bound`. Returns null if a forward search
+   * reaches `bound` itself.
    */
   #reach(origin: number, bound: number, forwards: boolean): number[] | null {
-    const { start, to } = forwards ? this.#out : this.#in;
+    const { start, to } = forwards ? this.#forwards : this.#backwards;
     const first = forwards ? this.#firstOut : this.#firstIn;
     const next = forwards ? this.#nextOut : this.#nextIn;
     const end = forwards ? this.#to : this.#from;
 
     const position = this.position;
-    const seen = this.#seen;
+    const visitedIn = this.#visitedIn;
     const parent = this.#parent;
     const parentLabel = this.#parentLabel;
 
-    const search = ++this.#search;
+    const searchNumber = ++this.#searchNumber;
     const limit = position[bound]!;
     const found = [origin];
-    seen[origin] = search;
+    visitedIn[origin] = searchNumber;
     if (origin === bound && forwards) return null;
 
     // Search breadth first, along the initial edges of each node and then along the added ones.
     for (let i = 0; i < found.length; i++) {
       const node = found[i]!;
-      const last = start[node + 1]!;
-      this.work += 1 + last - start[node]!;
+      const edgesEnd = start[node + 1]!;
+      this.work += 1 + edgesEnd - start[node]!;
 
-      for (let edge = start[node]!; edge < last; edge++) {
+      for (let edge = start[node]!; edge < edgesEnd; edge++) {
         const other = to[edge]!;
-        if (
-          seen[other] === search ||
-          (forwards ? position[other]! > limit : position[other]! < limit)
-        ) {
-          continue;
-        }
-        seen[other] = search;
+        if (visitedIn[other] === searchNumber) continue;
+        const isPastBound = forwards ? position[other]! > limit : position[other]! < limit;
+        if (isPastBound) continue;
+        visitedIn[other] = searchNumber;
         parent[other] = node;
         parentLabel[other] = PERMANENT;
         if (other === bound && forwards) return null;
@@ -167,13 +176,10 @@ export class IncrementalOrder {
       for (let edge = first[node]!; edge >= 0; edge = next[edge]!) {
         const other = end[edge]!;
         this.work++;
-        if (
-          seen[other] === search ||
-          (forwards ? position[other]! > limit : position[other]! < limit)
-        ) {
-          continue;
-        }
-        seen[other] = search;
+        if (visitedIn[other] === searchNumber) continue;
+        const isPastBound = forwards ? position[other]! > limit : position[other]! < limit;
+        if (isPastBound) continue;
+        visitedIn[other] = searchNumber;
         parent[other] = node;
         parentLabel[other] = this.#label[edge]!;
         if (other === bound && forwards) return null;
@@ -184,7 +190,7 @@ export class IncrementalOrder {
   }
 
   /** The cycle found by a forward search from `to` that reached `from`. */
-  #cycle(from: number, to: number, label: number): Cycle {
+  #traceCycle(from: number, to: number, label: number): Cycle {
     const nodes: number[] = [];
     const labels = new Set(label === PERMANENT ? [] : [label]);
     for (let node = from; node !== to; node = this.#parent[node]!) {

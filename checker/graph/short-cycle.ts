@@ -4,8 +4,8 @@ import { components } from "./components.js";
 import type { Digraph } from "./digraph.js";
 
 /**
- * At most this many nodes of the smallest component are tried as starts. Almost always, one is on a
- * shortest cycle.
+ * The search tries at most this many nodes of the smallest component as starts. Almost always, one
+ * of them is on a shortest cycle.
  */
 const STARTS_MAX = 32;
 
@@ -14,10 +14,11 @@ const STARTS_MAX = 32;
  * @throws RangeError if the graph has no cycle
  */
 export const shortCycle = (graph: Digraph): readonly number[] => {
-  const { count, of } = components(graph);
+  const { count, of: componentOf } = components(graph);
   const size = new Int32Array(count);
-  for (const component of of) size[component]!++;
+  for (const component of componentOf) size[component]!++;
 
+  // Only a strongly connected component of several nodes contains a cycle.
   let smallest = -1;
   size.forEach((nodes, component) => {
     if (nodes > 1 && (smallest < 0 || nodes < size[smallest]!)) smallest = component;
@@ -27,19 +28,19 @@ export const shortCycle = (graph: Digraph): readonly number[] => {
   let best: readonly number[] | null = null;
   let tried = 0;
   for (let node = 0; node < graph.nodes && tried < STARTS_MAX; node++) {
-    if (of[node] !== smallest) continue;
+    if (componentOf[node] !== smallest) continue;
     tried++;
-    const cycle = cycleThrough(graph, node, of);
+    const cycle = cycleThrough(graph, node, componentOf);
     if (best === null || cycle.length < best.length) best = cycle;
   }
   return best ?? [];
 };
 
-/** A shortest cycle through a node that is on one. */
+/** Finds a shortest cycle through `origin` by a breadth-first search within its component. */
 const cycleThrough = (
   { start, to }: Digraph,
   origin: number,
-  of: Int32Array,
+  componentOf: Int32Array,
 ): readonly number[] => {
   const parent = new Map<number, number>();
   const queue = [origin];
@@ -52,7 +53,7 @@ const cycleThrough = (
         return path.reverse();
       }
 
-      if (of[next] !== of[origin] || parent.has(next)) continue;
+      if (componentOf[next] !== componentOf[origin] || parent.has(next)) continue;
       parent.set(next, node);
       queue.push(next);
     }
