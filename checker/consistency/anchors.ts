@@ -1,37 +1,48 @@
 /**
- * Estimates when each write took effect in real time. Searches for an order try writes in this
- * order first.
+ * Estimates when each write took effect in real time. This estimate is the *anchor* of the write.
+ * The search for an order tries the writes in the order of their anchors first.
  *
- * For a linearizable history the estimates are a linearization (Gibbons and Korach 1997, section 3:
- * the zones of a value's operations), so the first order succeeds. Otherwise they are only a
- * heuristic.
+ * For a linearizable history the anchors give a linearization (Gibbons and Korach 1997, section 3:
+ * the zones of a value's operations), so the first attempt succeeds. Otherwise the anchors are only
+ * a heuristic. All times in this file are event indexes.
  */
 
 import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
 import { countWhile } from "../base/lists.js";
 
-/** Writes that are chained by cas. `f` and `s` are the letters of Gibbons and Korach. */
+/** A write, the cas that replaced its value, the cas that replaced that value, and so on. */
 interface Chain {
   readonly writes: number[];
   /** Per write: the latest invocation of operations on the earlier values of the chain. */
   readonly since: number[];
-  /** The earliest completion of all operations on the values of the chain. */
-  f: number;
-  /** The latest invocation of these operations. */
-  s: number;
+  /** The earliest completion of all operations on the chain's values (`f` in the paper). */
+  firstEnd: number;
+  /** The latest invocation of all operations on the chain's values (`s` in the paper). */
+  lastStart: number;
 }
 
+/** What is known about the value of each write, indexed by the node of the write. */
+interface Zones {
+  /** The cas that replaced the value, or `NONE`. */
+  readonly next: Int32Array;
+  /** The earliest completion among the write and its reads. */
+  readonly firstEnd: Float64Array;
+  /** The latest invocation among the write and its reads. */
+  readonly lastStart: Float64Array;
+}
+
+/** Returns the anchor of each node. */
 export const computeAnchors = (programs: Programs): Float64Array => {
   const { source, to, key, begun, ended, keys } = programs;
   const count = source.length;
 
-  const f = Float64Array.from(ended);
-  const s = Float64Array.from(begun);
+  const firstEnd = Float64Array.from(ended);
+  const lastStart = Float64Array.from(begun);
   const next = new Int32Array(count).fill(NONE);
   for (const [node, write] of source.entries()) {
     if (write < 0) continue;
-    f[write] = Math.min(f[write]!, ended[node]!);
-    s[write] = Math.max(s[write]!, begun[node]!);
+    firstEnd[write] = Math.min(firstEnd[write]!, ended[node]!);
+    lastStart[write] = Math.max(lastStart[write]!, begun[node]!);
     if (to[node] !== NONE) next[write] = node;
   }
 
@@ -39,7 +50,7 @@ export const computeAnchors = (programs: Programs): Float64Array => {
   for (const [node, write] of source.entries()) {
     // A chain begins with a plain write, or with a cas of the initial value or of an ambiguous one.
     if (to[node] === NONE || write >= 0) continue;
-    byKey[key[node]!]?.push(chainFrom(node, { next, f, s }));
+    byKey[key[node]!]?.push(chainFrom(node, { next, firstEnd, lastStart }));
   }
 
   const anchors = new Float64Array(count);
@@ -54,41 +65,49 @@ export const computeAnchors = (programs: Programs): Float64Array => {
   return anchors;
 };
 
-const chainFrom = (
-  root: number,
-  { next, f, s }: { readonly next: Int32Array; readonly f: Float64Array; readonly s: Float64Array },
-): Chain => {
+const chainFrom = (root: number, { next, firstEnd, lastStart }: Zones): Chain => {
   const chain: Chain = {
     writes: [],
     since: [],
-    f: Number.POSITIVE_INFINITY,
-    s: Number.NEGATIVE_INFINITY,
+    firstEnd: Number.POSITIVE_INFINITY,
+    lastStart: Number.NEGATIVE_INFINITY,
   };
   for (let node = root; node !== NONE; node = next[node]!) {
     chain.writes.push(node);
-    chain.since.push(chain.s);
-    chain.f = Math.min(chain.f, f[node]!);
-    chain.s = Math.max(chain.s, s[node]!);
+    chain.since.push(chain.lastStart);
+    chain.firstEnd = Math.min(chain.firstEnd, firstEnd[node]!);
+    chain.lastStart = Math.max(chain.lastStart, lastStart[node]!);
   }
   return chain;
 };
 
 /**
- * Chains with f < s certainly held their values from f to s and start at f. The others go to an
- * instant outside these.
+ * Sets the anchors of the chains of one key. A *forward* chain has an operation that ended before
+ * another one started, so the key held the chain's values from `firstEnd` to `lastStart`. Every
+ * other chain can take effect in a single instant, which must be outside the forward chains.
  */
 const placeChains = (chains: readonly Chain[], anchors: Float64Array): void => {
-  const forward = chains.filter(({ f, s }) => f < s).sort((a, b) => a.f - b.f);
-  for (const { f, writes, since } of forward) {
-    for (const [i, node] of writes.entries()) anchors[node] = Math.max(f, since[i] ?? f);
+  const forward = chains
+    .filter(({ firstEnd, lastStart }) => firstEnd < lastStart)
+    .sort((a, b) => a.firstEnd - b.firstEnd);
+  for (const { firstEnd, writes, since } of forward) {
+    for (const [i, node] of writes.entries()) {
+      anchors[node] = Math.max(firstEnd, since[i] ?? firstEnd);
+    }
   }
 
-  // Chains at the same instant are ordered by their latest invocation.
-  const others = chains.filter(({ f, s }) => f >= s).sort((a, b) => a.s - b.s);
-  for (const [rank, { f, writes }] of others.entries()) {
-    const held = forward[countWhile(forward.length, (i) => forward[i]!.f <= f) - 1];
-    const tie = rank / (4 * others.length);
-    const instant = held !== undefined && f < held.s ? held.f - 0.5 + tie : f;
+  const instantaneous = chains
+    .filter(({ firstEnd, lastStart }) => firstEnd >= lastStart)
+    .sort((a, b) => a.lastStart - b.lastStart);
+  for (const [rank, { firstEnd, writes }] of instantaneous.entries()) {
+    const forwardBegun = countWhile(forward.length, (i) => forward[i]!.firstEnd <= firstEnd);
+    const latestForward = forward[forwardBegun - 1];
+    const isInsideForward = latestForward !== undefined && firstEnd < latestForward.lastStart;
+
+    // A chain inside a forward chain moves to half an event before that chain. The tie-breaker is
+    // less than a quarter of an event, and orders the moved chains by their latest invocation.
+    const tieBreaker = rank / (4 * instantaneous.length);
+    const instant = isInsideForward ? latestForward.firstEnd - 0.5 + tieBreaker : firstEnd;
     for (const node of writes) anchors[node] = instant;
   }
 };

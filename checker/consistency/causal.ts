@@ -38,21 +38,26 @@ export const checkCausal = (sessions: Sessions, budget: StepBudget): RuleFinding
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
   if (sessions.writes * sessions.processes.length > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
 
-  const streams = collectSessionWrites(sessions, "own");
-  let bad: RuleFinding = HOLDS;
+  const writesByKey = collectSessionWrites(sessions, "own");
+  let finding: RuleFinding = HOLDS;
   const visit = (read: number, past: Clock, pasts: WriteClocks): void => {
     const writer = sessions.writer[read] ?? FROM_INITIAL;
-    forEachLastVisible(streams[sessions.key[read]!] ?? [], past, (over) => {
-      if (bad.kind === "broken" || over === writer) return;
-      if (writer === FROM_INITIAL) bad = overwrittenInitial(sessions, read, over);
-      else if ((pasts.ofWrite(over)?.[sessions.session[writer]!] ?? 0) > writer) {
-        bad = overwritten(sessions, read, { writer, over });
+    forEachLastVisible(writesByKey[sessions.key[read]!] ?? [], past, (visibleWrite) => {
+      if (finding.kind === "broken" || visibleWrite === writer) return;
+      if (writer === FROM_INITIAL) {
+        finding = overwrittenInitial(sessions, read, visibleWrite);
+        return;
       }
+
+      // The value was overwritten if its write is in the causal past of the visible write.
+      const seenUntil = pasts.ofWrite(visibleWrite)?.[sessions.session[writer]!] ?? 0;
+      if (seenUntil > writer)
+        finding = overwritten(sessions, read, { writer, overwriter: visibleWrite });
     });
   };
 
   if (!visitReads(sessions, found.nodes, { budget, keep: true, visit })) return OUT_OF_BUDGET;
-  return bad;
+  return finding;
 };
 
 /** This many entries take 400 MB. */
@@ -63,26 +68,28 @@ export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): 
   const { edges, found } = computeCausalOrder(sessions);
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
 
-  const streams = collectSessionWrites(sessions, "own");
-  const readsFromAndSessionOrder = edges.from.length;
-  let bad: RuleFinding = HOLDS;
+  const writesByKey = collectSessionWrites(sessions, "own");
+  const givenEdgeCount = edges.from.length;
+
+  // A write that is visible to a read must precede the write that the read returned.
+  let finding: RuleFinding = HOLDS;
   const visit = (read: number, past: Clock): void => {
     const writer = sessions.writer[read] ?? FROM_INITIAL;
-    forEachLastVisible(streams[sessions.key[read]!] ?? [], past, (over) => {
-      if (over === writer) return;
-      if (writer !== FROM_INITIAL) addEdge(edges, over, writer, read);
-      else if (bad.kind === "holds") bad = overwrittenInitial(sessions, read, over);
+    forEachLastVisible(writesByKey[sessions.key[read]!] ?? [], past, (visibleWrite) => {
+      if (visibleWrite === writer) return;
+      if (writer !== FROM_INITIAL) addEdge(edges, visibleWrite, writer, read);
+      else if (finding.kind === "holds") finding = overwrittenInitial(sessions, read, visibleWrite);
     });
   };
 
   if (!visitReads(sessions, found.nodes, { budget, keep: false, visit })) return OUT_OF_BUDGET;
-  if (bad.kind !== "holds") return bad;
+  if (finding.kind !== "holds") return finding;
 
   const arbitration = sortTopologically(sessions.writer.length, edges);
   if (arbitration.kind === "order") return HOLDS;
   const steps = listCycleSteps(sessions, edges, arbitration.edges);
   return createCycleViolation(sessions, "conflicting arbitration", steps, (step) => {
-    if (step.edge < readsFromAndSessionOrder) return describeGivenStep(sessions, step);
+    if (step.edge < givenEdgeCount) return describeGivenStep(sessions, step);
     const { from, to, by } = step;
     const earlier = eventReference(sessions, from);
     const later = eventReference(sessions, to);
@@ -90,22 +97,22 @@ export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): 
   });
 };
 
-const overwrittenInitial = (sessions: Sessions, read: number, over: number): RuleFinding =>
+const overwrittenInitial = (sessions: Sessions, read: number, overwriter: number): RuleFinding =>
   createViolation(
     sessions,
     "initial value after a causally earlier write",
-    `${describeNode(sessions, read)} has ${describeNode(sessions, over)} in its causal past`,
-    [over, read],
+    `${describeNode(sessions, read)} has ${describeNode(sessions, overwriter)} in its causal past`,
+    [overwriter, read],
   );
 
 const overwritten = (
   sessions: Sessions,
   read: number,
-  { writer, over }: { readonly writer: number; readonly over: number },
+  { writer, overwriter }: { readonly writer: number; readonly overwriter: number },
 ): RuleFinding =>
   createViolation(
     sessions,
     "causally overwritten value",
-    `${describeNode(sessions, read)} has ${describeNode(sessions, over)} in its causal past, which causally follows the write of the value (${eventReference(sessions, writer)})`,
-    [writer, over, read],
+    `${describeNode(sessions, read)} has ${describeNode(sessions, overwriter)} in its causal past, which causally follows the write of the value (${eventReference(sessions, writer)})`,
+    [writer, overwriter, read],
   );

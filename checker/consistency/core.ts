@@ -1,5 +1,6 @@
 /**
- * Reduces a history that is not sequentially consistent to a small part that has no order either.
+ * Reduces a history that is not sequentially consistent to a *core*: a small set of its operations
+ * for which no sequentially consistent order exists either.
  */
 
 import type { EdgeList } from "./cycle.js";
@@ -38,11 +39,17 @@ export const findCycleReasons = (
     const to = edges.to[edge]!;
     const by = edges.by[edge]!;
     nodes.add(from).add(to);
+
+    // An edge of session order, of a choice, or from a write to its read needs no further reason.
     if (by < 0 || by === to) continue;
 
     nodes.add(by);
     const write = programs.source[by]!;
     if (write >= 0) nodes.add(write);
+
+    // The read `by` implied the edge by one of the two rules in forced.ts. If the edge starts at
+    // the read, its premise is a path from the returned write to `to`. Otherwise its premise is a
+    // path from `from` to the read.
     const [start, end] = by === from ? [write, to] : [from, by];
     if (start < 0 || searches > REASONS_MAX) continue;
     searches++;
@@ -54,15 +61,15 @@ export const findCycleReasons = (
 /** Edges of a shortest path that uses only edges with a lower number than `before`. */
 const findPath = (
   edges: EdgeList,
-  { start: first, rows: list }: ReturnType<typeof groupRows>,
+  outgoing: ReturnType<typeof groupRows>,
   { start, end, before }: { readonly start: number; readonly end: number; readonly before: number },
 ): number[] => {
   const reachedBy = new Map<number, number>();
   const queue = [start];
   for (const node of queue) {
     if (node === end) break;
-    for (let i = first[node]!; i < first[node + 1]!; i++) {
-      const edge = list[i]!;
+    for (let i = outgoing.start[node]!; i < outgoing.start[node + 1]!; i++) {
+      const edge = outgoing.rows[i]!;
       const to = edges.to[edge]!;
       if (edge >= before || to === start || reachedBy.has(to)) continue;
       reachedBy.set(to, edge);
@@ -82,8 +89,8 @@ const findPath = (
 };
 
 /**
- * Whether it is proven that the programs have no order. False if the write of some value is
- * missing, because that would be a trivial reason.
+ * Whether it is proven that the programs have no order. Returns false if the write of some value
+ * is missing: such programs lack an order only because too many operations were removed.
  */
 export const hasNoOrder = (programs: Programs, budget: StepBudget): boolean => {
   if (programs.source.includes(NO_WRITER)) return false;
@@ -92,46 +99,52 @@ export const hasNoOrder = (programs: Programs, budget: StepBudget): boolean => {
 };
 
 /**
- * Removes operations as long as the rest has no order. Returns all operations if they have one or
- * are too many. A value is removed with all its writes and reads, a read also on its own; this
- * keeps an ordered history ordered.
+ * Removes operations as long as the rest has no order. Returns all operations if they have an order
+ * or are too many. A write is removed together with all reads and writes of its value, while a read
+ * can be removed alone. So a removal never takes the order away from a history that has one.
  */
 export const shrinkOperations = (
   operations: readonly Operation[],
   initial: InitialValues,
 ): readonly Operation[] => {
   const spent: StepBudget = { steps: 0, stepsMax: STEPS_MAX };
-  const refuted = (some: readonly Operation[]): boolean => {
+  const isRefuted = (candidate: readonly Operation[]): boolean => {
     const budget = { steps: 0, stepsMax: TRIAL_STEPS_MAX };
-    const answer = hasNoOrder(buildPrograms(some, initial), budget);
-    return spend(spent, budget.steps + OPERATION_STEPS * some.length) && answer;
+    const answer = hasNoOrder(buildPrograms(candidate, initial), budget);
+    return spend(spent, budget.steps + OPERATION_STEPS * candidate.length) && answer;
   };
 
-  if (operations.length > SHRUNK_MAX || !refuted(operations)) return operations;
+  if (operations.length > SHRUNK_MAX || !isRefuted(operations)) return operations;
   return minimize(operations, (rest, removed) => {
     if (spent.steps > spent.stepsMax) return null;
-    const fewer = without(buildPrograms([...rest, ...removed], initial), rest, removed);
-    return fewer.length > 0 && refuted(fewer) ? fewer : null;
+    const fewer = removeWithDependents(
+      buildPrograms([...rest, ...removed], initial),
+      rest,
+      removed,
+    );
+    return fewer.length > 0 && isRefuted(fewer) ? fewer : null;
   });
 };
 
 /** Removes operations, and all others that read or write a value written by them. */
-const without = (
+const removeWithDependents = (
   programs: Programs,
   operations: readonly Operation[],
   removed: readonly Operation[],
 ): readonly Operation[] => {
-  const gone = new Set(removed);
-  const values = new Set<number>();
-  let before = -1;
-  while (before !== gone.size + values.size) {
-    before = gone.size + values.size;
+  const removedOps = new Set(removed);
+  const removedValues = new Set<number>();
+
+  // A removed cas takes the value that it wrote with it, so repeat until neither set grows.
+  let previousSize = -1;
+  while (previousSize !== removedOps.size + removedValues.size) {
+    previousSize = removedOps.size + removedValues.size;
     for (const [node, op] of programs.operations.entries()) {
       const from = programs.from[node]!;
       const to = programs.to[node]!;
-      if (values.has(from) || values.has(to)) gone.add(op);
-      if (gone.has(op) && to !== NONE) values.add(to);
+      if (removedValues.has(from) || removedValues.has(to)) removedOps.add(op);
+      if (removedOps.has(op) && to !== NONE) removedValues.add(to);
     }
   }
-  return operations.filter((op) => !gone.has(op));
+  return operations.filter((op) => !removedOps.has(op));
 };

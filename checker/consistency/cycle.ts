@@ -40,7 +40,7 @@ export const sortTopologically = (
 
   const cycle = shortCycle(graph);
   const edgeBetween = (a: number, b: number): number =>
-    from.findIndex((each, edge) => each === a && to[edge] === b);
+    from.findIndex((source, edge) => source === a && to[edge] === b);
   return {
     kind: "cycle",
     edges: cycle.map((node, i) => edgeBetween(node, cycle[(i + 1) % cycle.length]!)),

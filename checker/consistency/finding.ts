@@ -45,10 +45,11 @@ export const createViolation = (
   return { kind: "broken", pattern, why, ops: [...ops].filter((op) => op !== undefined) };
 };
 
-/** One step of a cycle: `from` precedes `to`, implied by the read `by` (-1: by session order). */
+/** One step of a cycle: the node `from` must precede the node `to`. */
 export interface OrderStep {
   readonly from: number;
   readonly to: number;
+  /** The read that implies the step, or `BY_SESSION`. */
   readonly by: number;
   /** Number of the edge. */
   readonly edge: number;
@@ -63,17 +64,20 @@ export const listCycleSteps = (
   edges: EdgeList,
   cycle: readonly number[],
 ): OrderStep[] => {
-  const count = sessions.writer.length;
-  // Start at an operation, not at an auxiliary node.
-  const begin = cycle.findIndex((edge) => edges.from[edge]! < count);
+  const isOperation = (node: number): boolean => node < sessions.writer.length;
+
+  // Rotate the cycle so that it starts at an operation, not at an auxiliary node.
+  const begin = cycle.findIndex((edge) => isOperation(edges.from[edge]!));
+  const rotated = [...cycle.slice(begin), ...cycle.slice(0, begin)];
+
   const steps: OrderStep[] = [];
-  let from = -1;
-  for (const edge of [...cycle.slice(begin), ...cycle.slice(0, begin)]) {
-    if (from < 0) from = edges.from[edge]!;
+  let from: number | null = null;
+  for (const edge of rotated) {
+    if (from === null) from = edges.from[edge]!;
     const to = edges.to[edge]!;
-    if (to >= count) continue;
+    if (!isOperation(to)) continue;
     steps.push({ from, to, by: edges.by[edge]!, edge });
-    from = -1;
+    from = null;
   }
   return steps;
 };

@@ -1,11 +1,16 @@
 /**
  * Computes constraints that every sequentially consistent order of a history must satisfy.
  *
- * It starts with the order of each process, and every write before the reads that returned it. If a
- * read r returned the write w, any other write w' of the same key precedes w or follows r. So if w'
- * precedes r, it precedes w; if it follows w, it follows r. These rules are applied until nothing
- * changes. A cycle proves that no order exists. (A cas is one node that reads and writes, so
- * nothing can come between w and a cas that read it either.)
+ * The first constraints are the order of each process, and every write before the reads that
+ * returned it. If a read r returned the write w, any other write w' of the same key precedes w or
+ * follows r. This gives two rules:
+ *
+ * 1. If w' precedes r, then w' precedes w.
+ * 2. If w' follows w, then w' follows r.
+ *
+ * Applying the rules until nothing changes is called *saturation*. A cycle proves that no order
+ * exists. (A cas is one node that reads and writes, so nothing can come between w and a cas that
+ * read w either.)
  *
  * The constraints do not decide the question: finding an order is NP-complete even if every read
  * identifies its write (Gibbons and Korach, Testing shared memories, SIAM J. Computing 26, 1997,
@@ -42,44 +47,48 @@ export class Saturation {
   readonly edges: EdgeList;
   readonly #programs: Programs;
   readonly #budget: StepBudget;
-  readonly #streams: readonly (readonly Writes[])[];
+  /** For each key, the writes of each program that writes the key. */
+  readonly #writesByKey: readonly (readonly Writes[])[];
+  /** The number of programs, which is the number of entries in a clock. */
   readonly #width: number;
+  /** In both tables of clocks, the entry of node n for program p is at `n * #width + p`. */
   readonly #past: Int32Array;
   readonly #future: Int32Array;
-  readonly #out: Links;
-  readonly #in: Links;
+  readonly #outgoing: Links;
+  readonly #incoming: Links;
   /** Nodes whose past or future grew and must still be propagated. */
   readonly #grownPast: WorkQueue;
   readonly #grownFuture: WorkQueue;
   /** Reads whose implied edges must be checked again. */
-  readonly #reads: WorkQueue;
+  readonly #readsToCheck: WorkQueue;
   /** For each write, the reads to check when its future grows. */
   readonly #readersOf: readonly (readonly number[] | undefined)[];
   /** For each node, 1 if it is a read whose implied edges matter (see `lastReaders`). */
   readonly #isReader: Uint8Array;
-  #circular = false;
+  /** Whether a new edge has closed a cycle since the clocks were last rebuilt. */
+  #hasCycle = false;
   /** Whether new edges update the clocks immediately. */
   #isIncremental = true;
   /** Number of edges in the adjacency lists. */
-  #linked = 0;
+  #linkedCount = 0;
 
   constructor(programs: Programs, budget: StepBudget) {
     const count = programs.operations.length;
     this.#programs = programs;
     this.edges = buildSessionAndReadEdges({ session: programs.program, writer: programs.source });
     this.#budget = budget;
-    this.#streams = writesOf(programs);
+    this.#writesByKey = writesOf(programs);
 
     this.#width = programs.processes.length;
     const entries = count * this.#width;
     this.#past = new Int32Array(entries <= CLOCK_ENTRIES_MAX ? entries : 0);
     this.#future = new Int32Array(this.#past.length);
 
-    this.#out = new Links(count);
-    this.#in = new Links(count);
+    this.#outgoing = new Links(count);
+    this.#incoming = new Links(count);
     this.#grownPast = new WorkQueue(count);
     this.#grownFuture = new WorkQueue(count);
-    this.#reads = new WorkQueue(count);
+    this.#readsToCheck = new WorkQueue(count);
 
     this.#isReader = new Uint8Array(count);
     const readersOf: number[][] = [];
@@ -98,6 +107,7 @@ export class Saturation {
    * round.
    */
   saturate(): ForcedOrder {
+    // The constructor leaves the clocks empty if they would take too much memory.
     if (this.#past.length < this.#programs.operations.length * this.#width) {
       return { kind: "budget" };
     }
@@ -106,19 +116,19 @@ export class Saturation {
       const found = this.#rebuildClocks();
       if (found.kind !== "order") return found;
 
-      const known = this.edges.from.length;
+      const edgesBefore = this.edges.from.length;
       this.#isIncremental = false;
-      for (const [node, kind] of this.#isReader.entries()) {
-        if (kind === 1) this.#addImpliedEdges(node);
+      for (const [node, isReader] of this.#isReader.entries()) {
+        if (isReader === 1) this.#addImpliedEdges(node);
       }
       this.#isIncremental = true;
-      if (this.edges.from.length === known) return found;
+      if (this.edges.from.length === edgesBefore) return found;
     }
   }
 
   /** Adds choices of the search and all constraints that follow from them. */
   addChoices(pairs: readonly (readonly [number, number])[]): ForcedOrder {
-    for (const [first, second] of pairs) this.#add(first, second, BY_CHOICE);
+    for (const [first, second] of pairs) this.#addEdge(first, second, BY_CHOICE);
     return this.#propagate();
   }
 
@@ -126,11 +136,11 @@ export class Saturation {
   undoTo(length: number): void {
     const { from, to, by } = this.edges;
     if (from.length === length) return;
-    for (let edge = this.#linked - 1; edge >= length; edge--) {
-      this.#out.unlink(from[edge]!, edge);
-      this.#in.unlink(to[edge]!, edge);
+    for (let edge = this.#linkedCount - 1; edge >= length; edge--) {
+      this.#outgoing.unlink(from[edge]!, edge);
+      this.#incoming.unlink(to[edge]!, edge);
     }
-    this.#linked = Math.min(this.#linked, length);
+    this.#linkedCount = Math.min(this.#linkedCount, length);
     from.length = length;
     to.length = length;
     by.length = length;
@@ -138,14 +148,15 @@ export class Saturation {
     this.#rebuildClocks();
   }
 
+  /** Works off the three queues. Clocks come first, so that the rules see complete clocks. */
   #propagate(): ForcedOrder {
-    const grain = 1 + 2 * this.#width;
+    const stepsPerNode = 1 + 2 * this.#width;
     for (;;) {
-      if (this.#circular) {
+      if (this.#hasCycle) {
         const found = sortTopologically(this.#programs.operations.length, this.edges);
         return found.kind === "cycle" ? { kind: "cycle", cycle: found.edges } : { kind: "budget" };
       }
-      if (!spend(this.#budget, grain)) return { kind: "budget" };
+      if (!spend(this.#budget, stepsPerNode)) return { kind: "budget" };
 
       const past = this.#grownPast.take();
       if (past !== NONE) {
@@ -157,13 +168,13 @@ export class Saturation {
         this.#propagateFuture(future);
         continue;
       }
-      const read = this.#reads.take();
+      const read = this.#readsToCheck.take();
       if (read === NONE) return { kind: "order" };
       this.#addImpliedEdges(read);
     }
   }
 
-  #add(from: number, to: number, by: number): void {
+  #addEdge(from: number, to: number, by: number): void {
     const edge = this.edges.from.length;
     addEdge(this.edges, from, to, by);
     if (!this.#isIncremental) return;
@@ -173,29 +184,31 @@ export class Saturation {
   }
 
   #link(edge: number): void {
-    this.#out.link(this.edges.from[edge]!, edge);
-    this.#in.link(this.edges.to[edge]!, edge);
-    this.#linked = edge + 1;
+    this.#outgoing.link(this.edges.from[edge]!, edge);
+    this.#incoming.link(this.edges.to[edge]!, edge);
+    this.#linkedCount = edge + 1;
   }
 
   #propagatePast(node: number): void {
-    for (let edge = this.#out.first(node); edge !== NONE; edge = this.#out.next(edge)) {
+    for (let edge = this.#outgoing.first(node); edge !== NONE; edge = this.#outgoing.next(edge)) {
       this.#joinPast(node, this.edges.to[edge]!);
     }
   }
 
   #propagateFuture(node: number): void {
-    for (let edge = this.#in.first(node); edge !== NONE; edge = this.#in.next(edge)) {
+    for (let edge = this.#incoming.first(node); edge !== NONE; edge = this.#incoming.next(edge)) {
       this.#joinFuture(this.edges.from[edge]!, node);
     }
   }
 
+  /** Merges the past of `from` into the past of `to`, for an edge between them. */
   #joinPast(from: number, to: number): void {
     const past = this.#past;
     const width = this.#width;
     const theirs = from * width;
     const mine = to * width;
-    if (past[theirs + this.#programs.program[to]!]! > to) this.#circular = true;
+    const targetPrecedesSource = past[theirs + this.#programs.program[to]!]! > to;
+    if (targetPrecedesSource) this.#hasCycle = true;
 
     let grown = false;
     for (let p = 0; p < width; p++) {
@@ -207,9 +220,10 @@ export class Saturation {
 
     if (!grown) return;
     this.#grownPast.add(to);
-    if (this.#isReader[to] === 1) this.#reads.add(to);
+    if (this.#isReader[to] === 1) this.#readsToCheck.add(to);
   }
 
+  /** Merges the future of `to` into the future of `from`, for an edge between them. */
   #joinFuture(from: number, to: number): void {
     const future = this.#future;
     const width = this.#width;
@@ -226,22 +240,23 @@ export class Saturation {
 
     if (!grown) return;
     this.#grownFuture.add(from);
-    for (const read of this.#readersOf[from] ?? []) this.#reads.add(read);
+    for (const read of this.#readersOf[from] ?? []) this.#readsToCheck.add(read);
   }
 
   /** Recomputes all clocks from the edges. */
   #rebuildClocks(): ForcedOrder {
-    this.#circular = false;
-    for (const agenda of [this.#grownPast, this.#grownFuture, this.#reads]) agenda.clear();
+    this.#hasCycle = false;
+    for (const queue of [this.#grownPast, this.#grownFuture, this.#readsToCheck]) queue.clear();
 
     const { start, program } = this.#programs;
     const width = this.#width;
     const count = program.length;
     const found = sortTopologically(count, this.edges);
     if (found.kind === "cycle") return { kind: "cycle", cycle: found.edges };
-    for (let edge = this.#linked; edge < this.edges.from.length; edge++) this.#link(edge);
+    for (let edge = this.#linkedCount; edge < this.edges.from.length; edge++) this.#link(edge);
     if (!spend(this.#budget, (count + this.edges.from.length) * width)) return { kind: "budget" };
 
+    // At first each clock contains only its node, and the nodes before or after it in its program.
     for (let node = 0; node < count; node++) {
       this.#past.set(start.subarray(0, width), node * width);
       this.#future.set(start.subarray(1, width + 1), node * width);
@@ -250,7 +265,7 @@ export class Saturation {
     }
     for (const node of found.nodes) this.#propagatePast(node);
     for (const node of found.nodes.toReversed()) this.#propagateFuture(node);
-    for (const agenda of [this.#grownPast, this.#grownFuture, this.#reads]) agenda.clear();
+    for (const queue of [this.#grownPast, this.#grownFuture, this.#readsToCheck]) queue.clear();
     return { kind: "order" };
   }
 
@@ -259,21 +274,26 @@ export class Saturation {
     const { source, key, program, start } = this.#programs;
     const width = this.#width;
     const write = source[read] ?? INITIAL_VALUE;
-    for (const { program: p, nodes } of this.#streams[key[read]!] ?? []) {
+    for (const { program: p, nodes } of this.#writesByKey[key[read]!] ?? []) {
+      // Rule 1: the last write of program p before the read precedes the returned write. The edge
+      // is added only if the clocks do not show this yet.
       if (write >= 0) {
         const until = p === program[read] ? read : this.#past[read * width + p]!;
         const last = nodes[countBelow(nodes, until) - 1];
         if (last !== undefined && last !== write && this.#past[write * width + p]! <= last) {
-          this.#add(last, write, read);
+          this.#addEdge(last, write, read);
         }
       }
 
+      // Rule 2: the first write of program p after the returned write follows the read. Every
+      // write comes after the initial value.
       let since = start[p]!;
       if (write >= 0) since = p === program[write] ? write + 1 : this.#future[write * width + p]!;
       const place = countBelow(nodes, since);
       // A cas is itself the next write after the one that it read.
       const next = nodes[place] === read ? nodes[place + 1] : nodes[place];
-      if (next !== undefined && this.#future[read * width + p]! > next) this.#add(read, next, read);
+      if (next !== undefined && this.#future[read * width + p]! > next)
+        this.#addEdge(read, next, read);
     }
   }
 }
@@ -351,32 +371,38 @@ const writesOf = ({ to, key, program, keys }: Programs): Writes[][] => {
   const byKey: Writes[][] = Array.from({ length: keys }, () => []);
   for (const [node, value] of to.entries()) {
     if (value === NONE) continue;
-    const streams = byKey[key[node]!];
-    const own = streams?.at(-1);
-    if (own?.program === program[node]) own?.nodes.push(node);
-    else streams?.push({ program: program[node]!, nodes: [node] });
+    const writesOfKey = byKey[key[node]!];
+    const latest = writesOfKey?.at(-1);
+    if (latest?.program === program[node]) latest?.nodes.push(node);
+    else writesOfKey?.push({ program: program[node]!, nodes: [node] });
   }
   return byKey;
 };
 
-/** The reads and cas whose implied edges include those of all others. */
+/**
+ * The reads to which the rules must be applied: every cas, and each program's last read of each
+ * value. The edges that an earlier read of the same value implies follow from those of the last.
+ */
 const lastReaders = ({ program, key, source, to, required }: Programs): number[] => {
   const last = new Map<number, number>();
   const readers: number[] = [];
-  let current = -1;
+  let currentProgram = -1;
   const flush = (): void => {
     readers.push(...last.values());
     last.clear();
   };
 
   for (const [node, write] of source.entries()) {
-    if (program[node] !== current) flush();
-    current = program[node]!;
+    if (program[node] !== currentProgram) flush();
+    currentProgram = program[node]!;
+
     // An operation of unknown outcome may not have happened, so it implies nothing.
-    if (write < INITIAL_VALUE || required[node] === 0) continue;
-    // Only the last read of each value matters; reads of the initial value are grouped by key.
-    // Every cas matters.
-    if (to[node] === NONE) last.set(write >= 0 ? write : -1 - key[node]!, node);
+    const hasKnownSource = write >= INITIAL_VALUE;
+    if (!hasKnownSource || required[node] === 0) continue;
+
+    // A value is identified by its write, and an initial value by a negative number for its key.
+    const valueId = write >= 0 ? write : -1 - key[node]!;
+    if (to[node] === NONE) last.set(valueId, node);
     else readers.push(node);
   }
   flush();

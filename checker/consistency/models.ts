@@ -111,6 +111,7 @@ export const parseConsistencyName = (name: string): ParsedConsistency => {
   };
 };
 
+/** All models that can be reached from `start` by applying `next` once or more. */
 const closure = (
   start: ConsistencyName,
   next: (name: ConsistencyName) => readonly ConsistencyName[],

@@ -36,8 +36,8 @@ export const computeCausalOrder = (
 
 export interface WriteClocks {
   /**
-   * Clock of a write, including itself. With `keep` available for all visited writes, otherwise
-   * until their last read.
+   * The clock of a write, which includes the write itself. If `visitReads` was called with `keep`,
+   * every visited write has a clock. Otherwise a write has one only until its last read.
    */
   readonly ofWrite: (node: number) => Clock | undefined;
 }
@@ -61,45 +61,53 @@ export const visitReads = (
     readonly visit: (read: number, past: Clock, pasts: WriteClocks) => void;
   },
 ): boolean => {
-  const count = sessions.processes.length;
+  const sessionCount = sessions.processes.length;
   // Clocks of finished sessions are dropped, so many short sessions need little memory.
-  const current = new Map<number, Clock>();
-  const readsDue = new Int32Array(sessions.writer.length);
-  for (const writer of sessions.writer) if (writer >= 0) readsDue[writer] = readsDue[writer]! + 1;
-  const clocks = new Map<number, Clock>();
-  const free: Clock[] = [];
-  const pasts: WriteClocks = { ofWrite: (node) => clocks.get(node) };
+  const sessionClocks = new Map<number, Clock>();
+  const unvisitedReads = new Int32Array(sessions.writer.length);
+  for (const writer of sessions.writer)
+    if (writer >= 0) unvisitedReads[writer] = unvisitedReads[writer]! + 1;
+
+  const writeClocks = new Map<number, Clock>();
+  const spareClocks: Clock[] = [];
+  const pasts: WriteClocks = { ofWrite: (node) => writeClocks.get(node) };
 
   for (const node of topological) {
     const session = sessions.session[node]!;
-    const clock = current.get(session) ?? sessions.start.slice(0, count);
-    current.set(session, clock);
+    const clock = sessionClocks.get(session) ?? sessions.start.slice(0, sessionCount);
+    sessionClocks.set(session, clock);
     const writer = sessions.writer[node] ?? IS_WRITE;
-    if (!spend(budget, count)) return false;
+    if (!spend(budget, sessionCount)) return false;
 
+    // A read inherits the past of the write that it returned.
     if (writer >= 0) {
-      const seen = clocks.get(writer);
-      if (seen !== undefined) mergeClock(clock, seen);
-      const due = readsDue[writer]! - 1;
-      readsDue[writer] = due;
-      if (due === 0 && !keep && seen !== undefined) {
-        free.push(seen);
-        clocks.delete(writer);
+      const writerClock = writeClocks.get(writer);
+      if (writerClock !== undefined) mergeClock(clock, writerClock);
+      const readsLeft = unvisitedReads[writer]! - 1;
+      unvisitedReads[writer] = readsLeft;
+      if (readsLeft === 0 && !keep && writerClock !== undefined) {
+        spareClocks.push(writerClock);
+        writeClocks.delete(writer);
       }
     }
 
     if (writer !== IS_WRITE) visit(node, clock, pasts);
     clock[session] = node + 1;
-    if (writer === IS_WRITE && (keep || readsDue[node]! > 0)) {
-      const copy = free.pop() ?? new Int32Array(count);
+
+    // A write leaves a copy of its session's clock for its reads.
+    if (writer === IS_WRITE && (keep || unvisitedReads[node]! > 0)) {
+      const copy = spareClocks.pop() ?? new Int32Array(sessionCount);
       copy.set(clock);
-      clocks.set(node, copy);
+      writeClocks.set(node, copy);
     }
-    if (node + 1 === sessions.start[session + 1]) current.delete(session);
+
+    const isLastOfSession = node + 1 === sessions.start[session + 1];
+    if (isLastOfSession) sessionClocks.delete(session);
   }
   return true;
 };
 
+/** Adds the past `other` to `clock`, in place. */
 export const mergeClock = (clock: Clock, other: Clock): void => {
   for (let s = 0; s < clock.length; s++) {
     const theirs = other[s]!;
@@ -108,17 +116,17 @@ export const mergeClock = (clock: Clock, other: Clock): void => {
 };
 
 /**
- * Calls `each` with the last write of each session that is in the past. Earlier ones precede it in
- * session order.
+ * Calls `visit` with the last write of each session that is in `past`. The earlier writes of a
+ * session need no visit, because they precede the last one in session order.
  */
 export const forEachLastVisible = (
   streams: readonly SessionWrites[],
   past: Clock,
-  each: (write: number) => void,
+  visit: (write: number) => void,
 ): void => {
   for (const { session, at, write } of streams) {
-    const seen = countBelow(at, past[session]!);
-    const last = write[seen - 1];
-    if (last !== undefined) each(last);
+    const visibleCount = countBelow(at, past[session]!);
+    const last = write[visibleCount - 1];
+    if (last !== undefined) visit(last);
   }
 };

@@ -31,8 +31,9 @@ const PLAIN_WRITE = -4;
 
 export interface Programs {
   readonly operations: readonly Operation[];
-  /** Process of each program; its nodes are start[p] .. start[p + 1] - 1. */
+  /** Per program: its process. */
   readonly processes: readonly number[];
+  /** The nodes of program p are `start[p]` to `start[p + 1] - 1`. */
   readonly start: Int32Array;
   /** Per node: its program. */
   readonly program: Int32Array;
@@ -97,6 +98,7 @@ const programsIn = (columns: OperationColumns): Programs => {
   const registers = registersIn(columns);
 
   // Collect the keys and values by row, because each register has only the operations of its key.
+  // Each register numbers its values from 0. Adding `values` makes the numbers distinct over keys.
   const key = new Int32Array(count).fill(NONE);
   const from = new Int32Array(count).fill(NONE);
   const to = new Int32Array(count).fill(NONE);
@@ -105,9 +107,9 @@ const programsIn = (columns: OperationColumns): Programs => {
   let values = 0;
   for (const [k, register] of registers.entries()) {
     initial[k] = values + INIT;
-    const keep = markRelevant(register);
-    for (let i = 0; i < keep.length; i++) {
-      if (keep[i] === 0) continue;
+    const isRelevant = markRelevant(register);
+    for (let i = 0; i < isRelevant.length; i++) {
+      if (isRelevant[i] === 0) continue;
       const row = register.rows[i]!;
       key[row] = k;
       if (register.from[i] !== NONE) from[row] = values + register.from[i]!;
@@ -123,8 +125,8 @@ const programsIn = (columns: OperationColumns): Programs => {
   const rows = Int32Array.from([...byProcess.values()].flat());
   const start = new Int32Array(byProcess.size + 1);
   const program = new Int32Array(rows.length);
-  for (const [p, own] of [...byProcess.values()].entries()) {
-    start[p + 1] = start[p]! + own.length;
+  for (const [p, rowsOfProcess] of [...byProcess.values()].entries()) {
+    start[p + 1] = start[p]! + rowsOfProcess.length;
     program.fill(p, start[p], start[p + 1]);
   }
 
@@ -133,7 +135,7 @@ const programsIn = (columns: OperationColumns): Programs => {
     to: rows.map((row) => to[row]!),
     ended: Float64Array.from(rows, (row) => ended[row]!),
   };
-  const writer = writers(nodes.to, initial, values);
+  const writer = findWriters(nodes.to, initial, values);
   const source = nodes.from.map((value) => (value === NONE ? PLAIN_WRITE : writer[value]!));
   return {
     ...nodes,
@@ -160,13 +162,14 @@ const requiredOf = (ended: Float64Array, source: Int32Array): Uint8Array => {
   const required = new Uint8Array(ended.length);
   for (let node = 0; node < ended.length; node++) {
     if (ended[node] === Number.POSITIVE_INFINITY) continue;
+    // Follow the chain of writes that were read, up to a node that is already marked.
     for (let at = node; at >= 0 && required[at] === 0; at = source[at]!) required[at] = 1;
   }
   return required;
 };
 
-/** Per value: the node that wrote it, or one of the constants above. */
-const writers = (to: Int32Array, initial: Int32Array, values: number): Int32Array => {
+/** Per value: the node that wrote it, or `INITIAL_VALUE`, `SEVERAL_WRITERS` or `NO_WRITER`. */
+const findWriters = (to: Int32Array, initial: Int32Array, values: number): Int32Array => {
   const writer = new Int32Array(values).fill(NO_WRITER);
   for (const value of initial) writer[value] = INITIAL_VALUE;
   for (const [node, value] of to.entries()) {

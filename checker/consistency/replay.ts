@@ -8,23 +8,24 @@ import { NONE, type Programs } from "./programs.js";
  */
 export const isValidOrder = (programs: Programs, nodes: readonly number[]): boolean => {
   const { program, start, key, from, to, required } = programs;
-  const value = programs.initial.slice();
-  const next = start.slice();
+  const currentValue = programs.initial.slice();
+  const nextNode = start.slice();
   for (const node of nodes) {
     const p = program[node]!;
-    if (next[p] !== node) return false;
-    next[p] = node + 1;
+    if (nextNode[p] !== node) return false;
+    nextNode[p] = node + 1;
 
     const register = key[node]!;
-    const seen = from[node]!;
+    const valueRead = from[node]!;
     const written = to[node]!;
-    if (seen !== NONE && seen !== value[register]) return false;
-    if (written !== NONE) value[register] = written;
+    if (valueRead !== NONE && valueRead !== currentValue[register]) return false;
+    if (written !== NONE) currentValue[register] = written;
   }
 
   // Only operations of unknown outcome may be missing.
   return programs.processes.every((_, p) => {
-    for (let node = next[p]!; node < start[p + 1]!; node++) if (required[node] === 1) return false;
+    for (let node = nextNode[p]!; node < start[p + 1]!; node++)
+      if (required[node] === 1) return false;
     return true;
   });
 };

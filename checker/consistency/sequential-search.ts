@@ -1,12 +1,14 @@
 /**
- * Decides sequential consistency. `try-orders.ts` searches if values repeat; the following applies
- * if every read identifies its write.
+ * Searches for a sequentially consistent order. If a value has several writes, the search is left
+ * to `try-orders.ts`. The rest of this comment is about histories in which every read identifies
+ * its write.
  *
- * It alternates between computing constraints (`forced.ts`) and trying to build an order
+ * The search alternates between computing constraints (`forced.ts`) and trying to build an order
  * (`schedule.ts`). A failed attempt returns choices of which every order must reverse at least one.
- * So either the first is reversed; or the first holds and the second is reversed; and so on. Each
- * case adds its choices to the constraints and continues depth-first. A case whose constraints have
- * a cycle is impossible. If all cases are, no order exists.
+ * This splits the search into *cases*: the first choice is reversed; or the first holds and the
+ * second is reversed; and so on. Each case adds its choices to the constraints, and the search
+ * continues depth-first. A case whose constraints have a cycle is impossible. If all cases are
+ * impossible, no order exists.
  */
 
 import type { EdgeList } from "./cycle.js";
@@ -45,9 +47,9 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
 
   // For a linearizable history the estimated times usually give an order, and no constraints are
   // needed.
-  const early = scheduleOperations(programs, edges, anchors);
-  if (early.kind === "order" && isValidOrder(programs, early.nodes)) {
-    return { kind: "order", nodes: early.nodes };
+  const firstAttempt = scheduleOperations(programs, edges, anchors);
+  if (firstAttempt.kind === "order" && isValidOrder(programs, firstAttempt.nodes)) {
+    return { kind: "order", nodes: firstAttempt.nodes };
   }
 
   const first = forced.saturate();
@@ -60,20 +62,20 @@ export const searchOrder = (programs: Programs, budget: StepBudget): OrderSearch
   let cases = 0;
   for (;;) {
     if (!spend(budget, edges.from.length)) return { kind: "budget", placed };
-    const tried = scheduleOperations(programs, edges, anchors);
-    if (tried.kind === "order") {
+    const attempt = scheduleOperations(programs, edges, anchors);
+    if (attempt.kind === "order") {
       // An order that fails the replay would be a bug, so it must not count as an answer.
-      if (isValidOrder(programs, tried.nodes)) return { kind: "order", nodes: tried.nodes };
+      if (isValidOrder(programs, attempt.nodes)) return { kind: "order", nodes: attempt.nodes };
       return { kind: "budget", placed };
     }
 
-    placed = Math.max(placed, tried.placed);
+    placed = Math.max(placed, attempt.placed);
     open.push({
-      choices: byDistance(tried.choices, anchors),
+      choices: byDistance(attempt.choices, anchors),
       reversed: 0,
       edges: edges.from.length,
     });
-    for (const { first: a, second: b } of tried.choices) involved.add(a).add(b);
+    for (const { first: a, second: b } of attempt.choices) involved.add(a).add(b);
     const next = nextCase(forced, open, involved);
     if (next === "budget") return { kind: "budget", placed };
     cases++;
@@ -90,14 +92,14 @@ const searchAmbiguous = (programs: Programs, budget: StepBudget): OrderSearchRes
   if (first.kind === "cycle") return { kind: "cycle", cycle: first.cycle, edges: forced.edges };
   if (first.kind === "budget") return { kind: "budget", placed: 0 };
 
-  const tried = tryOrders(programs, forced.edges, budget);
-  if (tried.kind === "none") {
+  const attempt = tryOrders(programs, forced.edges, budget);
+  if (attempt.kind === "none") {
     return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
   }
-  if (tried.kind === "order" && !isValidOrder(programs, tried.nodes)) {
+  if (attempt.kind === "order" && !isValidOrder(programs, attempt.nodes)) {
     return { kind: "budget", placed: 0 };
   }
-  return tried;
+  return attempt;
 };
 
 /**
@@ -118,17 +120,21 @@ const nextCase = (
   const { edges } = forced;
   for (let top = open.at(-1); top !== undefined; top = open.at(-1)) {
     forced.undoTo(top.edges);
-    const turned = top.choices[top.reversed];
-    if (turned === undefined) {
+    const choiceToReverse = top.choices[top.reversed];
+    if (choiceToReverse === undefined) {
       open.pop();
       continue;
     }
 
-    const stand = top.choices
+    // The next case keeps the choices that earlier cases reversed, and reverses one more.
+    const keptChoices = top.choices
       .slice(0, top.reversed)
       .map(({ first, second }) => [first, second] as const);
     top.reversed++;
-    const found = forced.addChoices([...stand, [turned.second, turned.first]]);
+    const found = forced.addChoices([
+      ...keptChoices,
+      [choiceToReverse.second, choiceToReverse.first],
+    ]);
     if (found.kind === "order") return "case";
     if (found.kind === "budget") return "budget";
 

@@ -52,6 +52,8 @@ export const checkSequential = (
   const budget: StepBudget = { steps: 0, stepsMax: options.stepsMax ?? STEPS_MAX };
   const { programs, leftOut } = programsOf(history);
   const found = findVerdict(programs, budget);
+
+  // An order of the checked operations says nothing about the reads that were left out.
   const isIncomplete = leftOut > 0 && (found.kind === "valid" || programs.operations.length === 0);
   const counterexample = [...(found.core ?? [])].sort((a, b) => a.invoked - b.invoked);
 
@@ -78,16 +80,21 @@ export const checkSequential = (
 /** The most operations of a counterexample that the details list. */
 const SHOWN_MAX = 100;
 
+/** The result of the search, before reads that were left out are taken into account. */
 interface Found {
   readonly kind: "valid" | "invalid" | "unknown";
   readonly because: string;
+  /** The largest number of operations that were placed in one order. */
   readonly placed: number;
+  /** The kind of the violation, if there is one. */
   readonly pattern?: string;
+  /** A small set of operations that have no order, if there is a violation. */
   readonly core?: readonly Operation[];
 }
 
 const findVerdict = (programs: Programs, budget: StepBudget): Found => {
   const { operations, source } = programs;
+  // Every source except that of a plain write belongs to a read or a cas.
   const hasReads = source.some((seen) => seen >= SEVERAL_WRITERS || seen === NO_WRITER);
   if (!hasReads) {
     return {
@@ -120,6 +127,7 @@ const findVerdict = (programs: Programs, budget: StepBudget): Found => {
 
 type Refuted = OrderSearchResult & { readonly kind: "cycle" | "exhausted" };
 
+/** Reduces the operations that have no order to a small core, and describes the contradiction. */
 const explainRefutation = (
   programs: Programs,
   decided: Refuted,
@@ -141,16 +149,16 @@ const explainRefutation = (
   const core = shrinkOperations(part, initialValues);
 
   // If the constraints of the core have a cycle, its steps are the explanation.
-  const small = buildPrograms(core, initialValues);
+  const corePrograms = buildPrograms(core, initialValues);
   const budget = { steps: 0, stepsMax: CORE_STEPS_MAX };
-  const forced = new Saturation(small, budget);
-  const again = small.source.includes(NO_WRITER) ? null : forced.saturate();
-  if (again?.kind === "cycle") {
-    const steps = again.cycle
+  const forced = new Saturation(corePrograms, budget);
+  const saturated = corePrograms.source.includes(NO_WRITER) ? null : forced.saturate();
+  if (saturated?.kind === "cycle") {
+    const steps = saturated.cycle
       .slice(0, SENTENCES_MAX)
-      .map((edge) => describeStep(small, forced, edge));
-    if (again.cycle.length > SENTENCES_MAX) {
-      steps.push(`and ${again.cycle.length - SENTENCES_MAX} more steps`);
+      .map((edge) => describeStep(corePrograms, forced, edge));
+    if (saturated.cycle.length > SENTENCES_MAX) {
+      steps.push(`and ${saturated.cycle.length - SENTENCES_MAX} more steps`);
     }
     return { because: `No order: ${steps.join("; ")}.`, pattern: "cycle", core };
   }
@@ -189,6 +197,8 @@ const describeStep = (programs: Programs, { edges }: Saturation, edge: number): 
     return `${describeOperation(second)} returned the value of the ${nameOperation(first)}`;
   }
 
+  // The read `by` implied the edge. By rule 1 of forced.ts the edge leads from another write to the
+  // returned write. By rule 2 it leads from the read itself to a later write.
   const reader = programs.operations[by]!;
   const write = programs.operations[programs.source[by] ?? BY_SESSION];
   if (by !== from) {

@@ -36,6 +36,7 @@ interface MissedWrite {
 }
 
 interface Constraints {
+  /** The first read that missed a write, which is a violation by itself. */
   readonly edges: EdgeList;
   readonly missed: MissedWrite | null;
   /** Number of nodes including auxiliary ones, which stand for several writes. */
@@ -43,52 +44,63 @@ interface Constraints {
 }
 
 /**
- * All earlier writes of the session to the key precede the returned write. To save edges, each own
- * write has an auxiliary node that stands for it and the earlier ones. Newer own writes are linked
- * one by one, and only once, if a read returns an older own write.
+ * Read your writes: all earlier writes of the session to the key precede the write that a read
+ * returned.
+ *
+ * One edge for each pair of a write and a read would be quadratic. So each write of the session
+ * gets an auxiliary node, which follows that write and the session's earlier writes to the key. One
+ * edge from the auxiliary node then stands for edges from all those writes. If a read returns an
+ * older write of its own session, the newer writes are linked to that write one by one, once each.
  */
 export const checkReadYourWrites = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const edges = createEdges();
   let missed: MissedWrite | null = null;
   let nodes = sessions.writer.length;
-  /** Own writes to each key; `upTo[i]` is the auxiliary node for the first i + 1 of them. */
-  const own = new Map<number, { readonly writes: number[]; readonly upTo: number[] }>();
-  const doneUpTo = new Map<number, number>();
+  /** The session's writes to each key. `upTo[i]` is the auxiliary node for the first i + 1. */
+  const ownWritesByKey = new Map<number, { readonly writes: number[]; readonly upTo: number[] }>();
+  /** For a write that its own session read: the position up to which newer writes are linked. */
+  const linkedUpTo = new Map<number, number>();
   let session = -1;
 
   for (const [node, writer] of sessions.writer.entries()) {
     if (sessions.session[node] !== session) {
       session = sessions.session[node]!;
-      own.clear();
+      ownWritesByKey.clear();
     }
 
     const key = sessions.key[node]!;
-    const mine = own.get(key) ?? { writes: [], upTo: [] };
+    const ownWrites = ownWritesByKey.get(key) ?? { writes: [], upTo: [] };
     if (writer === IS_WRITE) {
-      const before = mine.upTo.at(-1);
-      if (before !== undefined) addEdge(edges, before, nodes, BY_SESSION);
-      addEdge(edges, node, nodes, BY_SESSION);
-      mine.writes.push(node);
-      mine.upTo.push(nodes++);
-      own.set(key, mine);
+      const auxiliary = nodes++;
+      const before = ownWrites.upTo.at(-1);
+      if (before !== undefined) addEdge(edges, before, auxiliary, BY_SESSION);
+      addEdge(edges, node, auxiliary, BY_SESSION);
+      ownWrites.writes.push(node);
+      ownWrites.upTo.push(auxiliary);
+      ownWritesByKey.set(key, ownWrites);
       continue;
     }
 
-    const [first] = mine.writes;
+    const [first] = ownWrites.writes;
     if (first === undefined) continue;
     if (writer === FROM_INITIAL) missed ??= { read: node, write: first };
     if (writer < 0) continue;
 
-    // Own writes are sorted, so the position of the returned one can be found by binary search.
+    // Link the session's writes that come before the returned write, or all of them if the returned
+    // write belongs to another session.
     const place =
-      sessions.session[writer] === session ? countBelow(mine.writes, writer) : mine.writes.length;
-    const before = mine.upTo[place - 1];
+      sessions.session[writer] === session
+        ? countBelow(ownWrites.writes, writer)
+        : ownWrites.writes.length;
+    const before = ownWrites.upTo[place - 1];
     if (before !== undefined) addEdge(edges, before, writer, node);
 
-    const done = Math.max(place + 1, doneUpTo.get(writer) ?? 0);
-    if (!spend(budget, Math.max(0, mine.writes.length - done) + 1)) return OUT_OF_BUDGET;
-    for (const write of mine.writes.slice(done)) addEdge(edges, write, writer, node);
-    if (place < mine.writes.length) doneUpTo.set(writer, mine.writes.length);
+    // Link the session's writes that are newer than the returned write.
+    const firstUnlinked = Math.max(place + 1, linkedUpTo.get(writer) ?? 0);
+    if (!spend(budget, Math.max(0, ownWrites.writes.length - firstUnlinked) + 1))
+      return OUT_OF_BUDGET;
+    for (const write of ownWrites.writes.slice(firstUnlinked)) addEdge(edges, write, writer, node);
+    if (place < ownWrites.writes.length) linkedUpTo.set(writer, ownWrites.writes.length);
   }
   return checkConstraints(sessions, "read-your-writes", { edges, missed, nodes });
 };
@@ -102,32 +114,34 @@ export const checkMonotonicReads = (sessions: Sessions): RuleFinding =>
 const monotonicReadConstraints = (sessions: Sessions): Constraints => {
   const edges = createEdges();
   let missed: MissedWrite | null = null;
-  const last = new Map<number, number>();
+  const lastReadByKey = new Map<number, number>();
   let session = -1;
   for (const [node, writer] of sessions.writer.entries()) {
     if (sessions.session[node] !== session) {
       session = sessions.session[node]!;
-      last.clear();
+      lastReadByKey.clear();
     }
     if (writer === IS_WRITE) continue;
     const key = sessions.key[node]!;
-    const before = last.get(key);
+    const before = lastReadByKey.get(key);
     if (before !== undefined && writer === FROM_INITIAL) missed ??= { read: node, write: before };
     else if (before !== undefined && before !== writer) addEdge(edges, before, writer, node);
-    if (writer >= 0) last.set(key, writer);
+    if (writer >= 0) lastReadByKey.set(key, writer);
   }
   return { edges, missed };
 };
 
 /** A read that sees a write must also see the earlier writes of that write's session. */
 export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): RuleFinding => {
-  const alone = checkMonotonicReads(sessions);
-  if (alone.kind !== "holds") return undecidable(alone);
+  const monotonicReads = checkMonotonicReads(sessions);
+  if (monotonicReads.kind !== "holds") return undecidable(monotonicReads);
 
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
-  const streams = collectSessionWrites(sessions, "own");
-  for (const perSession of streams) {
+
+  // The writes of one session to one key are applied in the order of the session.
+  const writesByKey = collectSessionWrites(sessions, "own");
+  for (const perSession of writesByKey) {
     for (const { write } of perSession) {
       for (const [i, node] of write.entries()) {
         const before = write[i - 1];
@@ -136,6 +150,7 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
     }
   }
 
+  // A session that has read a write must see everything up to that write in the writer's session.
   const count = sessions.processes.length;
   const seen: Clock = new Int32Array(count);
   let session = -1;
@@ -146,11 +161,11 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
     }
     if (writer === IS_WRITE) continue;
 
-    const perSession = streams[sessions.key[node]!] ?? [];
+    const perSession = writesByKey[sessions.key[node]!] ?? [];
     if (!spend(budget, perSession.length + 1)) return OUT_OF_BUDGET;
     if (writer >= 0) {
-      const by = sessions.session[writer]!;
-      seen[by] = Math.max(seen[by]!, writer + 1);
+      const writerSession = sessions.session[writer]!;
+      seen[writerSession] = Math.max(seen[writerSession]!, writer + 1);
     }
     forEachLastVisible(perSession, seen, (write) => {
       if (writer === FROM_INITIAL) missed ??= { read: node, write };
@@ -161,13 +176,13 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
 };
 
 /**
- * A read that sees a write must also see the writes that the write's session had read before. (The
- * constraint that the write itself comes after them matters only if it is read, and then it
- * follows.)
+ * A read that sees a write w must also see the writes that w's session had read before w. The
+ * guarantee also orders w after those writes. That needs no edges of its own: it matters only if w
+ * is read, and then the read implies it.
  */
 export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): RuleFinding => {
-  const alone = checkMonotonicReads(sessions);
-  if (alone.kind !== "holds") return undecidable(alone);
+  const monotonicReads = checkMonotonicReads(sessions);
+  if (monotonicReads.kind !== "holds") return undecidable(monotonicReads);
 
   const causal = computeCausalOrder(sessions);
   if (causal.found.kind === "cycle") {
@@ -176,10 +191,10 @@ export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): 
 
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
-  const streams = collectSessionWrites(sessions, "read");
+  const writesByKey = collectSessionWrites(sessions, "read");
   const visit = (node: number, past: Clock): void => {
     const writer = sessions.writer[node] ?? FROM_INITIAL;
-    forEachLastVisible(streams[sessions.key[node]!] ?? [], past, (write) => {
+    forEachLastVisible(writesByKey[sessions.key[node]!] ?? [], past, (write) => {
       if (writer === FROM_INITIAL) missed ??= { read: node, write };
       else if (write !== writer) addEdge(edges, write, writer, node);
     });
@@ -209,14 +224,15 @@ export const describeGivenStep = (sessions: Sessions, { from, to, by }: OrderSte
     ? `client ${clientOf(sessions.op[from]!)} did ${eventReference(sessions, from)} before ${eventReference(sessions, to)}`
     : `${describeNode(sessions, to)} returned the value of ${eventReference(sessions, from)}`;
 
-const undecidable = (alone: RuleFinding): RuleFinding => {
-  const example = alone.kind === "broken" ? ` (${alone.why})` : "";
+const undecidable = (monotonicReads: RuleFinding): RuleFinding => {
+  const example = monotonicReads.kind === "broken" ? ` (${monotonicReads.why})` : "";
   return {
     kind: "undecidable",
     why: `reads are not monotonic${example}, so the order in which writes became visible is unknown`,
   };
 };
 
+/** Reports a missed write or a cycle of the constraints as a violation of the kind `pattern`. */
 const checkConstraints = (
   sessions: Sessions,
   pattern: string,

@@ -50,7 +50,7 @@ export const checkSession = (
   const budget: StepBudget = { steps: 0, stepsMax };
   const [thinAir] = sessions.unwritten;
   const found =
-    thinAir !== undefined && EXPLAINS_VALUES.has(guarantee)
+    thinAir !== undefined && VIOLATED_BY_PHANTOMS.has(guarantee)
       ? createThinAirViolation(thinAir)
       : CHECKS[guarantee](sessions, budget);
 
@@ -85,7 +85,7 @@ const CHECKS: {
 };
 
 /** The models that a read of a phantom value violates. */
-const EXPLAINS_VALUES: ReadonlySet<SessionGuarantee> = new Set<SessionGuarantee>([
+const VIOLATED_BY_PHANTOMS: ReadonlySet<SessionGuarantee> = new Set<SessionGuarantee>([
   "pram",
   "causal",
   "causal-convergence",
@@ -99,6 +99,7 @@ const createThinAirViolation = (read: Operation): RuleFinding & { readonly kind:
   ops: [read],
 });
 
+/** Why a check that found no violation still proves nothing. Null if the guarantee holds. */
 const explainUnknown = (
   sessions: Sessions,
   found: RuleFinding,

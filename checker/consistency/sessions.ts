@@ -25,7 +25,7 @@ export interface Sessions {
   readonly session: Int32Array;
   /** Per node: its key. */
   readonly key: Int32Array;
-  /** Per node: the write that it read, or one of the constants above. */
+  /** Per node: the write that it read, or `FROM_INITIAL`, or `IS_WRITE` if the node is a write. */
   readonly writer: Int32Array;
   /** Per node: its operation. */
   readonly op: readonly Operation[];
@@ -43,7 +43,8 @@ export const groupBySession = memoize((history: History): Sessions => {
   const { operations, processes, source, to, required } = programs;
   const start = new Int32Array(processes.length + 1);
 
-  /** The operation of each node, and for a read the operation that it read from. */
+  // `at` is the index of the node's operation in the programs. For a read, `source` is the index of
+  // the operation that it read from, which `writeNode` later translates to a node.
   const nodes: { readonly at: number; readonly source: number }[] = [];
   const writeNode = new Int32Array(operations.length);
   const unwritten: Operation[] = [];
@@ -85,7 +86,9 @@ export const groupBySession = memoize((history: History): Sessions => {
 /** Writes of one key that a session made or read, with the node at which it did. */
 export interface SessionWrites {
   readonly session: number;
+  /** The nodes of the session that made or read the writes, in ascending order. */
   readonly at: number[];
+  /** `write[i]` is the write that the node `at[i]` made or read. */
   readonly write: number[];
 }
 
@@ -99,20 +102,20 @@ export const collectSessionWrites = (
 ): readonly (readonly SessionWrites[])[] => {
   const byKey: SessionWrites[][] = Array.from({ length: sessions.keys }, () => []);
   for (const [node, writer] of sessions.writer.entries()) {
-    let write = -1;
-    if (kind === "own" && writer === IS_WRITE) write = node;
-    else if (kind === "read" && writer >= 0) write = writer;
+    const isCollected = kind === "own" ? writer === IS_WRITE : writer >= 0;
+    if (!isCollected) continue;
+    const write = kind === "own" ? node : writer;
 
-    if (write < 0) continue;
-    const streams = byKey[sessions.key[node]!];
+    // Nodes are numbered session by session, so only the last entry of a key can be this session's.
+    const entriesOfKey = byKey[sessions.key[node]!];
     const session = sessions.session[node]!;
-    let stream = streams?.at(-1);
-    if (stream?.session !== session) {
-      stream = { session, at: [], write: [] };
-      streams?.push(stream);
+    let entry = entriesOfKey?.at(-1);
+    if (entry?.session !== session) {
+      entry = { session, at: [], write: [] };
+      entriesOfKey?.push(entry);
     }
-    stream.at.push(node);
-    stream.write.push(write);
+    entry.at.push(node);
+    entry.write.push(write);
   }
   return byKey;
 };

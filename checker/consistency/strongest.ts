@@ -61,7 +61,7 @@ const SHARES: { readonly [model in ConsistencyName]?: number } = {
   sequential: 1 / 2,
 };
 /** The share of each other model. */
-const SHARE = 1 / 10;
+const DEFAULT_SHARE = 1 / 10;
 /** What the check of one model costs for each operation, before it searches. */
 const PASS_STEPS = 200;
 
@@ -76,25 +76,27 @@ export const strongestConsistency = (
 ): StrongestConsistency => {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const found = new Map<ConsistencyName, ModelFinding>();
-  const nothing = nothingToJudge(history);
+  const notApplicable = explainNotApplicable(history);
 
-  let left = options.isInformational === true ? stepsMax : Number.POSITIVE_INFINITY;
-  const ask = (model: ConsistencyName): Undecided => {
+  let stepsLeft = options.isInformational === true ? stepsMax : Number.POSITIVE_INFINITY;
+  const checkModel = (model: ConsistencyName): ModelResult => {
     if (model === "linearizable" && options.linearizable !== undefined) return options.linearizable;
-    left -= PASS_STEPS * columnsOf(history).count;
-    if (left <= 0) {
+    stepsLeft -= PASS_STEPS * columnsOf(history).count;
+    if (stepsLeft <= 0) {
       return unknown(`Not checked in a history of this length; expect ${model} to decide it.`);
     }
     return checkConsistency(history, model, {
-      stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? SHARE)),
+      stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? DEFAULT_SHARE)),
     });
   };
 
   for (const model of ["linearizable" as const, ...CONSISTENCY_NAMES.toReversed()]) {
     if (found.has(model)) continue;
-    const { status, because, witness } = nothing ?? ask(model);
+    const { status, because, witness } = notApplicable ?? checkModel(model);
     found.set(model, { model, status, because, witness, by: null });
     if (status === "unknown") continue;
+
+    // A model that holds decides all weaker models, and a violated model decides all stronger ones.
     for (const other of status === "valid" ? weakerThan(model) : strongerThan(model)) {
       if ((found.get(other)?.status ?? "unknown") !== "unknown") continue;
       found.set(other, { model: other, status, because, witness, by: model });
@@ -102,13 +104,13 @@ export const strongestConsistency = (
   }
 
   const models = CONSISTENCY_NAMES.flatMap((name) => found.get(name) ?? []);
-  const named = (which: (finding: ModelFinding) => boolean): ConsistencyName[] =>
+  const modelsWhere = (which: (finding: ModelFinding) => boolean): ConsistencyName[] =>
     models.filter(which).map(({ model }) => model);
   return {
-    holds: strongestOf(named(({ status }) => status === "valid")),
-    possible: strongestOf(named(({ status }) => status !== "invalid")),
-    violated: weakestOf(named(({ status }) => status === "invalid")),
-    unknown: named(({ status }) => status === "unknown"),
+    holds: strongestOf(modelsWhere(({ status }) => status === "valid")),
+    possible: strongestOf(modelsWhere(({ status }) => status !== "invalid")),
+    violated: weakestOf(modelsWhere(({ status }) => status === "invalid")),
+    unknown: modelsWhere(({ status }) => status === "unknown"),
     models,
   };
 };
@@ -119,12 +121,12 @@ const strongestOf = (names: readonly ConsistencyName[]): ConsistencyName[] =>
 const weakestOf = (names: readonly ConsistencyName[]): ConsistencyName[] =>
   names.filter((name) => ![...weakerThan(name)].some((other) => names.includes(other)));
 
-type Undecided = Pick<ModelFinding, "status" | "because" | "witness">;
+type ModelResult = Pick<ModelFinding, "status" | "because" | "witness">;
 
-const unknown = (because: string): Undecided => ({ status: "unknown", because, witness: [] });
+const unknown = (because: string): ModelResult => ({ status: "unknown", because, witness: [] });
 
 /** Why the models do not apply to a history; null if they do. */
-const nothingToJudge = (history: History): Undecided | null => {
+const explainNotApplicable = (history: History): ModelResult | null => {
   const { f, names, type, invoked } = columnsOf(history);
   let reads = 0;
   for (let row = 0; row < f.length; row++) {
@@ -151,7 +153,7 @@ export interface StrongestVerdictOptions extends StrongestOptions {
 /**
  * One verdict for the claimed models: invalid if one is violated, valid if all hold. The sentence
  * names the strongest models that hold and the weakest that are violated, with the reason for the
- * first of these.
+ * first violated model.
  *
  * @throws TypeError if a claimed model is unknown
  */

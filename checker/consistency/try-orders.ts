@@ -24,9 +24,9 @@ export type SearchResult =
   | { readonly kind: "budget"; readonly placed: number };
 
 /** Limits on the deviation from real time, as shares of the history. */
-const DEPARTURES = [0, 1 / 256, 1 / 32, 1 / 4];
+const DEVIATION_SHARES = [0, 1 / 256, 1 / 32, 1 / 4];
 /** The share of the budget for each of these limits. */
-const SHARE = 1 / 8;
+const BUDGET_SHARE = 1 / 8;
 
 /** `edges` are acyclic constraints that every order must satisfy. */
 export const tryOrders = (
@@ -35,19 +35,22 @@ export const tryOrders = (
   budget: StepBudget,
 ): SearchResult => {
   const length = programs.begun.reduce((most, index) => Math.max(most, index), 0);
-  const departures = [...DEPARTURES.map((share) => share * length), Number.POSITIVE_INFINITY];
-  const whole = budget.stepsMax - budget.steps;
+  const deviationLimits = [
+    ...DEVIATION_SHARES.map((share) => share * length),
+    Number.POSITIVE_INFINITY,
+  ];
+  const stepsAvailable = budget.stepsMax - budget.steps;
 
   let placed = 0;
-  for (const departure of departures) {
-    const last = departure === Number.POSITIVE_INFINITY;
-    const stepsMax = last
+  for (const deviationMax of deviationLimits) {
+    const isUnlimited = deviationMax === Number.POSITIVE_INFINITY;
+    const stepsMax = isUnlimited
       ? budget.stepsMax
-      : Math.min(budget.stepsMax, budget.steps + whole * SHARE);
+      : Math.min(budget.stepsMax, budget.steps + stepsAvailable * BUDGET_SHARE);
     const part: StepBudget = { steps: budget.steps, stepsMax };
-    const tried = new OrderSearch(programs, edges, departure).run(part);
+    const tried = new OrderSearch(programs, edges, deviationMax).run(part);
     budget.steps = part.steps;
-    if (tried.kind === "order" || (tried.kind === "none" && last)) return tried;
+    if (tried.kind === "order" || (tried.kind === "none" && isUnlimited)) return tried;
     if (tried.kind === "budget") placed = Math.max(placed, tried.placed);
   }
   return { kind: "budget", placed };
@@ -57,12 +60,14 @@ export const tryOrders = (
 interface Fork {
   /** Number of nodes placed before it. */
   readonly placed: number;
+  /** The writes that can come next. */
   readonly writes: readonly number[];
+  /** How many of `writes` the search has tried. */
   tried: number;
 }
 
-/** Limits the memory for explored states to 200 MB. */
-const REMEMBERED_MAX = 1e8;
+/** The most characters of explored states to keep. At two bytes each, they take 200 MB. */
+const EXPLORED_LENGTH_MAX = 1e8;
 /**
  * Steps for each number in a state. Storing and looking up a state is more expensive than a step of
  * the other checkers.
@@ -72,41 +77,47 @@ const STATE_STEPS = 10;
 class OrderSearch {
   readonly #programs: Programs;
   readonly #edges: EdgeList;
-  readonly #departure: number;
-  /** The edges that leave node n are `#list[#first[n]]` .. `#list[#first[n + 1] - 1]`. */
-  readonly #first: Int32Array;
-  readonly #list: Int32Array;
+  /** How many events after an unplaced operation's completion a placed one may have begun. */
+  readonly #deviationMax: number;
+  /**
+   * The edges that leave node n are `#outgoingEdges[#outgoingStart[n]]` ..
+   * `#outgoingEdges[#outgoingStart[n + 1] - 1]`.
+   */
+  readonly #outgoingStart: Int32Array;
+  readonly #outgoingEdges: Int32Array;
   /** Per node: number of unplaced nodes that must precede it. */
-  readonly #waiting: Int32Array;
+  readonly #predecessorsLeft: Int32Array;
   /** Per program: its next node. */
-  readonly #next: Int32Array;
+  readonly #nextNode: Int32Array;
   /** Per key: its current value. */
-  readonly #held: Int32Array;
+  readonly #currentValue: Int32Array;
   /** Per value: number of unplaced writes. */
   readonly #writersLeft: Int32Array;
   /** Per value: number of unplaced required reads. */
   readonly #readersLeft: Int32Array;
-  readonly #nodes: number[] = [];
+  /** The placed nodes, in their order. */
+  readonly #order: number[] = [];
   /** Per placed node: the previous value of its key. */
-  readonly #before: number[] = [];
-  readonly #seen = new Set<string>();
-  #remembered = 0;
+  readonly #replacedValues: number[] = [];
+  readonly #explored = new Set<string>();
+  /** The total length of the strings in `#explored`. */
+  #exploredLength = 0;
   #requiredLeft = 0;
 
-  constructor(programs: Programs, edges: EdgeList, departure: number) {
+  constructor(programs: Programs, edges: EdgeList, deviationMax: number) {
     this.#programs = programs;
     this.#edges = edges;
-    this.#departure = departure;
+    this.#deviationMax = deviationMax;
 
     const count = programs.operations.length;
     const outgoing = groupRows(Int32Array.from(edges.from), count);
-    this.#first = outgoing.start;
-    this.#list = outgoing.rows;
-    this.#waiting = new Int32Array(count);
-    for (const to of edges.to) this.#waiting[to] = this.#waiting[to]! + 1;
+    this.#outgoingStart = outgoing.start;
+    this.#outgoingEdges = outgoing.rows;
+    this.#predecessorsLeft = new Int32Array(count);
+    for (const to of edges.to) this.#predecessorsLeft[to] = this.#predecessorsLeft[to]! + 1;
 
-    this.#next = programs.start.slice(0, programs.processes.length);
-    this.#held = programs.initial.slice();
+    this.#nextNode = programs.start.slice(0, programs.processes.length);
+    this.#currentValue = programs.initial.slice();
     this.#writersLeft = new Int32Array(programs.values);
     this.#readersLeft = new Int32Array(programs.values);
     for (let node = 0; node < count; node++) {
@@ -122,72 +133,77 @@ class OrderSearch {
   run(budget: StepBudget): SearchResult {
     const forks: Fork[] = [];
     let placed = 0;
-    let forward = true;
+    let hasAdvanced = true;
     for (;;) {
-      if (forward) {
-        this.#takeReads();
-        placed = Math.max(placed, this.#nodes.length);
-        if (this.#requiredLeft === 0) return { kind: "order", nodes: this.#nodes };
+      if (hasAdvanced) {
+        this.#placeReads();
+        placed = Math.max(placed, this.#order.length);
+        if (this.#requiredLeft === 0) return { kind: "order", nodes: this.#order };
 
-        const steps = STATE_STEPS * (this.#next.length + this.#held.length);
-        if (!spend(budget, steps) || this.#remembered > REMEMBERED_MAX) {
+        const steps = STATE_STEPS * (this.#nextNode.length + this.#currentValue.length);
+        if (!spend(budget, steps) || this.#exploredLength > EXPLORED_LENGTH_MAX) {
           return { kind: "budget", placed };
         }
         forks.push({
-          placed: this.#nodes.length,
-          writes: this.#isNew() ? this.#candidates() : [],
+          placed: this.#order.length,
+          writes: this.#markExplored() ? this.#candidates() : [],
           tried: 0,
         });
       }
 
+      // Return to the latest fork and try its next write. A fork without writes left is dropped.
       const fork = forks.at(-1);
       if (fork === undefined) return { kind: "none" };
-      while (this.#nodes.length > fork.placed) this.#takeBack();
+      while (this.#order.length > fork.placed) this.#takeBack();
       const write = fork.writes[fork.tried++];
-      forward = write !== undefined;
+      hasAdvanced = write !== undefined;
       if (write === undefined) forks.pop();
       else this.#place(write);
     }
   }
 
-  #isNew(): boolean {
-    const standing = halves(this.#next) + halves(this.#held);
-    if (this.#seen.has(standing)) return false;
-    this.#seen.add(standing);
-    this.#remembered += standing.length;
+  /** Records the current state as explored. Returns false if it was explored before. */
+  #markExplored(): boolean {
+    const state = encodeAsText(this.#nextNode) + encodeAsText(this.#currentValue);
+    if (this.#explored.has(state)) return false;
+    this.#explored.add(state);
+    this.#exploredLength += state.length;
     return true;
   }
 
   /** Latest event index at which an operation may have been invoked to be placed now. */
   #horizon(): number {
     let horizon = Number.POSITIVE_INFINITY;
-    for (const [p, node] of this.#next.entries()) {
+    for (const [p, node] of this.#nextNode.entries()) {
       if (node === this.#programs.start[p + 1]) continue;
-      horizon = Math.min(horizon, this.#programs.ended[node]! + this.#departure);
+      horizon = Math.min(horizon, this.#programs.ended[node]! + this.#deviationMax);
     }
     return horizon;
   }
 
+  /** Whether the constraints and the limit on deviation allow the node to be placed now. */
   #isFree(node: number, horizon: number): boolean {
-    return this.#waiting[node] === 0 && this.#programs.begun[node]! <= horizon;
+    return this.#predecessorsLeft[node] === 0 && this.#programs.begun[node]! <= horizon;
   }
 
+  /** Whether the node reads nothing, or reads the value that its key holds now. */
   #fits(node: number): boolean {
     const from = this.#programs.from[node]!;
-    return from === NONE || from === this.#held[this.#programs.key[node]!];
+    return from === NONE || from === this.#currentValue[this.#programs.key[node]!];
   }
 
-  #takeReads(): void {
+  /** Places reads until no program's next operation is a read that can be placed. */
+  #placeReads(): void {
     const { start, to } = this.#programs;
-    let again = true;
-    while (again) {
-      again = false;
+    let hasPlaced = true;
+    while (hasPlaced) {
+      hasPlaced = false;
       const horizon = this.#horizon();
-      for (const p of this.#next.keys()) {
-        for (let node = this.#next[p]!; node < start[p + 1]!; node = this.#next[p]!) {
+      for (const p of this.#nextNode.keys()) {
+        for (let node = this.#nextNode[p]!; node < start[p + 1]!; node = this.#nextNode[p]!) {
           if (to[node] !== NONE || !this.#isFree(node, horizon) || !this.#fits(node)) break;
           this.#place(node);
-          again = true;
+          hasPlaced = true;
         }
       }
     }
@@ -201,58 +217,62 @@ class OrderSearch {
     const { start, from, to, key, ended, required } = this.#programs;
     const horizon = this.#horizon();
     const found: number[] = [];
-    for (const [p, node] of this.#next.entries()) {
+    for (const [p, node] of this.#nextNode.entries()) {
       if (node === start[p + 1]) continue;
-      const seen = from[node]!;
+      const valueRead = from[node]!;
       if (!this.#fits(node)) {
-        if (required[node] === 1 && this.#writersLeft[seen] === 0) return [];
+        if (required[node] === 1 && this.#writersLeft[valueRead] === 0) return [];
         continue;
       }
       if (to[node] === NONE || !this.#isFree(node, horizon)) continue;
 
-      const held = this.#held[key[node]!]!;
-      const owed = this.#readersLeft[held]! - (seen === held && required[node] === 1 ? 1 : 0);
-      // A required read still needs the current value, which will not be written again.
-      if (to[node] !== held && owed > 0 && this.#writersLeft[held] === 0) continue;
+      const currentValue = this.#currentValue[key[node]!]!;
+      const ownReads = valueRead === currentValue && required[node] === 1 ? 1 : 0;
+      const isStillNeeded = this.#readersLeft[currentValue]! - ownReads > 0;
+      const isLostForever = to[node] !== currentValue && this.#writersLeft[currentValue] === 0;
+      if (isStillNeeded && isLostForever) continue;
       found.push(node);
     }
     return found.sort((a, b) => ended[a]! - ended[b]! || a - b);
   }
 
   #place(node: number): void {
-    this.#nodes.push(node);
-    this.#before.push(this.#held[this.#programs.key[node]!]!);
+    this.#order.push(node);
+    this.#replacedValues.push(this.#currentValue[this.#programs.key[node]!]!);
     const to = this.#programs.to[node]!;
-    if (to !== NONE) this.#held[this.#programs.key[node]!] = to;
-    this.#next[this.#programs.program[node]!] = node + 1;
-    this.#count(node, -1);
+    if (to !== NONE) this.#currentValue[this.#programs.key[node]!] = to;
+    this.#nextNode[this.#programs.program[node]!] = node + 1;
+    this.#updateCounts(node, -1);
   }
 
   #takeBack(): void {
-    const node = this.#nodes.pop() ?? NONE;
-    this.#held[this.#programs.key[node]!] = this.#before.pop() ?? NONE;
-    this.#next[this.#programs.program[node]!] = node;
-    this.#count(node, 1);
+    const node = this.#order.pop() ?? NONE;
+    this.#currentValue[this.#programs.key[node]!] = this.#replacedValues.pop() ?? NONE;
+    this.#nextNode[this.#programs.program[node]!] = node;
+    this.#updateCounts(node, 1);
   }
 
-  #count(node: number, by: 1 | -1): void {
+  /**
+   * Updates the counts of unplaced nodes: by -1 if the node is placed, by 1 if it is taken back.
+   */
+  #updateCounts(node: number, by: 1 | -1): void {
     const { from, to, required } = this.#programs;
-    const seen = from[node]!;
+    const valueRead = from[node]!;
     const written = to[node]!;
     if (written !== NONE) this.#writersLeft[written] = this.#writersLeft[written]! + by;
     if (required[node] === 1) {
       this.#requiredLeft += by;
-      if (seen !== NONE) this.#readersLeft[seen] = this.#readersLeft[seen]! + by;
+      if (valueRead !== NONE) this.#readersLeft[valueRead] = this.#readersLeft[valueRead]! + by;
     }
-    for (let i = this.#first[node]!; i < this.#first[node + 1]!; i++) {
-      const next = this.#edges.to[this.#list[i]!]!;
-      this.#waiting[next] = this.#waiting[next]! + by;
+    for (let i = this.#outgoingStart[node]!; i < this.#outgoingStart[node + 1]!; i++) {
+      const next = this.#edges.to[this.#outgoingEdges[i]!]!;
+      this.#predecessorsLeft[next] = this.#predecessorsLeft[next]! + by;
     }
   }
 }
 
 /** Encodes each number as two characters. */
-const halves = (numbers: Int32Array): string => {
+const encodeAsText = (numbers: Int32Array): string => {
   let text = "";
   for (const number of numbers) text += String.fromCharCode(number & 0xffff, number >>> 16);
   return text;

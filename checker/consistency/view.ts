@@ -1,11 +1,14 @@
 /**
  * Checks whether one process can order all operations that it must see, without storing edges.
  *
- * A view adds only edges into writes that its process has read. So only these writes and the
- * process's own operations need their own clocks; the past of any other node follows from the given
- * order and from the last such write before it in each session. Clocks grow until nothing changes.
- * The result is the same least fixpoint that `views.ts` computes with edges, in time that depends
- * on the operations of the process.
+ * The process is the *viewer*, and its *view* is the order of all writes and its own reads. The
+ * *given order* is the part of the view that the model prescribes (see `views.ts`).
+ *
+ * A view adds only edges into writes that the viewer has read. So only these writes and the
+ * viewer's operations need their own clocks. The past of any other node follows from the given
+ * order, and from the last node with a clock before it in each session. Clocks grow until nothing
+ * changes. The result is the same least fixpoint that `views.ts` computes with edges, in time that
+ * depends on the number of the viewer's operations.
  */
 
 import { type StepBudget, spend } from "./finding.js";
@@ -16,13 +19,14 @@ import { addTo, countBelow } from "../base/lists.js";
 export type ViewAnswer = "holds" | "broken" | "budget";
 
 /**
- * Adds the given past of a node to a clock. PRAM: its session and the write it read; causal memory:
- * its causal past.
+ * Adds to a clock what precedes a node in the given order. For PRAM this is the node's session and
+ * the write that the node read. For causal memory it is the node's causal past.
  */
 export type AddGivenOrder = (node: number, clock: Clock) => void;
 
 export interface ViewInput {
   readonly sessions: Sessions;
+  /** For each key, the writes of each session that writes the key. */
   readonly streams: readonly (readonly SessionWrites[])[];
   readonly given: AddGivenOrder;
   readonly budget: StepBudget;
@@ -31,22 +35,28 @@ export interface ViewInput {
 export const checkView = (input: ViewInput, viewer: number): ViewAnswer =>
   new View(input, viewer).run();
 
+/** The rank of a node that has no clock of its own. */
+const NO_RANK = -1;
+
 class View {
   readonly #input: ViewInput;
   readonly #viewer: number;
+  /** The number of sessions, which is the number of entries in a clock. */
   readonly #width: number;
-  /** Nodes with their own clocks, sorted by invocation, and by session in ascending order. */
+  /** The nodes with their own clocks, sorted by invocation. A node's index here is its *rank*. */
   readonly #nodes: readonly number[];
+  /** The same nodes by session, in ascending order. */
   readonly #bySession = new Map<number, number[]>();
   readonly #rank = new Map<number, number>();
   /** By rank: the past of the node, without itself. */
   readonly #clocks: Int32Array;
   /** By rank: how much of each session was already merged into the clock. */
-  readonly #joined: Int32Array;
+  readonly #mergedUntil: Int32Array;
   /** By rank: the logical time at which the clock last grew. */
-  readonly #grown: Int32Array;
+  readonly #grownAt: Int32Array;
   /** By rank: the logical time at which the clock was last completed. */
-  readonly #whole: Int32Array;
+  readonly #completedAt: Int32Array;
+  /** The logical time, which advances whenever a clock grows. */
   #now = 1;
   #broken = false;
 
@@ -72,9 +82,9 @@ class View {
     for (const [rank, node] of this.#nodes.entries()) this.#rank.set(node, rank);
 
     this.#clocks = new Int32Array(this.#nodes.length * this.#width);
-    this.#joined = new Int32Array(this.#clocks.length);
-    this.#grown = new Int32Array(this.#nodes.length).fill(1);
-    this.#whole = new Int32Array(this.#nodes.length);
+    this.#mergedUntil = new Int32Array(this.#clocks.length);
+    this.#grownAt = new Int32Array(this.#nodes.length).fill(1);
+    this.#completedAt = new Int32Array(this.#nodes.length);
   }
 
   run(): ViewAnswer {
@@ -89,8 +99,8 @@ class View {
     for (;;) {
       const before = this.#now;
       for (const [rank, node] of this.#nodes.entries()) {
-        if (!this.#makeWhole(rank, node)) return "budget";
-        if (this.#broken || !this.#bind(rank, node)) return "broken";
+        if (!this.#completeClock(rank, node)) return "budget";
+        if (this.#broken || !this.#orderVisibleWrites(rank, node)) return "broken";
       }
       if (this.#now === before) return "holds";
     }
@@ -104,87 +114,97 @@ class View {
    * Merges the clocks of the preceding nodes into a node's clock. Returns false if the budget is
    * exhausted.
    */
-  #makeWhole(rank: number, node: number): boolean {
+  #completeClock(rank: number, node: number): boolean {
     const { sessions, budget } = this.#input;
     const clock = this.#clockAt(rank);
-    const own = sessions.session[node]!;
-    const at = rank * this.#width;
-    const since = this.#whole[rank]!;
+    const ownSession = sessions.session[node]!;
+    const offset = rank * this.#width;
+    const completedAt = this.#completedAt[rank]!;
     let steps = this.#bySession.size;
     let grown = false;
 
-    // Its own session comes first, because that clock already contains most of the others.
-    const [before, beforeAt] = this.#lastBefore(own, node);
-    if (before !== -1 && this.#grown[before]! > since) {
+    // The node's own session comes first, because the clock of the previous node in that session
+    // already contains most of the other clocks.
+    const [previous, previousOffset] = this.#lastBefore(ownSession, node);
+    if (previous !== NO_RANK && this.#grownAt[previous]! > completedAt) {
       steps += this.#width;
-      grown = joinInto(clock, this.#clocks, beforeAt);
+      grown = joinInto(clock, this.#clocks, previousOffset);
     }
 
     for (const session of this.#bySession.keys()) {
       const bound = clock[session]!;
-      if (session === own || bound === sessions.start[session]) continue;
-      const [other, otherAt] = this.#lastBefore(session, bound);
-      if (other === -1) continue;
-      const seen = this.#joined[at + session] === bound ? since : 0;
-      const known =
-        before !== -1 && this.#joined[beforeAt + session] === bound ? this.#whole[before]! : 0;
-      this.#joined[at + session] = bound;
-      if (this.#grown[other]! <= Math.max(seen, known)) continue;
+      if (session === ownSession || bound === sessions.start[session]) continue;
+      const [other, otherOffset] = this.#lastBefore(session, bound);
+      if (other === NO_RANK) continue;
+
+      // The other clock may have been merged before, into this clock or into the previous node's.
+      // It must be merged again only if it has grown since then. Time 0 means never.
+      const mergedHereAt = this.#mergedUntil[offset + session] === bound ? completedAt : 0;
+      const previousHasMerged =
+        previous !== NO_RANK && this.#mergedUntil[previousOffset + session] === bound;
+      const mergedByPreviousAt = previousHasMerged ? this.#completedAt[previous]! : 0;
+      this.#mergedUntil[offset + session] = bound;
+      if (this.#grownAt[other]! <= Math.max(mergedHereAt, mergedByPreviousAt)) continue;
+
       steps += this.#width;
-      if (joinInto(clock, this.#clocks, otherAt)) grown = true;
+      if (joinInto(clock, this.#clocks, otherOffset)) grown = true;
     }
 
-    this.#whole[rank] = this.#now;
-    if (grown) this.#grow(rank);
-    if (clock[own]! > node) this.#broken = true;
+    this.#completedAt[rank] = this.#now;
+    if (grown) this.#markGrown(rank);
+    const precedesItself = clock[ownSession]! > node;
+    if (precedesItself) this.#broken = true;
     return spend(budget, steps);
   }
 
   /**
-   * The last node before `bound` in a session that has a clock: its rank (-1: none) and the offset
-   * of its clock.
+   * Finds the last node with a clock before `bound` in a session. Returns its rank, or `NO_RANK` if
+   * there is no such node, and the offset of its clock in `#clocks`.
    */
   #lastBefore(session: number, bound: number): readonly [number, number] {
     const nodes = this.#bySession.get(session) ?? [];
-    const rank = this.#rank.get(nodes[countBelow(nodes, bound) - 1] ?? -1) ?? -1;
+    const last = nodes[countBelow(nodes, bound) - 1];
+    const rank = last === undefined ? NO_RANK : this.#rank.get(last)!;
     return [rank, rank * this.#width];
   }
 
-  #grow(rank: number): void {
-    this.#grown[rank] = ++this.#now;
+  #markGrown(rank: number): void {
+    this.#grownAt[rank] = ++this.#now;
   }
 
   /**
    * Makes the other writes to the key that precede a read also precede the write that it returned.
    * Returns false if this is impossible.
    */
-  #bind(rank: number, read: number): boolean {
+  #orderVisibleWrites(rank: number, read: number): boolean {
     const { sessions, streams, given } = this.#input;
     const writer = sessions.writer[read]!;
     if (sessions.session[read] !== this.#viewer || writer < FROM_INITIAL) return true;
 
-    const target = this.#rank.get(writer) ?? -1;
+    const target = this.#rank.get(writer) ?? NO_RANK;
     const clock = this.#clockAt(target);
-    let possible = true;
+    let isPossible = true;
     forEachLastVisible(streams[sessions.key[read]!] ?? [], this.#clockAt(rank), (write) => {
       if (write === writer) return;
       const session = sessions.session[write]!;
-      if (writer === FROM_INITIAL || (session === sessions.session[writer] && write > writer)) {
-        possible = false;
-      }
-      if (!possible || clock[session]! > write) return;
+
+      // No write can precede the initial value, or an earlier write of its own session.
+      const followsWriter = session === sessions.session[writer] && write > writer;
+      if (writer === FROM_INITIAL || followsWriter) isPossible = false;
+      if (!isPossible || clock[session]! > write) return;
       given(write, clock);
       clock[session] = Math.max(clock[session]!, write + 1);
-      this.#grow(target);
+      this.#markGrown(target);
     });
-    return possible;
+    return isPossible;
   }
 }
 
-const joinInto = (clock: Clock, clocks: Int32Array, at: number): boolean => {
+/** Merges the clock at `offset` in `clocks` into `clock`. Returns whether `clock` grew. */
+const joinInto = (clock: Clock, clocks: Int32Array, offset: number): boolean => {
   let grown = false;
   for (let s = 0; s < clock.length; s++) {
-    const theirs = clocks[at + s]!;
+    const theirs = clocks[offset + s]!;
     if (theirs <= clock[s]!) continue;
     clock[s] = theirs;
     grown = true;

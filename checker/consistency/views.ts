@@ -1,6 +1,6 @@
 /**
  * Checks PRAM and causal memory (CM): every process must be able to order all writes and its own
- * reads.
+ * reads. This order is the *view* of the process, and the process is the *viewer*.
  *
  * For each process, start from the given order (PRAM: session order, and each write before this
  * process's reads of it; CM: causal order). If a write w1 precedes a read of this process that
@@ -45,7 +45,7 @@ import {
 import { addTo } from "../base/lists.js";
 
 export const checkPram = (sessions: Sessions, budget: StepBudget): RuleFinding => {
-  /** The node's session and, for a read, the write that it returned. */
+  // A node follows the earlier nodes of its session, and a read follows the write that it returned.
   const given = (node: number, clock: Clock): void => {
     const writer = sessions.writer[node] ?? FROM_INITIAL;
     include(clock, sessions.session[node]!, node);
@@ -64,6 +64,7 @@ export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleF
   if (sessions.writer.length * width > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
   if (!spend(budget, sessions.writer.length * width)) return OUT_OF_BUDGET;
 
+  // Compute the causal past of every node, without the node itself, in topological order.
   const pasts = new Int32Array(sessions.writer.length * width);
   const pastOf = (node: number): Clock => pasts.subarray(node * width, (node + 1) * width);
   for (const node of found.nodes) {
@@ -87,6 +88,7 @@ export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleF
   }));
 };
 
+/** Extends a clock so that it contains the nodes of `session` before `until`. */
 const include = (clock: Clock, session: number, until: number): void => {
   if (clock[session]! < until) clock[session] = until;
 };
@@ -100,8 +102,10 @@ const checkEachView = (
   const streams = collectSessionWrites(sessions, "own");
   for (let viewer = 0; viewer < sessions.processes.length; viewer++) {
     const first = sessions.start[viewer]!;
-    const last = sessions.start[viewer + 1]!;
-    if (!sessions.writer.subarray(first, last).some((writer) => writer >= FROM_INITIAL)) continue;
+    const end = sessions.start[viewer + 1]!;
+    const hasReads = sessions.writer.subarray(first, end).some((writer) => writer >= FROM_INITIAL);
+    if (!hasReads) continue;
+
     const answer = checkView({ sessions, streams, given, budget }, viewer);
     if (answer === "budget") return OUT_OF_BUDGET;
     if (answer === "broken") {
@@ -137,21 +141,23 @@ export const saturateView = (
     if (!spend(budget, (count + edges.from.length) * width)) return OUT_OF_BUDGET;
     fillClocks(sessions, edges, found.nodes, clockOf);
 
-    const known = edges.from.length;
-    let stuck: { readonly read: number; readonly write: number } | null = null;
+    // Each other write that a read sees must precede the write that the read returned. An edge is
+    // added only if the clock of the returned write does not show this yet.
+    const edgesBefore = edges.from.length;
+    let missedWrite: { readonly read: number; readonly write: number } | null = null;
     for (let read = sessions.start[viewer]!; read < sessions.start[viewer + 1]!; read++) {
       const writer = sessions.writer[read]!;
       if (writer < FROM_INITIAL) continue;
       forEachLastVisible(streams[sessions.key[read]!] ?? [], clockOf(read), (write) => {
         if (write === writer) return;
-        if (writer === FROM_INITIAL) stuck ??= { read, write };
+        if (writer === FROM_INITIAL) missedWrite ??= { read, write };
         else if (clockOf(writer)[sessions.session[write]!]! <= write) {
           addEdge(edges, write, writer, read);
         }
       });
     }
-    if (stuck !== null) return initialInView(sessions, stuck);
-    if (edges.from.length === known) return HOLDS;
+    if (missedWrite !== null) return initialInView(sessions, missedWrite);
+    if (edges.from.length === edgesBefore) return HOLDS;
   }
 };
 
