@@ -2,10 +2,14 @@
  * Checks causal consistency: a transaction sees everything that is visible to the transactions that
  * it read from.
  *
- * What a transaction sees of a process is a prefix of it, so a vector clock describes it, and only
- * the last writer of a key matters per process. If the processes do not order their transactions,
- * or there are too many, sets of versions are propagated instead, 32 at a time. That is slower but
- * needs less memory.
+ * The nodes of the visibility graph are visited in topological order, which this file calls the
+ * *sequence*. There are two ways to track what each node sees:
+ *
+ * - `passClocks`: a transaction sees a prefix of each process, so a vector clock describes what it
+ *   sees. Of each process, only the last visible writer of a key matters.
+ * - `passSets`: sets of versions are propagated, 32 versions at a time. This is slower but needs
+ *   less memory. It is used if the level ignores the order of processes, or if the clocks would be
+ *   too large.
  */
 
 import { type Digraph, EdgeList, topological } from "../graph/digraph.js";
@@ -29,7 +33,7 @@ export const requireCausal = (
 ): boolean => {
   const graph = visibilityGraph(committed, order);
   const sequence = topological(graph)?.reverse();
-  // A cycle is also found in the commit order.
+  // If visibility has a cycle, so has the commit order, and the caller finds the cycle there.
   if (sequence === undefined) return true;
 
   found.between = (writer, reader) =>
@@ -51,7 +55,7 @@ const visibilityGraph = (committed: Committed, order: Order): Digraph => {
   const { txns, cumulative, readStart, readVersion, readWriter, versionWriter, versionKey } =
     committed;
   const links = linksOf(committed, order);
-  const prefix = txns + links;
+  const firstPrefixNode = txns + links;
   const edges = new EdgeList(3 * txns + readVersion.length + versionWriter.length);
 
   const itself = (txn: number): number => txn;
@@ -60,20 +64,24 @@ const visibilityGraph = (committed: Committed, order: Order): Digraph => {
   for (let txn = 0; txn < txns; txn++) {
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       const writer = readWriter[read]!;
-      if (writer >= 0) edges.add(cumulative ? prefix + readVersion[read]! : writer, txn);
+      if (writer >= 0) edges.add(cumulative ? firstPrefixNode + readVersion[read]! : writer, txn);
     }
   }
 
+  // The node of a list's prefix sees the writer of its last version, and the next shorter prefix.
   for (let version = 0; cumulative && version < versionWriter.length; version++) {
-    edges.add(versionWriter[version]!, prefix + version);
+    edges.add(versionWriter[version]!, firstPrefixNode + version);
     if (version > 0 && versionKey[version - 1] === versionKey[version]) {
-      edges.add(prefix + version - 1, prefix + version);
+      edges.add(firstPrefixNode + version - 1, firstPrefixNode + version);
     }
   }
-  return edges.backwards(prefix + (cumulative ? versionWriter.length : 0));
+  return edges.backwards(firstPrefixNode + (cumulative ? versionWriter.length : 0));
 };
 
-/** Chains of transactions. A transaction that sees one of them also sees the previous ones. */
+/**
+ * A chain is a series of transactions such that whoever sees one of them also sees the earlier
+ * ones. Each process is a chain, and so is each transaction with an unknown outcome.
+ */
 interface Chains {
   readonly count: number;
   /** The chain of each transaction. */
@@ -102,7 +110,10 @@ const chainsOf = ({ txns, process, ended }: Committed): Chains => {
   return { count: length.length, of, place };
 };
 
-/** Computes a vector clock for each node, and requires the versions that a reader can see. */
+/**
+ * Computes a vector clock for each node, and requires the versions that a reader can see. The entry
+ * `clocks[node * count + chain]` is the number of transactions of the chain that the node sees.
+ */
 const passClocks = (
   committed: Committed,
   { start, to, nodes }: Digraph,
@@ -116,11 +127,11 @@ const passClocks = (
   const clocks = new Int32Array(nodes * count);
   const next = nextInChains(sequence, chains);
 
-  // Each transaction sees everything before this position of the sequence.
-  const complete = new Int32Array(txns);
+  // For each transaction, a position of the sequence before which it sees every transaction.
+  const seesAllBefore = new Int32Array(txns);
 
-  // The versions of each key so far, and the positions of their writers. Usually, only the last few
-  // matter to a read.
+  // The versions of each key so far, and the positions of their writers in the sequence. Those of
+  // key k lie from `versionStart[k]` up to `end[k]`. Usually only the last few matter to a read.
   const written = new Int32Array(writeVersion.length);
   const writtenAt = new Int32Array(writeVersion.length);
   const end = versionStart.slice();
@@ -145,9 +156,11 @@ const passClocks = (
     // Require every visible version of each key that the transaction read.
     for (let read = readStart[node]!; read < readStart[node + 1]!; read++) {
       const key = readKey[read]!;
-      // What the writer of this version sees precedes it anyway.
+
+      // Scan the latest versions of the key, at most as many as there are chains. Versions that the
+      // writer of the returned version sees are skipped, because they precede it anyway.
       const writer = cumulative ? -1 : readWriter[read]!;
-      const since = writer < 0 ? 0 : complete[writer]!;
+      const since = writer < 0 ? 0 : seesAllBefore[writer]!;
       const first = Math.max(versionStart[key]!, end[key]! - count);
       let i = end[key]! - 1;
       for (; i >= first && writtenAt[i]! >= since; i--) {
@@ -157,7 +170,8 @@ const passClocks = (
         if (writer >= 0 && place[other]! <= clocks[writer * count + chain]!) continue;
         found.require(written[i]!, node, read);
       }
-      if (i >= first || first === versionStart[key]) continue;
+      const isScanComplete = i >= first || first === versionStart[key];
+      if (isScanComplete) continue;
 
       // There are more versions than chains, and only the last visible one of each chain matters.
       runs ??= runsOf(committed, chains);
@@ -169,9 +183,9 @@ const passClocks = (
           runs.start[run + 1]!,
           clocks[clock + chain]!,
         );
-        if (last < 0 || (writer >= 0 && runs.place[last]! <= clocks[writer * count + chain]!)) {
-          continue;
-        }
+        if (last < 0) continue;
+        const isSeenByWriter = writer >= 0 && runs.place[last]! <= clocks[writer * count + chain]!;
+        if (isSeenByWriter) continue;
         found.require(runs.version[last]!, node, read);
       }
     }
@@ -180,9 +194,10 @@ const passClocks = (
     clocks[clock + of[node]!] = place[node]!;
     let until = at;
     for (let chain = 0; chain < count; chain++) {
-      until = Math.min(until, next.position[next.start[chain]! + clocks[clock + chain]!]!);
+      const firstUnseen = next.position[next.start[chain]! + clocks[clock + chain]!]!;
+      until = Math.min(until, firstUnseen);
     }
-    complete[node] = until;
+    seesAllBefore[node] = until;
     for (let i = writeStart[node]!; i < writeStart[node + 1]!; i++) {
       const last = end[writeKey[i]!]!++;
       written[last] = writeVersion[i]!;
@@ -192,8 +207,8 @@ const passClocks = (
 };
 
 /**
- * The position of each transaction in the sequence, by chains, with a high number at the end of
- * each chain.
+ * Lists the positions in the sequence chain by chain. `position[start[c] + n]` is the position of
+ * the transaction that follows the first n of chain c, or the length of the sequence if none does.
  */
 const nextInChains = (
   sequence: Int32Array,
@@ -217,7 +232,9 @@ interface Runs {
   readonly place: Int32Array;
   /** The runs of key k are ofKey[k] .. ofKey[k + 1] - 1. */
   readonly ofKey: Int32Array;
+  /** Run r consists of `version[start[r]]` to `version[start[r + 1] - 1]`. */
   readonly start: readonly number[];
+  /** The chain of each run. */
   readonly chain: readonly number[];
 }
 
@@ -236,10 +253,10 @@ const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
   const chain: number[] = [];
   for (let key = 0; key < keys; key++) {
     for (let at = versionStart[key]!; at < versionStart[key + 1]!; at++) {
-      const own = of[versionWriter[version[at]!]!]!;
-      if (at > versionStart[key]! && own === chain.at(-1)) continue;
+      const writerChain = of[versionWriter[version[at]!]!]!;
+      if (at > versionStart[key]! && writerChain === chain.at(-1)) continue;
       start.push(at);
-      chain.push(own);
+      chain.push(writerChain);
     }
     ofKey[key + 1] = start.length;
   }
@@ -247,7 +264,7 @@ const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
   start.push(version.length);
   return {
     version,
-    place: version.map((each) => place[versionWriter[each]!]!),
+    place: version.map((runVersion) => place[versionWriter[runVersion]!]!),
     ofKey,
     start,
     chain,
@@ -269,7 +286,7 @@ const lastUpTo = (numbers: Int32Array, start: number, end: number, limit: number
 };
 
 /** A set of versions is a mask of this many bits. */
-const SET = 32;
+const SET_BITS = 32;
 
 /** Does the work of `passClocks` with sets of versions. Returns false if that exceeds `workMax`. */
 const passSets = (
@@ -290,36 +307,40 @@ const passSets = (
     writeVersion,
   } = committed;
   const versions = versionWriter.length;
-  if ((versions / SET) * (to.length + readVersion.length) > workMax) return false;
+  if ((versions / SET_BITS) * (to.length + readVersion.length) > workMax) return false;
 
   const sets = new Int32Array(nodes);
   // For each version that was read, and for the initial version of each key: what is already
   // required to precede it.
   const known = new Int32Array(versions + committed.keys);
 
-  for (let low = 0; low < versions; low += SET) {
+  // In each pass, bit i of a set stands for the version `low + i`.
+  for (let low = 0; low < versions; low += SET_BITS) {
     known.fill(0);
     for (const node of sequence) {
       let set = 0;
       for (let edge = start[node]!; edge < start[node + 1]!; edge++) set |= sets[to[edge]!]!;
       if (node < txns) {
+        // Require the visible versions of each key that the transaction read.
         for (let read = readStart[node]!; set !== 0 && read < readStart[node + 1]!; read++) {
           const key = readKey[read]!;
           const version = readVersion[read]!;
           const first = versionStart[key]!;
           const last = versionStart[key + 1]!;
-          if (first >= low + SET || last <= low) continue;
+          if (first >= low + SET_BITS || last <= low) continue;
           const slot = version < 0 ? versions + key : version;
-          for (let at = Math.max(first, low); at < Math.min(last, low + SET); at++) {
+          for (let at = Math.max(first, low); at < Math.min(last, low + SET_BITS); at++) {
             const bit = 1 << (at - low);
             if ((set & bit) === 0 || (known[slot]! & bit) !== 0) continue;
             if (!committed.cumulative) known[slot]! |= bit;
             found.require(at, node, read);
           }
         }
+
+        // Whoever sees this transaction also sees its writes.
         for (let i = writeStart[node]!; i < writeStart[node + 1]!; i++) {
           const version = writeVersion[i]!;
-          if (version >= low && version < low + SET) set |= 1 << (version - low);
+          if (version >= low && version < low + SET_BITS) set |= 1 << (version - low);
         }
       }
       sets[node] = set;
@@ -329,6 +350,7 @@ const passSets = (
   return true;
 };
 
+/** The nodes after `from` on a shortest path to `goal`, in a graph whose edges are reversed. */
 const pathBetween = ({ start, to }: Digraph, from: number, goal: number): readonly number[] => {
   const next = new Map([[goal, -1]]);
   for (const node of next.keys()) {

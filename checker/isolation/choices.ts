@@ -1,11 +1,12 @@
 /**
- * Decides a level if some reads have several possible writers: it holds if it holds for some choice
- * of them.
+ * Decides a level if some reads have several possible writers. A *choice* assigns one of its
+ * possible writers to such a read, and the level holds if it holds for some set of choices.
  *
- * Starts from the likeliest choice. Each violation shows which few choices do not go together, and
- * the last of these reads then takes another writer. If it has none left, the reasons against all
- * of them are a reason against an earlier choice (dynamic backtracking with a fixed order of
- * variables: Ginsberg, JAIR 1993). Sound, and complete within the budget.
+ * The search starts from the likeliest choices. Each violation shows a few reads whose choices do
+ * not go together, and the last of these reads then takes another writer. If that read has no
+ * writer left, the reasons against all its writers are a reason against an earlier choice (dynamic
+ * backtracking with a fixed order of variables: Ginsberg, JAIR 1993). The search is sound, and
+ * complete within the budget.
  */
 
 import { countWhile } from "../base/lists.js";
@@ -19,7 +20,7 @@ import { minimalTransactions } from "./minimal.js";
 interface Conflict {
   readonly reads: ReadonlySet<number>;
   readonly txns: ReadonlySet<number>;
-  /** One of the violations that it rests on, with the writers that were chosen then. */
+  /** One of the violations behind the conflict, with the writers that were chosen then. */
   readonly example?: Committed;
 }
 
@@ -47,25 +48,26 @@ export function searchChoices(
 ): Decision {
   const choices = new Choices(whole, level);
   const { chosen } = choices;
-  let left = stepsMax;
+  let stepsLeft = stepsMax;
   const decidePart = (part: Committed): Decision => {
-    left -= countPassSteps(part);
-    return left < 0 ? { kind: "unknown" } : decideChosen(part, left);
+    stepsLeft -= countPassSteps(part);
+    return stepsLeft < 0 ? { kind: "unknown" } : decideChosen(part, stepsLeft);
   };
 
   /**
-   * Changes choices until the transactions, and those drawn in by the changes, have the level.
-   * Returns null if the search can go on, and otherwise its result.
+   * Changes choices until the level holds for `txns` and for the transactions that the changes draw
+   * in. Returns null if the search can go on, and otherwise the result of the whole search.
    */
   const repair = (txns: readonly number[]): Decision | null => {
-    const all = new Set(txns);
+    const drawnIn = new Set(txns);
     let members = txns;
     for (;;) {
       const decision = decidePart(restrict(chosen, members));
       if (decision.kind === "unknown") return decision;
       if (decision.kind === "holds") {
-        if (members.length >= all.size) return null;
-        members = ascending(all);
+        // The latest conflict is repaired. Check all transactions again, unless this check did.
+        if (members.length >= drawnIn.size) return null;
+        members = ascending(drawnIn);
         continue;
       }
 
@@ -76,13 +78,14 @@ export function searchChoices(
         (part) => decidePart(part).kind === "violated",
       );
       const changed = choices.avoid(core);
+      // `avoid` returns a conflict only if no choice is left.
       if ("txns" in changed) {
         return { kind: "violated", txns: ascending(changed.txns), likeliest: changed.example };
       }
 
       members = ascending(new Set([...core, ...changed]));
-      if (all.size >= REPAIRED_MAX) return null;
-      for (const txn of members) all.add(txn);
+      if (drawnIn.size >= REPAIRED_MAX) return null;
+      for (const txn of members) drawnIn.add(txn);
     }
   };
 
@@ -150,6 +153,7 @@ export function chooseByOrder(whole: Committed, order: readonly number[]): Commi
 
 const ascending = (numbers: Iterable<number>): number[] => [...numbers].sort((a, b) => a - b);
 
+/** The current choices, and the reasons for which other choices are ruled out. */
 class Choices {
   /** The history with the current writer of each read. */
   readonly chosen: Committed;
@@ -235,6 +239,7 @@ class Choices {
     return [this.#findReader(read), ...this.#listWriter(version)];
   }
 
+  /** The possible versions of a read, and those that are ruled out. Created at the first call. */
   #findDomain(read: number) {
     const known = this.#domains.get(read);
     if (known !== undefined) return known;
@@ -274,19 +279,24 @@ class Choices {
       versionStart[readKey[read]!],
       versionStart[readKey[read]! + 1],
     );
-    let last = -1;
+
+    // Of the writers that ended before the reader began, find the one that began last. It has
+    // overwritten every version whose writer had ended by then.
+    let lastWriter = -1;
     for (const txn of writers) {
-      if (ended[txn]! < begun[reader]! && (last < 0 || begun[txn]! > begun[last]!)) last = txn;
+      if (ended[txn]! < begun[reader]! && (lastWriter < 0 || begun[txn]! > begun[lastWriter]!))
+        lastWriter = txn;
     }
 
     for (const version of versions) {
       const [writer] = this.#listWriter(version);
       const isLate = writer !== undefined && ended[reader]! < begun[writer]!;
-      const isOverwritten = last >= 0 && (writer === undefined || ended[writer]! < begun[last]!);
+      const isOverwritten =
+        lastWriter >= 0 && (writer === undefined || ended[writer]! < begun[lastWriter]!);
       if (isLate || isOverwritten) {
         ruledOut.set(version, {
           reads: new Set(),
-          txns: new Set(isLate ? [reader] : [reader, last]),
+          txns: new Set(isLate ? [reader] : [reader, lastWriter]),
         });
       }
     }
@@ -298,6 +308,7 @@ class Choices {
     return countWhile(txns, (txn) => readStart[txn + 1]! <= read);
   }
 
+  /** The writer of a version as a list, which is empty for the initial version. */
   #listWriter(version: number): readonly number[] {
     return version === INITIAL_VERSION ? [] : [this.#whole.versionWriter[version]!];
   }

@@ -6,19 +6,28 @@
  * Each level says what must happen before what, once it is known which version of a key came after
  * which:
  *
- * | level                       | u's version is followed by v's | r read u's version, v's came next |
- * | --------------------------- | ------------------------------ | --------------------------------- |
- * | serializable                | u before v                     | r before v                        |
- * | snapshot isolation          | u commits before v begins      | r begins before v commits         |
- * | prefix                      | u commits before v commits     | r begins before v commits         |
- * | parallel snapshot isolation | v sees u                       | r sees nothing that saw v         |
+ * | level                       | u's version is followed by v's | r read u's version, v's came
+ * next | | --------------------------- | ------------------------------ |
+ * --------------------------------- | | serializable                | u before v
+ * | r before v                        | | snapshot isolation          | u commits before v begins
+ * | r begins before v commits         | | prefix                      | u commits before v commits
+ * | r begins before v commits         | | parallel snapshot isolation | v sees u
+ * | r sees nothing that saw v         |
  *
  * The history has the level exactly if the versions can be ordered so that this is acyclic (Cerone
  * and Gotsman, "Analysing snapshot isolation", JACM 2018; for registers that is the polygraph of
- * Papadimitriou, JACM 1979). The problem is NP-complete, but a history knows more than a puzzle
- * does: the order in which transactions completed is nearly right. So a first order is guessed from
- * it and replayed. Only pairs of versions that the replay finds in the way of a read become
- * questions for the solver, the order is repaired, and replayed again.
+ * Papadimitriou, JACM 1979). The problem is NP-complete, but the order in which transactions
+ * completed is nearly right. So `firstOrder` guesses an order from the completions, and `Search`
+ * replays it. Only pairs of versions that the replay finds in the way of a read become questions
+ * for the solver. The solver repairs the order, which is then replayed again.
+ *
+ * Terms of this file:
+ * - An *event* is the begin or the commit of a transaction, and a node of the graph. For
+ *   serializability and parallel snapshot isolation, the two are a single event.
+ * - A version is *open* if the history does not show its place among the versions of its key.
+ * - A *pair* is two open versions of one key, and a *choice* is one of their two orders.
+ * - A *knot* is an extra node for a key. Edges from the readers to the knot and from the knot to
+ *   the writers stand for an edge from each reader to each writer.
  */
 
 import { type Digraph, EdgeList } from "../graph/digraph.js";
@@ -78,8 +87,8 @@ class Events {
     this.split = rule === "snapshot" || rule === "prefix";
     this.readers = readersOf(committed);
 
-    // The nodes are the events of transactions, the links of the given order, and a knot for each
-    // key, through which its readers precede its writers.
+    // The nodes are the events of transactions, then the links of the given order (see
+    // given-order.ts), then the knots. `link` and `knot` are the first node of their kind.
     const { txns, keys } = committed;
     const link = this.split ? 2 * txns : txns;
     const knot = link + linksOf(committed, order);
@@ -121,9 +130,14 @@ class Events {
       const first = versionStart[key]!;
       const known = ordered[key]!;
       if (known === 0) continue;
+
+      // A version with a known place follows the previous version. An open version follows the last
+      // version with a known place.
       const before = Math.min(version, first + known) - 1;
       if (version > first) this.follow(versionWriter[before]!, writer, add);
       if (version >= first + known || this.rule === "parallel-snapshot") continue;
+
+      // The readers of the previous version must begin before this version replaces it.
       this.readers.each(key, version === first ? INITIAL_VERSION : before, (reader) => {
         if (reader !== writer) edges.add(this.begin(reader), this.end(writer));
       });
@@ -136,19 +150,20 @@ class Events {
    */
   #addFirstOpenVersions(edges: EdgeList, knot: number): void {
     const { txns, keys, versionWriter, versionStart, ordered } = this.committed;
-    const writes = new Int32Array(txns).fill(-1);
+    const lastKeyWritten = new Int32Array(txns).fill(-1);
     for (let key = 0; key < keys; key++) {
       const first = versionStart[key]! + ordered[key]!;
       const last = versionStart[key + 1]!;
       if (first === last) continue;
-      for (let version = first; version < last; version++) writes[versionWriter[version]!] = key;
+      for (let version = first; version < last; version++)
+        lastKeyWritten[versionWriter[version]!] = key;
 
       // A transaction that replaced this version must not precede itself if its begin and its
       // commit are one event.
       const updaters: number[] = [];
       let readers = 0;
       this.readers.each(key, ordered[key] === 0 ? INITIAL_VERSION : first - 1, (reader) => {
-        if (!this.split && writes[reader] === key) {
+        if (!this.split && lastKeyWritten[reader] === key) {
           updaters.push(reader);
         } else {
           readers++;
@@ -193,17 +208,19 @@ class Events {
 }
 
 /**
- * Builds an order that satisfies all required edges, and probably most reads. It replays the
- * history: of the events whose predecessors have happened, the one with the earliest deadline is
- * next, unless it would replace a version that others have yet to read, or come before an older
- * version. Returns null if there is a cycle.
+ * Builds an order that satisfies all required edges, and probably most reads. Returns the position
+ * of each node, or null if there is a cycle.
+ *
+ * Of the events whose predecessors have happened, the one with the earliest deadline comes next.
+ * But an event is held back while it has an obstacle: while it would replace a version that others
+ * have yet to read, or would come before an older version.
  */
 const firstOrder = (events: Events): Int32Array | null => {
   const { committed, nodes, forwards } = events;
   const { txns } = committed;
   const { start, to } = forwards;
-  const missing = new Int32Array(nodes);
-  countRows(to, missing);
+  const predecessorsLeft = new Int32Array(nodes);
+  countRows(to, predecessorsLeft);
   const position = new Int32Array(nodes).fill(-1);
   const obstacles = new Obstacles(events, position);
 
@@ -218,7 +235,7 @@ const firstOrder = (events: Events): Int32Array | null => {
   // The events that wait for another one, as linked lists.
   const firstWaiting = new Int32Array(nodes).fill(-1);
   const nextWaiting = new Int32Array(nodes);
-  for (let node = 0; node < nodes; node++) if (missing[node] === 0) ready.push(node);
+  for (let node = 0; node < nodes; node++) if (predecessorsLeft[node] === 0) ready.push(node);
 
   let placed = 0;
   while (true) {
@@ -243,36 +260,41 @@ const firstOrder = (events: Events): Int32Array | null => {
     position[node] = placed++;
     obstacles.pass(node);
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
-      if (--missing[to[edge]!]! === 0) ready.push(to[edge]!);
+      if (--predecessorsLeft[to[edge]!]! === 0) ready.push(to[edge]!);
     }
-    for (let each = firstWaiting[node]!; each >= 0; each = nextWaiting[each]!) {
-      if (position[each]! < 0) ready.push(each);
+    for (
+      let waitingNode = firstWaiting[node]!;
+      waitingNode >= 0;
+      waitingNode = nextWaiting[waitingNode]!
+    ) {
+      if (position[waitingNode]! < 0) ready.push(waitingNode);
     }
   }
 };
 
 /**
- * What should happen before an event, though no edge says so. In a strictly serializable history,
- * this is nearly always right: versions are ordered by when they were observed (Gibbons and Korach,
- * 1997).
+ * Finds *obstacles*: events that should happen before a given event, although no edge says so. In a
+ * strictly serializable history this guess is nearly always right, because versions are ordered by
+ * when they were observed (Gibbons and Korach, 1997).
  */
 class Obstacles {
   /**
-   * For each transaction, when it must have taken effect at the latest, because others observed it.
+   * For each transaction, the time by which it must have taken effect: its own completion, or the
+   * deadline of a transaction that read from it if that is earlier.
    */
   readonly deadline: Int32Array;
   readonly #events: Events;
   readonly #position: Int32Array;
   /** For each version, the last begin of a transaction that observed it. */
-  readonly #until: Int32Array;
+  readonly #lastReadAt: Int32Array;
   /** For each key, the current version. */
   readonly #current: Int32Array;
   /** For each key, the first version that was not written yet. */
-  readonly #unwritten: Int32Array;
+  readonly #firstUnwritten: Int32Array;
   /** For each version, the first of its readers that has not begun. */
-  readonly #unread: Int32Array;
+  readonly #firstUnread: Int32Array;
   /** For each key, the latest transaction that began and writes it. */
-  readonly #holder: Int32Array;
+  readonly #latestWriter: Int32Array;
 
   constructor(events: Events, position: Int32Array) {
     this.#events = events;
@@ -290,7 +312,7 @@ class Obstacles {
     } = events.committed;
 
     this.deadline = ended.map((end, txn) => (end === OPEN_END ? begun[txn]! : end));
-    this.#until = pickRows(begun, versionWriter);
+    this.#lastReadAt = pickRows(begun, versionWriter);
 
     // The loop runs backwards, so that the deadline of a reader is usually final before it becomes
     // that of the writer.
@@ -302,14 +324,14 @@ class Obstacles {
         if (this.deadline[txn]! < this.deadline[writer]!) {
           this.deadline[writer] = this.deadline[txn]!;
         }
-        if (begun[txn]! > this.#until[version]!) this.#until[version] = begun[txn]!;
+        if (begun[txn]! > this.#lastReadAt[version]!) this.#lastReadAt[version] = begun[txn]!;
       }
     }
 
     this.#current = new Int32Array(keys).fill(INITIAL_VERSION);
-    this.#unwritten = versionStart.slice();
-    this.#unread = events.readers.start.slice();
-    this.#holder = new Int32Array(keys).fill(-1);
+    this.#firstUnwritten = versionStart.slice();
+    this.#firstUnread = events.readers.start.slice();
+    this.#latestWriter = new Int32Array(keys).fill(-1);
   }
 
   /** Records that an event has happened. */
@@ -320,7 +342,7 @@ class Obstacles {
     const isCommit = node === this.#events.end(txn);
     for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
       if (isCommit) this.#current[writeKey[i]!] = writeVersion[i]!;
-      else this.#holder[writeKey[i]!] = txn;
+      else this.#latestWriter[writeKey[i]!] = txn;
     }
   }
 
@@ -339,53 +361,62 @@ class Obstacles {
       // The required edges contain the known order.
       if (version < versionStart[key]! + ordered[key]!) continue;
       let obstacle = this.#olderVersion(key, version);
-      if (obstacle < 0) obstacle = isCommit ? this.#reader(key, txn) : this.#openWriter(key);
+      if (obstacle < 0) obstacle = isCommit ? this.#pendingReader(key, txn) : this.#openWriter(key);
       if (obstacle >= 0) return obstacle;
     }
     return -1;
   }
 
-  /** A version that was observed, and had to be replaced, before this one was last read. */
+  /**
+   * The commit of an unwritten version that should precede `version`, or -1. Such a version had to
+   * exist before `version` was last read, and was observed earlier on the whole.
+   */
   #olderVersion(key: number, version: number): number {
     const { begun, versionStart, versionWriter } = this.#events.committed;
     const end = (other: number): number => this.#events.end(versionWriter[other]!);
     const last = versionStart[key + 1]!;
-    let first = this.#unwritten[key]!;
+    let first = this.#firstUnwritten[key]!;
     while (this.#position[end(first)]! >= 0) first++;
-    this.#unwritten[key] = first;
+    this.#firstUnwritten[key] = first;
 
     const deadline = this.deadline[versionWriter[version]!]!;
-    const until = this.#until[version]!;
+    const lastReadAt = this.#lastReadAt[version]!;
     // Versions are in the order in which their writers began. The closest obstacle comes first, so
     // that those who wait form a chain.
     let other = version;
     while (other + 1 < last && begun[versionWriter[other + 1]!]! <= deadline) other++;
     for (; other >= first; other--) {
       const before = this.deadline[versionWriter[other]!]!;
-      if (other === version || before >= until || this.#position[end(other)]! >= 0) continue;
-      if (before + this.#until[other]! < deadline + until) return end(other);
+      if (other === version || before >= lastReadAt || this.#position[end(other)]! >= 0) continue;
+      // Each version was observed from its deadline to its last read. Comparing the sums compares
+      // the midpoints of these two periods.
+      const isObservedEarlier = before + this.#lastReadAt[other]! < deadline + lastReadAt;
+      if (isObservedEarlier) return end(other);
     }
     return -1;
   }
 
-  /** With snapshot isolation, transactions that write the same key do not overlap. */
+  /**
+   * The commit of a writer of the key that has begun but not committed, or -1. With snapshot
+   * isolation, transactions that write the same key do not overlap.
+   */
   #openWriter(key: number): number {
-    const holder = this.#holder[key]!;
-    if (holder < 0) return -1;
-    const commit = this.#events.end(holder);
+    const latestWriter = this.#latestWriter[key]!;
+    if (latestWriter < 0) return -1;
+    const commit = this.#events.end(latestWriter);
     return this.#position[commit]! < 0 ? commit : -1;
   }
 
-  /** Another transaction that has yet to read the current version of a key. */
-  #reader(key: number, writer: number): number {
+  /** The begin of another transaction that has yet to read the key's current version, or -1. */
+  #pendingReader(key: number, writer: number): number {
     const { begun, ended } = this.#events.committed;
     const { start, txn, slot } = this.#events.readers;
     const at = slot(key, this.#current[key]!);
     const hasBegun = (reader: number): boolean => this.#position[this.#events.begin(reader)]! >= 0;
     const last = start[at + 1]!;
-    let first = this.#unread[at]!;
+    let first = this.#firstUnread[at]!;
     while (first < last && hasBegun(txn[first]!)) first++;
-    this.#unread[at] = first;
+    this.#firstUnread[at] = first;
 
     // Ignores readers that began later, because they would move half of the history before this
     // transaction.
@@ -399,9 +430,9 @@ class Obstacles {
 /** After this many repairs without progress, all pairs are given to the solver. */
 const STALLED_ROUNDS = 3;
 /** How often one-step lookahead runs at most when the repairs have stalled. */
-const LOOKS_AHEAD = 3;
+const LOOKAHEADS_MAX = 3;
 /** The lookahead runs again after the solver has had this many conflicts. */
-const CONFLICTS = 300;
+const CONFLICTS_PER_LOOKAHEAD = 300;
 /** A new pair takes as long as visiting this many edges. */
 const PAIR_STEPS = 200;
 /** A node on the way to a reader takes as long as visiting this many edges. */
@@ -413,14 +444,16 @@ class Search {
   readonly #position: Int32Array;
   readonly #workMax: number;
   #repair: { readonly order: IncrementalOrder; readonly solver: OrderSolver } | null = null;
-  /** Pairs of versions of a key whose order is open. The lower number comes first. */
+  /** The solver's number of each pair, by `lower version * number of versions + higher version`. */
   readonly #pairs = new Map<number, number>();
+  /** For each pair, its version with the lower number. */
   readonly #pairLow: number[] = [];
+  /** For each pair, its version with the higher number. */
   readonly #pairHigh: number[] = [];
   /** The versions by key, in the current order. */
   readonly #inOrder: Int32Array;
   /** For each version, the next one of its key in the current order. */
-  readonly #next: Int32Array;
+  readonly #nextVersion: Int32Array;
   /**
    * For each key, whether to check its reads: it has conflicts, or transactions that access it were
    * moved.
@@ -430,24 +463,22 @@ class Search {
    * For each pair that conflicts with a read, the choice that moves fewer transactions; -1 after it
    * was tried.
    */
-  readonly #shorter: Choice[] = [];
-  /** For each version, the next one that is already a pair of the solver. */
-  readonly #asked: Int32Array;
-  /**
-   * Whether the current order explains all reads. If not, `#required` may contain further edges to
-   * add.
-   */
-  #explained = true;
-  #required: (() => void)[] = [];
+  readonly #preferredChoice: Choice[] = [];
+  /** For each version, the successor with which `#askAll` last made it a pair, or -1. */
+  readonly #askedSuccessor: Int32Array;
+  /** Whether the current order explains all reads. */
+  #isExplained = true;
+  /** Clauses that the latest replay found, as functions that add them to the solver. */
+  #pendingClauses: (() => void)[] = [];
 
   constructor(events: Events, position: Int32Array, workMax: number) {
     this.#events = events;
     this.#position = position;
     this.#workMax = workMax;
     this.#inOrder = events.committed.versionWriter.map((_, version) => version);
-    this.#next = new Int32Array(this.#inOrder.length);
+    this.#nextVersion = new Int32Array(this.#inOrder.length);
     this.#isOutdated = new Uint8Array(events.committed.keys).fill(1);
-    this.#asked = new Int32Array(events.committed.versionWriter.length).fill(-1);
+    this.#askedSuccessor = new Int32Array(events.committed.versionWriter.length).fill(-1);
   }
 
   /**
@@ -486,17 +517,21 @@ class Search {
     return this.work > this.#workMax;
   }
 
+  /**
+   * Repairs are *local* at first: the solver knows only the pairs that were in the way of a read.
+   * If the number of new pairs stops falling, the solver gets all pairs of successive versions.
+   */
   run(): CommitOrder {
     let isLocal = true;
-    let asked = 0;
-    let latest = Number.POSITIVE_INFINITY;
-    let stalled = 0;
+    let pairsAsked = 0;
+    let previousNewPairs = Number.POSITIVE_INFINITY;
+    let stalledRounds = 0;
 
     while (true) {
-      this.#explained = true;
-      this.#required = [];
+      this.#isExplained = true;
+      this.#pendingClauses = [];
       this.#checkReads();
-      if (this.#explained) {
+      if (this.#isExplained) {
         return { kind: "order", events: this.#eventsIn(inverse(this.#position)) };
       }
       if (this.#isOutOfBudget) return { kind: "out of budget" };
@@ -504,19 +539,21 @@ class Search {
 
       // No further measures are needed as long as each repair leaves fewer conflicts than the
       // previous one.
-      const more = this.#pairLow.length - asked;
-      stalled = more >= latest ? stalled + 1 : 0;
-      if (isLocal && stalled === STALLED_ROUNDS) {
+      const newPairs = this.#pairLow.length - pairsAsked;
+      stalledRounds = newPairs >= previousNewPairs ? stalledRounds + 1 : 0;
+      if (isLocal && stalledRounds === STALLED_ROUNDS) {
         isLocal = false;
-        for (let i = 0; i < LOOKS_AHEAD; i++) if (!this.#lookAhead()) break;
+        for (let i = 0; i < LOOKAHEADS_MAX; i++) if (!this.#lookAhead()) break;
       }
       if (!isLocal) this.#askAll();
-      asked = this.#pairLow.length;
-      latest = more;
+      pairsAsked = this.#pairLow.length;
+      previousNewPairs = newPairs;
 
-      if (this.#required.length > 0) this.#solver.reset();
-      for (const require of this.#required) require();
-      const failure = this.#solve(isLocal ? CONFLICTS + asked : CONFLICTS);
+      if (this.#pendingClauses.length > 0) this.#solver.reset();
+      for (const require of this.#pendingClauses) require();
+      const failure = this.#solve(
+        isLocal ? CONFLICTS_PER_LOOKAHEAD + pairsAsked : CONFLICTS_PER_LOOKAHEAD,
+      );
       if (failure !== null) return failure;
     }
   }
@@ -547,13 +584,15 @@ class Search {
    * keeps them in order, and a repair at one end of the history does not affect the other.
    */
   #askAll(): void {
-    this.#next.forEach((next, version) => {
-      if (next < 0 || next === this.#asked[version] || !this.#isOpen(version, next)) return;
-      this.#asked[version] = next;
-      this.#choice(version, next);
+    this.#nextVersion.forEach((next, version) => {
+      if (next < 0 || next === this.#askedSuccessor[version] || !this.#isOpen(version, next))
+        return;
+      this.#askedSuccessor[version] = next;
+      this.#choiceOf(version, next);
     });
   }
 
+  /** Converts an order of nodes to the `events` of a `CommitOrder`, without links and knots. */
   #eventsIn(sequence: Int32Array): Int32Array {
     const { committed, split } = this.#events;
     const events = new Int32Array(2 * committed.txns);
@@ -567,6 +606,7 @@ class Search {
     return events;
   }
 
+  /** Replays the keys that may have changed. Clears `#isExplained` if a read is not explained. */
   #checkReads(): void {
     const { txns, readStart, readKey, writeStart, writeKey } = this.#events.committed;
     for (const node of this.#repair?.order.takeMoved() ?? []) {
@@ -586,14 +626,14 @@ class Search {
 
     if (this.#events.rule !== "parallel-snapshot") return;
     for (let txn = 0; txn < txns; txn++) {
-      if (this.#isOutOfBudget) this.#explained = false;
+      if (this.#isOutOfBudget) this.#isExplained = false;
       else this.#checkVisibility(txn);
     }
   }
 
   /**
-   * Every transaction must read a version before the next one replaces it. Otherwise, these two are
-   * a conflict. Returns whether there is none.
+   * Every transaction must read a version before the next version replaces it. Otherwise the two
+   * versions become a pair for the solver. Returns whether all reads of the key are explained.
    */
   #checkKey(key: number): boolean {
     const { readers, rule, committed } = this.#events;
@@ -607,32 +647,34 @@ class Search {
     for (let i = first; i < last; i++) {
       const after = this.#inOrder[i]!;
       const writer = committed.versionWriter[after]!;
-      const replaced = position[this.#events.end(writer)]!;
-      if (version >= 0) this.#next[version] = after;
+      const replacedAt = position[this.#events.end(writer)]!;
+      if (version >= 0) this.#nextVersion[version] = after;
       if (rule !== "parallel-snapshot") {
         readers.each(key, version, (reader) => {
-          if (position[this.#events.begin(reader)]! <= replaced) return;
+          if (position[this.#events.begin(reader)]! <= replacedAt) return;
           isExplained = false;
           this.#prefer(version, after, reader);
         });
       }
 
-      // Another transaction committed this key in the meantime.
-      if (
+      // With snapshot isolation, the previous version must be committed before its successor's
+      // writer begins.
+      const writersOverlap =
         rule === "snapshot" &&
         version >= 0 &&
-        this.#placeOf(version) > position[this.#events.begin(writer)]!
-      ) {
+        this.#placeOf(version) > position[this.#events.begin(writer)]!;
+      if (writersOverlap) {
         isExplained = false;
-        this.#choice(version, after);
+        this.#choiceOf(version, after);
       }
       version = after;
     }
-    if (version >= 0) this.#next[version] = -1;
-    this.#explained &&= isExplained;
+    if (version >= 0) this.#nextVersion[version] = -1;
+    this.#isExplained &&= isExplained;
     return isExplained;
   }
 
+  /** The position in the current order at which a version is committed. */
   #placeOf(version: number): number {
     return this.#position[this.#events.end(this.#events.committed.versionWriter[version]!)]!;
   }
@@ -654,30 +696,32 @@ class Search {
     const { readStart, readKey, readVersion, versionWriter } = this.#events.committed;
     for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
       const version = readVersion[read]!;
-      const after = version < 0 ? this.#firstVersion(readKey[read]!) : this.#next[version]!;
+      const after = version < 0 ? this.#firstVersion(readKey[read]!) : this.#nextVersion[version]!;
       if (after < 0 || versionWriter[after] === txn) continue;
       const path = this.#pathBetween(versionWriter[after]!, txn);
       if (path === null) continue;
 
-      this.#explained = false;
+      // The next version is visible to the reader. At least one choice on that path must change.
+      this.#isExplained = false;
       const taken = path.choices;
-      if (this.#isOpen(version, after)) taken.add(this.#choice(version, after));
+      if (this.#isOpen(version, after)) taken.add(this.#choiceOf(version, after));
       const nodes = version < 0 ? path.nodes : [...path.nodes, versionWriter[version]!];
-      this.#required.push(() => this.#solver.requireOne([...taken].map(opposite), nodes));
+      this.#pendingClauses.push(() => this.#solver.requireOne([...taken].map(opposite), nodes));
     }
   }
 
   /**
-   * Moves the reader before the later version, or the later version before the one that was read,
-   * whichever is closer.
+   * Records a pair whose later version `after` replaced `version` before `reader` read it. Either
+   * the reader can move before `after`, or `after` can move before `version`. The solver will first
+   * try the move over the shorter distance.
    */
   #prefer(version: number, after: number, reader: number): void {
-    const choice = this.#choice(version, after);
+    const choice = this.#choiceOf(version, after);
     const at = (txn: number): number => this.#position[this.#events.end(txn)]!;
     const { versionWriter } = this.#events.committed;
     const writer = at(versionWriter[version]!);
     const next = at(versionWriter[after]!);
-    if (at(reader) - next > next - writer) this.#shorter[choice >> 1] = opposite(choice);
+    if (at(reader) - next > next - writer) this.#preferredChoice[choice >> 1] = opposite(choice);
   }
 
   /**
@@ -712,7 +756,7 @@ class Search {
       if (node >= txns) continue;
       for (let i = writeStart[node]!; i < writeStart[node + 1]!; i++) {
         const version = writeVersion[i]!;
-        const next = this.#next[version]!;
+        const next = this.#nextVersion[version]!;
         if (next >= 0) reach(versionWriter[next]!, node, [version, next]);
       }
     }
@@ -723,7 +767,7 @@ class Search {
     for (let at = parent.get(to); at !== undefined; at = parent.get(at.node)) {
       nodes.push(at.node);
       if (at.versions !== null && this.#isOpen(...at.versions)) {
-        choices.add(this.#choice(...at.versions));
+        choices.add(this.#choiceOf(...at.versions));
       }
     }
     return { nodes, choices };
@@ -742,33 +786,36 @@ class Search {
     return version >= 0 && !known(version) && !known(after);
   }
 
-  /** The choice that `version` precedes `after`. */
-  #choice(version: number, after: number): Choice {
+  /**
+   * The choice that `version` precedes `after`. Creates the pair if it is new. For pair p, the
+   * choice 2p puts the version with the lower number first, and 2p + 1 puts it second.
+   */
+  #choiceOf(version: number, after: number): Choice {
     const low = Math.min(version, after);
     const high = Math.max(version, after);
-    const name = low * this.#next.length + high;
-    let pair = this.#pairs.get(name);
+    const pairId = low * this.#nextVersion.length + high;
+    let pair = this.#pairs.get(pairId);
     if (pair === undefined) {
       pair = this.#solver.addPair();
       this.#order.work += PAIR_STEPS;
-      this.#pairs.set(name, pair);
+      this.#pairs.set(pairId, pair);
       this.#pairLow.push(low);
       this.#pairHigh.push(high);
-      this.#shorter.push(-1);
+      this.#preferredChoice.push(-1);
     }
     return version < after ? 2 * pair : 2 * pair + 1;
   }
 
-  #versions(choice: Choice): readonly [earlier: number, later: number] {
+  #versionsOf(choice: Choice): readonly [earlier: number, later: number] {
     const low = this.#pairLow[choice >> 1]!;
     const high = this.#pairHigh[choice >> 1]!;
     return (choice & 1) === 0 ? [low, high] : [high, low];
   }
 
   #suggest(pair: number): Choice {
-    const shorter = this.#shorter[pair]!;
-    this.#shorter[pair] = -1;
-    if (shorter >= 0) return shorter;
+    const preferred = this.#preferredChoice[pair]!;
+    this.#preferredChoice[pair] = -1;
+    if (preferred >= 0) return preferred;
 
     const isLowFirst = this.#placeOf(this.#pairLow[pair]!) < this.#placeOf(this.#pairHigh[pair]!);
     return isLowFirst ? 2 * pair : 2 * pair + 1;
@@ -783,7 +830,7 @@ class Search {
   }
 
   #addEdges(choice: Choice): Cycle | null {
-    return this.#eachEdge(...this.#versions(choice), (from, to) =>
+    return this.#eachEdge(...this.#versionsOf(choice), (from, to) =>
       this.#order.add(from, to, choice),
     );
   }
@@ -847,11 +894,17 @@ class Search {
     return [...byKey.values()].filter((versions) => versions.length > 1);
   }
 
+  /**
+   * Gives the solver each order of two of these versions whose opposite would close a cycle.
+   * Returns whether any such order was new.
+   */
   #proveOrders(versions: readonly number[], reach: Reach): boolean {
     let changed = false;
-    const closing = (earlier: number, later: number): readonly [number, number] | null =>
+    // An edge of this order of two versions that would close a cycle, or null.
+    const findClosingEdge = (earlier: number, later: number): readonly [number, number] | null =>
       this.#eachEdge(earlier, later, (from, to) => (reach.has(to, from) ? [from, to] : null));
-    const isNews = (earlier: number, later: number): boolean =>
+    // Whether this order of two versions has an edge that the graph does not imply yet.
+    const addsEdge = (earlier: number, later: number): boolean =>
       this.#eachEdge(earlier, later, (from, to) =>
         from === to || reach.has(from, to) ? null : true,
       ) === true;
@@ -861,15 +914,15 @@ class Search {
         const a = versions[i]!;
         const b = versions[j]!;
         this.#order.work += 2;
-        const forwards = closing(a, b);
-        const backwards = closing(b, a);
+        const forwards = findClosingEdge(a, b);
+        const backwards = findClosingEdge(b, a);
         if (forwards === null && backwards === null) continue;
 
         const [earlier, later, edge] = backwards === null ? [b, a, forwards!] : [a, b, backwards];
         // If both orders close a cycle, adding the edges of one shows the cycle of the other.
-        const both = forwards !== null && backwards !== null;
-        if (!both && !isNews(earlier, later)) continue;
-        const choice = this.#choice(earlier, later);
+        const bothCloseCycles = forwards !== null && backwards !== null;
+        if (!bothCloseCycles && !addsEdge(earlier, later)) continue;
+        const choice = this.#choiceOf(earlier, later);
         if (this.#solver.isProved(choice >> 1)) continue;
         this.#solver.prove(choice, ...edge);
         changed = true;
@@ -884,10 +937,11 @@ const WINDOW = 2 ** 14;
 /** Each version is compared with this many following versions of its key. */
 const NEIGHBOURS = 64;
 
+/** Turns the position of each node into the node at each position. */
 const inverse = (position: Int32Array): Int32Array => {
   const node = new Int32Array(position.length);
-  position.forEach((place, each) => {
-    node[place] = each;
+  position.forEach((place, current) => {
+    node[place] = current;
   });
   return node;
 };

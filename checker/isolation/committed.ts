@@ -2,8 +2,11 @@
  * The committed transactions of a history, reduced to what isolation levels depend on: the versions
  * of keys that each one read from others, and those that it wrote.
  *
- * A *version* is what one transaction left under one key. Transactions, keys and versions are
- * numbered, and everything is in typed arrays, because a history may have millions of each.
+ * A *version* is what one transaction left under one key. An *element* is one value that was
+ * written or appended, and a *mop* is a micro-operation of a transaction. Transactions, keys and
+ * versions are numbered, and everything is in typed arrays, because a history may have millions of
+ * each.
+ *
  * Transactions with an unknown outcome count as committed if another one read what they wrote, and
  * as aborted otherwise.
  */
@@ -53,13 +56,14 @@ export interface Committed {
   /** The writer of each version that was read; -1 for the initial one. */
   readonly readWriter: Int32Array;
   /**
-   * For each read that several versions can explain, all of these; the reader's own does not count.
-   * null if there is no such read.
+   * For each read that several versions can explain, all these versions. The reader's own version
+   * does not count as an explanation. Null if there is no such read.
    */
   readonly alternatives: ReadonlyMap<number, readonly number[]> | null;
   /**
-   * For each read, twice the micro-operation of its step, which the rows of a predicate share; plus
-   * 1 for a row that was not returned. null if there are no predicates.
+   * For each read, `2 * mop + missed`. All rows of one predicate share the mop of that predicate.
+   * `missed` is 1 for a row that the predicate did not return, and otherwise 0. Null if the history
+   * has no predicates.
    */
   readonly readStep: Int32Array | null;
 
@@ -164,7 +168,8 @@ const versionTable = (
   versions: VersionLists | null,
   elementWriter: Int32Array,
 ): VersionTable => {
-  // Versions are first numbered within their keys.
+  // Versions are first numbered within their keys. Until `accumulate` turns the counts into starts,
+  // `versionStart[key + 1]` counts the versions of the key.
   const ofElement = new Int32Array(elements).fill(-1);
   const versionStart = new Int32Array(keys + 1);
   const lastWriter = new Int32Array(keys).fill(-1);
@@ -178,6 +183,7 @@ const versionTable = (
     ofElement[element] = versionStart[key + 1]! - 1;
   };
 
+  // The versions whose order the reads show come first, and then all others.
   versions?.order.forEach((order) => order.forEach(add));
   const ordered = versionStart.slice(1);
   lastWriter.fill(-1);
@@ -221,16 +227,21 @@ const versionsByWriter = (
 };
 
 interface Numbering {
+  /** The number of committed transactions. */
   readonly txns: number;
+  /** For each transaction of the history, its number among the committed ones, or -1. */
   readonly indexOf: Int32Array;
+  /** For each element, the committed transaction that wrote it, or -1. */
   readonly elementWriter: Int32Array;
+  /** For each element, its version, or -1. */
   readonly ofElement: Int32Array;
   readonly sources: Separated["sources"];
 }
 
 /**
- * Reads of uncommitted values are left out, and so are lists that contradict the order of versions:
- * no version stands for what they contain. Both are reported separately.
+ * Collects what each transaction read from others. Reads of uncommitted values are left out, and so
+ * are lists that contradict the order of versions, because no version stands for what they
+ * returned. Other checks report these two kinds of reads.
  */
 const externalReads = (
   history: TxnHistory,
@@ -258,6 +269,7 @@ const externalReads = (
   for (let i = 0; i < reads.length; i++) {
     const mop = reads[i]!;
     if (readStep !== null) {
+      // The read of a predicate is followed by one read for each of its `mopLength` rows.
       if (history.predicates.has(mopKey[mop]!)) predicate = mop;
       const isRow = predicate >= 0 && mop <= predicate + mopLength[predicate]!;
       readStep[count] = 2 * (isRow ? predicate : mop) + Number(mopLength[mop] === MISSED);
@@ -267,8 +279,11 @@ const externalReads = (
     const reader = indexOf[txnOf[mop]!]!;
     const element = isList ? lastRead(history, mop) : mopTarget[mop]!;
     const writer = element < 0 ? -1 : elementWriter[element]!;
-    if (element >= 0 && (writer < 0 || writer === reader)) continue;
-    if (isList && element >= 0 && mopLength[mop]! > versions.agreed[mopTarget[mop]!]!) continue;
+    const isOwnOrUncommitted = element >= 0 && (writer < 0 || writer === reader);
+    if (isOwnOrUncommitted) continue;
+    const contradictsOrder =
+      isList && element >= 0 && mopLength[mop]! > versions.agreed[mopTarget[mop]!]!;
+    if (contradictsOrder) continue;
 
     readStart[reader + 1]!++;
     if (alternatives !== null && sources.has(mop)) {
@@ -310,15 +325,15 @@ export const restrict = (
   members: readonly number[],
   hasMissedRows = true,
 ): Committed => {
-  const kept = new Map(members.map((txn, index) => [txn, index]));
+  const indexInPart = new Map(members.map((txn, index) => [txn, index]));
 
   // Number the keys of the part, and collect their versions.
-  const keyOf = new Map<number, number>();
+  const keyInPart = new Map<number, number>();
   const versionsOfKey: number[][] = [];
   const localKey = (key: number): number => {
-    const known = keyOf.get(key);
+    const known = keyInPart.get(key);
     if (known !== undefined) return known;
-    keyOf.set(key, versionsOfKey.length);
+    keyInPart.set(key, versionsOfKey.length);
     versionsOfKey.push([]);
     return versionsOfKey.length - 1;
   };
@@ -350,17 +365,17 @@ export const restrict = (
   });
 
   // Number the versions of the part.
-  const placeOf = new Map<number, number>();
+  const versionInPart = new Map<number, number>();
   const versionStart = [0];
   const versionKey: number[] = [];
   const versionWriter: number[] = [];
-  const wholeKey = [...keyOf.keys()];
+  const wholeKey = [...keyInPart.keys()];
   const ordered = versionsOfKey.map((versions, key) => {
     versions.sort((a, b) => a - b);
     for (const version of versions) {
-      placeOf.set(version, versionKey.length);
+      versionInPart.set(version, versionKey.length);
       versionKey.push(key);
-      versionWriter.push(kept.get(whole.versionWriter[version]!)!);
+      versionWriter.push(indexInPart.get(whole.versionWriter[version]!)!);
     }
     versionStart.push(versionKey.length);
     const end = whole.versionStart[wholeKey[key]!]! + whole.ordered[wholeKey[key]!]!;
@@ -373,24 +388,26 @@ export const restrict = (
   const readVersion: number[] = [];
   const readStep: number[] = [];
   const alternatives = new Map<number, readonly number[]>();
-  const placesOf = memoize((versions: readonly number[]) =>
-    versions.every((one) => one < 0 || placeOf.has(one))
-      ? versions.map((one) => placeOf.get(one) ?? INITIAL_VERSION)
+  // The list is empty if one of the possible writers was removed. The read is then dropped.
+  const versionsInPart = memoize((versions: readonly number[]) =>
+    versions.every((one) => one < 0 || versionInPart.has(one))
+      ? versions.map((one) => versionInPart.get(one) ?? INITIAL_VERSION)
       : [],
   );
   for (const [reader, rows] of reads.entries()) {
     for (const [key, version, step, possible] of rows) {
       if (possible !== undefined) {
-        if (placesOf(possible).length === 0) continue;
-        alternatives.set(readKey.length, placesOf(possible));
+        if (versionsInPart(possible).length === 0) continue;
+        alternatives.set(readKey.length, versionsInPart(possible));
       }
-      let place = version === INITIAL_VERSION ? INITIAL_VERSION : placeOf.get(version);
+      let place = version === INITIAL_VERSION ? INITIAL_VERSION : versionInPart.get(version);
       if (place === undefined && whole.cumulative) {
-        // Elements that the reader appended itself do not count.
+        // The last element of the list was removed, so the read ends at the latest version that is
+        // left. Elements that the reader appended itself do not count.
         const isLeft = (other: number): boolean =>
           other < version && whole.versionWriter[other] !== members[reader];
         const before = versionsOfKey[key]!.findLast(isLeft);
-        place = before === undefined ? INITIAL_VERSION : placeOf.get(before)!;
+        place = before === undefined ? INITIAL_VERSION : versionInPart.get(before)!;
       }
       if (place === undefined) continue;
       readKey.push(key);

@@ -70,10 +70,10 @@ export const decide = (
 const SERIAL_STEP_COST = 25;
 
 /**
- * Like `decide`, but with both searches where there are two: for strict serializability of
- * registers. `decide` is slow if reads have many possible writers, and the serial search if many
- * transactions overlap. They take turns with growing budgets, up to `stepsMax` for each, and the
- * first proof wins.
+ * Like `decide`, but uses a second search for strict serializability of registers. `decide` is slow
+ * if reads have many possible writers, and the serial search is slow if many transactions overlap.
+ * So the two searches take turns with growing budgets, up to `stepsMax` for each, and the first
+ * proof wins.
  */
 function decideInTurns(committed: Committed, level: Level, stepsMax: number): Decision {
   if (level.name !== "strict-serializable" || committed.cumulative) {
@@ -99,8 +99,9 @@ function decideInTurns(committed: Committed, level: Level, stepsMax: number): De
       return { kind: "holds", events: serialEvents(all), chosen };
     }
 
-    // This turn begins where the serial search is stuck, because a violation would be there. It is
-    // also taken after a refutation, because its proofs are shorter.
+    // The search of choices begins where the serial search is stuck, because a violation would be
+    // there. It runs even if the serial search has found a violation, because its proofs are
+    // shorter.
     const settled = order.length;
     const decision =
       committed.alternatives === null
@@ -123,7 +124,10 @@ export const findsSerialOrder = (committed: Committed): boolean =>
 /** A short proof of a known violation is worth this many steps: a fraction of a second. */
 const SHORT_PROOF_STEPS = 1e7;
 
-/** The nearest transactions around `middle` that violate a level, as the whole history does. */
+/**
+ * Finds a part around the transaction `middle` that violates a level, by doubling its width.
+ * Returns the whole history if no smaller part is found.
+ */
 function findViolatedPart(
   whole: Committed,
   middle: number,
@@ -137,7 +141,7 @@ function findViolatedPart(
   return whole;
 }
 
-/** Each transaction commits as soon as it has begun. */
+/** The events of a serial order: each transaction t begins (2t) and commits at once (2t + 1). */
 const serialEvents = (txns: Int32Array): Int32Array => {
   const events = new Int32Array(2 * txns.length);
   for (let i = 0; i < txns.length; i++) {
@@ -161,13 +165,12 @@ const isCommitRule = (rule: VisibilityRule | CommitRule): rule is CommitRule =>
 export interface Questions {
   /** The levels to decide, the weakest first. */
   readonly levels: readonly Level[];
+  /** Decisions that were made before. */
   readonly known: ReadonlyMap<Level, Decision>;
   readonly stepsMax: (level: Level) => number;
-  /**
-   * Whether a level says something about a claim. The others share `passesMax` searches for an
-   * order of commits.
-   */
+  /** Whether the decision of a level says something about a claimed level. */
   readonly isNeeded: (level: Level) => boolean;
+  /** How many searches for an order of commits the levels that are not needed may take together. */
   readonly passesMax: number;
   /**
    * Once these levels are decided, a long history is checked only for the levels below causal,
@@ -219,6 +222,8 @@ export const decideAll = (
   for (let next = levels.at(-1); next !== undefined; next = findNext()) {
     if (found.has(next)) continue;
 
+    // An expensive level stays unknown if the wanted levels of a long history are decided, or if
+    // the level is not needed and the extra passes are used up.
     const isAnswered = isLong && !wanted.some(isOpen);
     let isSkipped: boolean;
     if (isCommitRule(next.rule)) {
@@ -244,19 +249,26 @@ export const decideAll = (
 const PART_MAX = 200;
 
 /**
- * Easier levels often decide the harder ones. Nothing guides the search for a level without a given
- * order.
+ * Ranks a level from 0 (easy) to 3 (hard). Easier levels are decided first, because they often
+ * decide the harder ones. A level without a given order is hard, because nothing guides its search.
  */
 const difficulty = ({ rule, order }: Level): number => {
-  if (!isCommitRule(rule) && (rule !== "causal" || order !== null)) return 0;
-  return (order === null ? 2 : 0) + (rule === "prefix" || rule === "parallel-snapshot" ? 1 : 0);
+  const isEasy = !isCommitRule(rule) && (rule !== "causal" || order !== null);
+  if (isEasy) return 0;
+
+  const forMissingOrder = order === null ? 2 : 0;
+  const forRule = rule === "prefix" || rule === "parallel-snapshot" ? 1 : 0;
+  return forMissingOrder + forRule;
 };
 
 /** Of the easiest levels, the one that decides most others in the worst case. */
 const nextOf = (open: readonly Level[]): Level | undefined => {
-  const settled = (level: Level): number => {
+  const countDecided = (level: Level): number => {
     const weaker = open.filter((other) => implies(level, other)).length;
-    return Math.min(weaker, open.filter((other) => implies(other, level)).length);
+    const stronger = open.filter((other) => implies(other, level)).length;
+    return Math.min(weaker, stronger);
   };
-  return open.toSorted((a, b) => difficulty(a) - difficulty(b) || settled(b) - settled(a))[0];
+  return open.toSorted(
+    (a, b) => difficulty(a) - difficulty(b) || countDecided(b) - countDecided(a),
+  )[0];
 };

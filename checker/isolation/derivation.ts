@@ -2,8 +2,9 @@
  * Explains why a few transactions contradict a level: by a cycle of dependencies that the level
  * forbids, whichever version of a key came first.
  *
- * Intended for minimal violations. If the order of two versions is unknown, both are tried: if one
- * leads to a forbidden cycle, the other must hold. If both do, that is the contradiction.
+ * This is intended for minimal violations. If the order of two versions is unknown, both orders are
+ * tried. If one order leads to a forbidden cycle, the other order is *forced*. If both orders lead
+ * to a forbidden cycle, these two cycles are the contradiction.
  */
 
 import { addTo } from "../base/lists.js";
@@ -15,7 +16,7 @@ export interface Dependency {
   readonly kind: "ww" | "wr" | "rw" | "process" | "realtime";
   readonly from: number;
   readonly to: number;
-  /** The key, or -1 for an order. */
+  /** The key, or -1 for a dependency by process order or real time. */
   readonly key: number;
   /** The version that `from` wrote or read. */
   readonly version: number;
@@ -27,20 +28,21 @@ export interface Dependency {
 
 export type Cycle = readonly Dependency[];
 
-/**
- * One of two transactions that wrote the same keys came first: for the given reasons, or because
- * the opposite order leads to this cycle.
- */
+/** The derived order of two transactions that wrote the same keys. */
 interface Forced {
   readonly earlier: number;
   readonly later: number;
+  /** A dependency that shows the order directly, or the cycle that the opposite order leads to. */
   readonly because: readonly Dependency[];
 }
 
 export interface Derivation {
   /** Derived orders of versions, each of which follows from the previous ones. */
   readonly forced: readonly Forced[];
-  /** One cycle. Or two: the first if `either[0]` preceded `either[1]`, the second otherwise. */
+  /**
+   * One cycle if `either` is null. Otherwise two: the first cycle arises if the version `either[0]`
+   * preceded `either[1]`, and the second cycle arises in the opposite case.
+   */
   readonly cycles: readonly Cycle[];
   readonly either: readonly [version: number, other: number] | null;
 }
@@ -61,7 +63,7 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
   };
   const cycle = (): Cycle | null =>
     forbiddenCycle(dependencies(committed, level.order, known), level.rule);
-  const assuming = (earlier: number, later: number): Cycle | null => {
+  const findCycleAssuming = (earlier: number, later: number): Cycle | null => {
     known.set(earlier, later);
     const found = cycle();
     known.unset(earlier, later);
@@ -90,18 +92,18 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
     changed = false;
     const found = cycle();
     if (found !== null) {
-      return { forced: needed(committed, forced, [found]), cycles: [found], either: null };
+      return { forced: keepNeeded(committed, forced, [found]), cycles: [found], either: null };
     }
 
     let shortest: Derivation | null = null;
     for (const [a, b] of known.open()) {
-      const first = assuming(a, b);
-      const second = assuming(b, a);
+      const first = findCycleAssuming(a, b);
+      const second = findCycleAssuming(b, a);
       if (first !== null && second !== null) {
         const length = first.length + second.length;
         if (shortest === null || length < shortest.cycles[0]!.length + shortest.cycles[1]!.length) {
           shortest = {
-            forced: needed(committed, forced, [first, second]),
+            forced: keepNeeded(committed, forced, [first, second]),
             cycles: [first, second],
             either: [a, b],
           };
@@ -117,10 +119,11 @@ export const derive = (committed: Committed, level: Level): Derivation | null =>
   return null;
 };
 
+/** No derivation is attempted for transactions with more dependencies than this. */
 const DEPENDENCIES_MAX = 2000;
 
 /** Removes the derived orders that the cycles do not depend on. */
-const needed = (
+const keepNeeded = (
   committed: Committed,
   forced: readonly Forced[],
   cycles: readonly Cycle[],
@@ -155,21 +158,22 @@ export const restsOn = (
  */
 class VersionOrder {
   readonly #committed: Committed;
-  readonly #set = new Set<string>();
+  /** The derived orders, each as the numbers of the earlier and the later writer. */
+  readonly #derivedOrders = new Set<string>();
 
   constructor(committed: Committed) {
     this.#committed = committed;
   }
 
   set(earlier: number, later: number): void {
-    this.#set.add(this.#writers(earlier, later));
+    this.#derivedOrders.add(this.#nameWriters(earlier, later));
   }
 
   unset(earlier: number, later: number): void {
-    this.#set.delete(this.#writers(earlier, later));
+    this.#derivedOrders.delete(this.#nameWriters(earlier, later));
   }
 
-  #writers(earlier: number, later: number): string {
+  #nameWriters(earlier: number, later: number): string {
     const { versionWriter } = this.#committed;
     return `${versionWriter[earlier]} ${versionWriter[later]}`;
   }
@@ -177,12 +181,15 @@ class VersionOrder {
   isBefore(earlier: number, later: number): boolean {
     const { versionStart, versionKey, ordered } = this.#committed;
     if (earlier === later) return false;
-    if (earlier === INITIAL_VERSION || this.#set.has(this.#writers(earlier, later))) return true;
-    const end = versionStart[versionKey[earlier]!]! + ordered[versionKey[earlier]!]!;
-    return earlier < end && earlier < later;
+    if (earlier === INITIAL_VERSION || this.#derivedOrders.has(this.#nameWriters(earlier, later)))
+      return true;
+
+    // The first versions of a key are numbered in their known order, and precede all others.
+    const orderedEnd = versionStart[versionKey[earlier]!]! + ordered[versionKey[earlier]!]!;
+    return earlier < orderedEnd && earlier < later;
   }
 
-  /** Pairs whose order is unknown. */
+  /** The pairs of versions whose order is unknown, with only one pair for the same two writers. */
   open(): readonly (readonly [number, number])[] {
     const { keys, versionStart } = this.#committed;
     const pairs: [number, number][] = [];
@@ -190,7 +197,7 @@ class VersionOrder {
       for (let a = versionStart[key]!; a < versionStart[key + 1]!; a++) {
         for (let b = a + 1; b < versionStart[key + 1]!; b++) {
           if (this.isBefore(a, b) || this.isBefore(b, a)) continue;
-          const known = pairs.some(([c, d]) => this.#writers(a, b) === this.#writers(c, d));
+          const known = pairs.some(([c, d]) => this.#nameWriters(a, b) === this.#nameWriters(c, d));
           if (!known) pairs.push([a, b]);
         }
       }
@@ -199,6 +206,7 @@ class VersionOrder {
   }
 }
 
+/** All dependencies that follow from the reads, the given order and the known order of versions. */
 const dependencies = (
   committed: Committed,
   order: Order,
@@ -266,7 +274,7 @@ const dependencies = (
 };
 
 /** The state of an automaton that follows a cycle to decide whether a level forbids it. */
-interface Watch {
+interface CycleState {
   /** The number of rw dependencies so far, counted up to 2. */
   readonly antis: number;
   /** The number of ww dependencies so far, counted up to 1. */
@@ -292,8 +300,8 @@ const forbiddenCycle = (all: readonly Dependency[], rule: Rule): Cycle | null =>
 };
 
 /**
- * A transaction sees one effect of another one (for monotonic atomic view: earlier), and misses a
- * second one.
+ * Finds a transaction that sees one effect of another transaction and misses a second effect. For
+ * monotonic atomic view, this counts only if the effect was seen before the read that missed.
  */
 const partialVisibility = (
   all: readonly Dependency[],
@@ -313,6 +321,10 @@ const partialVisibility = (
   return null;
 };
 
+/**
+ * The shortest forbidden cycle that begins with `first` and has fewer than `limit` dependencies, or
+ * null. The search is breadth-first over pairs of a transaction and a state of the automaton.
+ */
 const shortestFrom = (
   first: Dependency,
   from: ReadonlyMap<number, readonly Dependency[]>,
@@ -327,7 +339,7 @@ const shortestFrom = (
 
   interface Step {
     readonly by: Dependency;
-    readonly watch: Watch;
+    readonly watch: CycleState;
     readonly before: Step | null;
     readonly length: number;
   }
@@ -349,10 +361,11 @@ const shortestFrom = (
       if (watch.last === "rw") last = 2;
       else if (watch.last === "ww") last = 1;
 
-      // Each transaction is visited once in each of the 18 states of the automaton.
-      const name = 18 * by.to + 6 * last + 2 * watch.antis + watch.overwrites;
-      if (seen.has(name)) continue;
-      seen.add(name);
+      // Each transaction is visited once in each state of the automaton. There are 18 states:
+      // 3 kinds of last dependency, times 3 counts of rw, times 2 counts of ww.
+      const stateId = 18 * by.to + 6 * last + 2 * watch.antis + watch.overwrites;
+      if (seen.has(stateId)) continue;
+      seen.add(stateId);
       queue.push({ by, watch, before: step, length: step.length + 1 });
     }
   }
@@ -360,7 +373,7 @@ const shortestFrom = (
 };
 
 /** Advances the automaton by one dependency. Returns null if the level permits such a cycle. */
-const follow = (watch: Watch | null, { kind }: Dependency, rule: Rule): Watch | null => {
+const follow = (watch: CycleState | null, { kind }: Dependency, rule: Rule): CycleState | null => {
   const antis = (watch?.antis ?? 0) + (kind === "rw" ? 1 : 0);
   const overwrites = (watch?.overwrites ?? 0) + (kind === "ww" ? 1 : 0);
   const next = { antis: Math.min(antis, 2), overwrites: Math.min(overwrites, 1), last: kind };

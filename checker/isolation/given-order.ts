@@ -1,6 +1,6 @@
 /**
- * Orders that a level may require besides the reads: program order of each process, and real time,
- * which includes it.
+ * The *given order* is an order of transactions that a level requires in addition to what the reads
+ * imply. It is either the program order of each process, or real time, which includes the former.
  *
  * Edges between all transactions would be quadratic for real time. Instead there is a chain of link
  * nodes, one per completion: each transaction leads to the link of its completion, each link to the
@@ -17,37 +17,43 @@ type Times = Pick<Committed, "txns" | "process" | "begun" | "ended">;
 interface Completions {
   /** Transactions with a known outcome, in order of completion. */
   readonly txn: Int32Array;
-  /** For each transaction, how many of them had completed before it began. */
+  /** For each transaction, how many transactions had completed before it began. */
   readonly before: Int32Array;
 }
 
 const completionsOf = ({ txns, begun, ended }: Times): Completions => {
   const byEnd = sortedBy(ended);
-  const known = ended.reduce((count, end) => count + (end === OPEN_END ? 0 : 1), 0);
-  const txn = byEnd.subarray(0, known);
+  const completedCount = ended.reduce((count, end) => count + (end === OPEN_END ? 0 : 1), 0);
+  const txn = byEnd.subarray(0, completedCount);
   const before = new Int32Array(txns);
   let count = 0;
-  for (const each of sortedBy(begun)) {
-    while (count < known && ended[txn[count]!]! < begun[each]!) count++;
-    before[each] = count;
+  for (const current of sortedBy(begun)) {
+    while (count < completedCount && ended[txn[count]!]! < begun[current]!) count++;
+    before[current] = count;
   }
   return { txn, before };
 };
 
-/** Indexes sorted by their values, which are at least -1. Stable. */
+/** `sortedBy` counts only if the largest value is at most this many times the number of values. */
+const SPARSENESS_MAX = 16;
+
+/** The indexes of `values`, sorted by their values, which are at least -1. The sort is stable. */
 export const sortedBy = (values: Int32Array): Int32Array => {
-  const last = findLast(values);
-  // Counting would take time for every number up to the last one.
-  if (last > 16 * values.length) {
+  const last = findLargest(values);
+  // A counting sort takes time for every number up to the largest value.
+  if (last > SPARSENESS_MAX * values.length) {
     return values.map((_, i) => i).sort((a, b) => values[a]! - values[b]! || a - b);
   }
+
+  // Value v goes into group v + 1, so that -1 has group 0. `OPEN_END` goes into the final group,
+  // last + 2.
   const groups = new Int32Array(values.length);
   for (let i = 0; i < values.length; i++) groups[i] = Math.min(values[i]!, last + 1) + 1;
   return groupRows(groups, last + 3).rows;
 };
 
 /** The largest value other than OPEN_END. */
-const findLast = (values: Int32Array): number => {
+const findLargest = (values: Int32Array): number => {
   let last = -1;
   for (let i = 0; i < values.length; i++) {
     if (values[i] !== OPEN_END) last = Math.max(last, values[i]!);
@@ -85,12 +91,12 @@ export const addGivenOrder = (
     }
   } else if (order === "realtime") {
     const { txn, before } = completionsOf(committed);
-    txn.forEach((each, i) => {
-      edges.add(end(each), link + i);
+    txn.forEach((current, i) => {
+      edges.add(end(current), link + i);
       if (i > 0) edges.add(link + i - 1, link + i);
     });
-    before.forEach((count, each) => {
-      if (count > 0) edges.add(link + count - 1, begin(each));
+    before.forEach((count, current) => {
+      if (count > 0) edges.add(link + count - 1, begin(current));
     });
   }
 };

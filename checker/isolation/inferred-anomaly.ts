@@ -1,8 +1,9 @@
 /**
- * What the inference finds, by transaction and element numbers. `../counterexample` describes them.
+ * The anomalies that single reads and writes prove, in terms of the numbers of transactions,
+ * micro-operations (`mop`) and elements. `../counterexample` turns them into sentences.
  */
 
-/** A version of a key: an element, or the initial state. */
+/** Stands for the initial state of a key where a version is expected. Others are elements. */
 export const INITIAL = -1;
 
 export type InferredAnomaly =
@@ -59,6 +60,7 @@ export const txnsOf = (finding: InferredAnomaly): readonly number[] => {
   return "txns" in finding ? finding.txns : [finding.txn];
 };
 
+/** The most findings of one type that are kept. */
 const SAMPLES_MAX = 32;
 
 /** Counts the findings of each type and keeps some of them. */

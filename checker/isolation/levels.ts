@@ -12,11 +12,17 @@ import { lookUp } from "../base/lists.js";
 export type Order = "realtime" | "process" | null;
 
 /**
- * What a transaction must see: nothing, what it read, all of a transaction that it saw a part of,
- * or also what those saw.
+ * The rules that say which writes a transaction must see.
+ *
+ * - `uncommitted`: none, and it may even read uncommitted writes.
+ * - `committed`: none, but the transactions that it read from must commit before it.
+ * - `monotonic`: all writes of a transaction, once it has read one of them.
+ * - `atomic`: all writes of each transaction that it reads from at any time.
+ * - `causal`: also all writes that those transactions saw.
  */
 export type VisibilityRule = "uncommitted" | "committed" | "monotonic" | "atomic" | "causal";
 
+/** The rules that are decided by a search for an order of commits (see commit-order.ts). */
 export type CommitRule = "serializable" | "snapshot" | "prefix" | "parallel-snapshot";
 
 export type Rule = VisibilityRule | CommitRule;
@@ -44,6 +50,7 @@ const RULES = [
   readonly implies: readonly Rule[];
 }[];
 
+/** The order that each strength respects and the prefix of its names, the weakest first. */
 const STRENGTHS = [
   [null, ""],
   ["process", "strong-session-"],
@@ -108,17 +115,17 @@ const ALIASES: { readonly [name: string]: string } = {
   "strong-session-causal": "causal",
 };
 
-const SINGLE = "applies to single reads and writes; for transactions, use";
+const NOT_FOR_TRANSACTIONS = "applies to single reads and writes; for transactions, use";
 
 /** Names that are rejected, with the reason or an alternative. */
 const REFUSED: { readonly [name: string]: string } = {
-  linearizable: `${SINGLE} strict-serializable`,
-  sequential: `${SINGLE} strong-session-serializable`,
-  PRAM: `${SINGLE} causal`,
-  "monotonic-reads": `${SINGLE} causal`,
-  "monotonic-writes": `${SINGLE} causal`,
-  "read-your-writes": `${SINGLE} causal`,
-  "writes-follow-reads": `${SINGLE} causal`,
+  linearizable: `${NOT_FOR_TRANSACTIONS} strict-serializable`,
+  sequential: `${NOT_FOR_TRANSACTIONS} strong-session-serializable`,
+  PRAM: `${NOT_FOR_TRANSACTIONS} causal`,
+  "monotonic-reads": `${NOT_FOR_TRANSACTIONS} causal`,
+  "monotonic-writes": `${NOT_FOR_TRANSACTIONS} causal`,
+  "read-your-writes": `${NOT_FOR_TRANSACTIONS} causal`,
+  "writes-follow-reads": `${NOT_FOR_TRANSACTIONS} causal`,
   "cursor-stability":
     "depends on cursors, which a history does not show; use read-committed or snapshot-isolation",
   "monotonic-view": "is not supported; use monotonic-atomic-view or parallel-snapshot-isolation",
@@ -135,6 +142,9 @@ export type NamedLevel =
 
 const byName = new Map(LEVELS.map((level) => [level.name, level]));
 
+/**
+ * Finds a level by its name or an alias. `hasPredicates` makes repeatable read a separate level.
+ */
 export const levelNamed = (name: string, hasPredicates = false): NamedLevel => {
   if (hasPredicates && (name === REPEATABLE_READ.name || name === "PL-2.99")) {
     return { kind: "level", level: REPEATABLE_READ };
@@ -158,7 +168,7 @@ export const levelProblems = (names: readonly string[]): readonly string[] =>
 const impliedRules = (rule: Rule): ReadonlySet<Rule> => {
   const all = new Set<Rule>([rule]);
   for (const one of all) {
-    for (const weaker of RULES.find((each) => each.rule === one)?.implies ?? []) all.add(weaker);
+    for (const weaker of RULES.find((entry) => entry.rule === one)?.implies ?? []) all.add(weaker);
   }
   return all;
 };

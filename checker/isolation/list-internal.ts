@@ -24,26 +24,27 @@ export const checkListInternal = (
 ): void => {
   const { txnType, mopKind, mopKey, mopTarget } = history;
   const { revisits, txnOf, before } = mops;
-  let lastInternal = -1;
-  let lastFuture = -1;
+  let reportedInternal = -1;
+  let reportedFuture = -1;
   for (let i = 0; i < revisits.length; i++) {
     const mop = revisits[i]!;
     const txn = txnOf[mop]!;
     if (txnType[txn] !== OK) continue;
 
     if (mopKind[mop] === READ) {
-      if (txn === lastInternal || isExpected(history, mops, mop)) continue;
-      lastInternal = txn;
+      if (txn === reportedInternal || isExpected(history, mops, mop)) continue;
+      reportedInternal = txn;
       findings.add("internal", describeInternal(history, mops, mop));
       continue;
     }
 
+    // This is an append. No earlier read of the key in this transaction may contain its element.
     const element = mopTarget[mop]!;
-    for (let read = before[mop]!; read >= 0 && txn !== lastFuture; read = before[read]!) {
+    for (let read = before[mop]!; read >= 0 && txn !== reportedFuture; read = before[read]!) {
       if (mopKind[read] !== READ || !contains(history, versions, mopKey[mop]!, read, element)) {
         continue;
       }
-      lastFuture = txn;
+      reportedFuture = txn;
       findings.add("future-read", { kind: "odd-element", txn, mop: read, element });
     }
   }
@@ -56,12 +57,15 @@ export const checkListInternal = (
 const isExpected = (history: TxnHistory, { before }: MopIndex, mop: number): boolean => {
   const { mopKind, mopTarget, mopLength, lists } = history;
   const list = mopTarget[mop]!;
+
+  // Walk back through the transaction's appends to the key, and match them with the list's end.
   let length = mopLength[mop]!;
   let other = before[mop]!;
   for (; other >= 0 && mopKind[other] !== READ; other = before[other]!) {
     if (length === 0 || lists[list]![--length] !== mopTarget[other]) return false;
   }
 
+  // The rest of the list must equal the previous read, if there is one.
   if (other < 0) return true;
   if (length !== mopLength[other]) return false;
   if (list === mopTarget[other]) return true;
@@ -84,6 +88,7 @@ const describeInternal = (
   return { kind: "internal", txn: txnOf[mop]!, mop, expected, prefix: read < 0 };
 };
 
+/** Whether the list that the micro-operation `read` returned contains the element. */
 const contains = (
   history: TxnHistory,
   versions: VersionLists,

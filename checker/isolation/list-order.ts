@@ -2,9 +2,9 @@
  * Finds a serial order for a correct history of lists in linear time.
  *
  * Reads of lists show the order of their versions, so everything that must precede a transaction is
- * known: the writers of what it read, and for each version that it wrote, the previous one with its
- * readers. Transactions are placed in the order in which they completed, each after those that must
- * precede it.
+ * known: the writers of the versions that it read and, for each version that it wrote, the writer
+ * and the readers of the previous version. Transactions are placed in the order in which they
+ * completed, except that their missing predecessors are placed first.
  */
 
 import { type Committed, INITIAL_VERSION } from "./committed.js";
@@ -23,18 +23,18 @@ export const listOrder = (committed: Committed): Int32Array | null => {
   const isWaiting = new Uint8Array(txns);
 
   /** For each version, the first of its readers that is not placed. */
-  const unread = readers.start.slice();
+  const firstUnplaced = readers.start.slice();
   /**
-   * A reader of this version that is not placed, except the transaction itself; -1 if there is
-   * none.
+   * A reader of the version in `slot` that is not placed and is not `txn`. Returns -1 if there is
+   * no such reader.
    */
   const missingReader = (slot: number, txn: number): number => {
     let last = readers.start[slot + 1]! - 1;
-    while (unread[slot]! <= last) {
-      const at = unread[slot]!;
+    while (firstUnplaced[slot]! <= last) {
+      const at = firstUnplaced[slot]!;
       const reader = readers.txn[at]!;
       if (isPlaced[reader] === 1) {
-        unread[slot]!++;
+        firstUnplaced[slot]!++;
       } else if (reader !== txn) {
         return reader;
       } else {
@@ -57,10 +57,11 @@ export const listOrder = (committed: Committed): Int32Array | null => {
       const key = versionKey[version]!;
       const first = versionStart[key]!;
       // Versions that no read shows follow the others, in any order.
-      const before = Math.min(version, first + ordered[key]!) - 1;
-      if (before >= first && isPlaced[versionWriter[before]!] === 0) return versionWriter[before]!;
+      const predecessor = Math.min(version, first + ordered[key]!) - 1;
+      if (predecessor >= first && isPlaced[versionWriter[predecessor]!] === 0)
+        return versionWriter[predecessor]!;
       const reader = missingReader(
-        readers.slot(key, before < first ? INITIAL_VERSION : before),
+        readers.slot(key, predecessor < first ? INITIAL_VERSION : predecessor),
         txn,
       );
       if (reader >= 0) return reader;
@@ -70,6 +71,7 @@ export const listOrder = (committed: Committed): Int32Array | null => {
 
   const order = new Int32Array(txns);
   let count = 0;
+  // A depth-first search: each transaction on this stack waits for the one above it.
   const waiting: number[] = [];
   const byEnd = sortedBy(ended);
   for (let i = 0; i < txns; i++) {
@@ -77,12 +79,12 @@ export const listOrder = (committed: Committed): Int32Array | null => {
     if (isPlaced[next] === 0) waiting.push(next);
     while (waiting.length > 0) {
       const txn = waiting[waiting.length - 1]!;
-      const before = missingBefore(txn);
-      if (before >= 0) {
+      const predecessor = missingBefore(txn);
+      if (predecessor >= 0) {
         // Two transactions must each precede the other, which is a cycle.
-        if (isWaiting[before] === 1) return null;
+        if (isWaiting[predecessor] === 1) return null;
         isWaiting[txn] = 1;
-        waiting.push(before);
+        waiting.push(predecessor);
         continue;
       }
       isPlaced[txn] = 1;

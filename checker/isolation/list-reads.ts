@@ -29,6 +29,8 @@ export const checkListReads = (
   const { reads, txnOf } = writers.mops;
   const invalid = findInvalidElements(history, writers);
 
+  // Reports the invalid elements that one read returned. A read returns the first `length` elements
+  // of its list, so only the positions below `length` count.
   const report = (
     txn: number,
     mop: number,
@@ -71,9 +73,9 @@ export const checkListReads = (
     const found = invalid[mopTarget[mop]!]!;
     if (found !== null) report(txn, mop, found);
 
-    const over = overwriter[last]!;
-    if (over >= 0 && over !== txn && txnType[txn] === OK) {
-      findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element: last });
+    const overwritingTxn = overwriter[last]!;
+    if (overwritingTxn >= 0 && overwritingTxn !== txn && txnType[txn] === OK) {
+      findings.add("G1b", { kind: "bad-read", txn, mop, writer: overwritingTxn, element: last });
     }
   }
   checkAgreement(history, writers, versions, findings);
@@ -84,6 +86,7 @@ const findInvalidElements = (
   history: TxnHistory,
   { writer, failed, preceding }: Writers,
 ): readonly (InvalidElements | null)[] => {
+  // For each element, the latest list that contained it. This saves a set for each list.
   const seenIn = new Int32Array(history.elements).fill(-1);
   return history.lists.map((elements, list) => {
     let found: InvalidElements | null = null;
@@ -92,7 +95,8 @@ const findInvalidElements = (
       const isRepeated = seenIn[element] === list;
       seenIn[element] = list;
       const isSkipping = preceding[element]! >= 0 && seenIn[preceding[element]!] !== list;
-      if (!isRepeated && !isSkipping && failed[element]! < 0 && writer[element]! >= 0) continue;
+      const isAbortedOrUnwritten = failed[element]! >= 0 || writer[element]! < 0;
+      if (!isRepeated && !isSkipping && !isAbortedOrUnwritten) continue;
 
       found ??= { aborted: [], unwritten: [], repeated: [], skipping: [] };
       if (isRepeated) found.repeated.push(i);
@@ -114,17 +118,19 @@ const checkAgreement = (
   findings: InferredAnomalies,
 ): void => {
   const { lists, listKey } = history;
-  const ofKey = new Map<number, number[]>();
+
+  // Collect the lists of each key that has several. Most keys have one, and get no entry.
+  const listsOfKey = new Map<number, number[]>();
   const first = new Int32Array(history.keys).fill(-1);
   for (let list = 0; list < lists.length; list++) {
     if (versions.observed[list] === 0) continue;
     const key = listKey[list]!;
     const other = first[key]!;
     if (other < 0) first[key] = list;
-    else ofKey.set(key, [...(ofKey.get(key) ?? [other]), list]);
+    else listsOfKey.set(key, [...(listsOfKey.get(key) ?? [other]), list]);
   }
 
-  for (const [key, branches] of ofKey) {
+  for (const [key, branches] of listsOfKey) {
     const odd = disagreement(branches, lists, versions.observed);
     if (odd === null) continue;
     // Finding the reads takes a pass over all of them, so it is done only for findings that are
@@ -151,7 +157,7 @@ const disagreement = (
   return null;
 };
 
-/** The shortest read of `list` that includes the first difference. */
+/** The shortest read of `list` that includes the first difference between the two lists `both`. */
 const shortestReadBeyond = (
   { lists, txnType, mopTarget, mopLength }: TxnHistory,
   { mops }: Writers,

@@ -1,10 +1,11 @@
 /**
  * Counts acknowledged appends that are missing at the end.
  *
- * Elements are never removed from a list, so the last reads of a key show what is left. The last
- * reads are those that no other read of the key follows. An append is judged if one of them began
- * after it was acknowledged, and is missing if none of them contains it. A last read from a stale
- * replica looks the same, so the loss is proven only if one of them rules that out.
+ * Elements are never removed from a list, so the last reads of a key show what is left. A *last
+ * read* is one that no other read of the key follows. An append is *judged* if a last read began
+ * after the append was acknowledged, and *lost* if no last read contains its element. A last read
+ * from a stale replica looks the same as a loss, so a loss is *proven* only if some last read
+ * cannot have been stale.
  */
 
 import { addTo } from "../base/lists.js";
@@ -16,9 +17,9 @@ import type { LostAppends } from "./details.js";
 import type { Writers } from "./writers.js";
 
 /**
- * Whether a last read that misses a write shows more than a node that lags. The node that
- * acknowledged the write needs no time to catch up. The others have had it before a final read, and
- * once a run has seen the replicas come to rest.
+ * Whether replication lag cannot explain that `read` missed `write`. The node that acknowledged the
+ * write needs no time to catch up. The other nodes have had that time if the read is a final read,
+ * or if the run saw the replicas come to rest between the write and the read.
  */
 export function rulesOutLag(history: History, write: Operation, read: Operation): boolean {
   if (read.node !== null && read.node === write.node) return true;
@@ -34,27 +35,31 @@ export function rulesOutLag(history: History, write: Operation, read: Operation)
   );
 }
 
+/** `source` is the history of operations behind `history`. Without it, no loss is proven. */
 export function countLostAppends(
   history: TxnHistory,
   { writer, mops }: Writers,
   source?: History,
 ): LostAppends {
   const { txnType, txnBegun, txnCompleted, mopKey, elementKey } = history;
-  const lastBegun = new Int32Array(history.keys).fill(-1);
+
+  // Find when the latest read of each key began.
+  const lastReadBegun = new Int32Array(history.keys).fill(-1);
   const { reads, txnOf } = mops;
   for (const mop of reads) {
     const txn = txnOf[mop]!;
     const key = mopKey[mop]!;
-    if (txnType[txn] === OK) lastBegun[key] = Math.max(lastBegun[key]!, txnBegun[txn]!);
+    if (txnType[txn] === OK) lastReadBegun[key] = Math.max(lastReadBegun[key]!, txnBegun[txn]!);
   }
 
+  // The last reads are those that had not completed by then. Mark the elements that they contain.
   const lastReaders = new Map<number, number[]>();
-  const isLeft = new Uint8Array(history.elements);
+  const isInLastRead = new Uint8Array(history.elements);
   for (const mop of reads) {
     const txn = txnOf[mop]!;
-    if (txnType[txn] !== OK || txnCompleted[txn]! < lastBegun[mopKey[mop]!]!) continue;
+    if (txnType[txn] !== OK || txnCompleted[txn]! < lastReadBegun[mopKey[mop]!]!) continue;
     addTo(lastReaders, mopKey[mop]!, txn);
-    for (const element of listRead(history, mop)) isLeft[element] = 1;
+    for (const element of listRead(history, mop)) isInLastRead[element] = 1;
   }
 
   const provesLoss = (appender: number, reader: number): boolean => {
@@ -68,9 +73,9 @@ export function countLostAppends(
   for (let element = 0; element < history.elements; element++) {
     const txn = writer[element]!;
     const key = elementKey[element]!;
-    if (txn < 0 || txnType[txn] !== OK || txnCompleted[txn]! >= lastBegun[key]!) continue;
+    if (txn < 0 || txnType[txn] !== OK || txnCompleted[txn]! >= lastReadBegun[key]!) continue;
     counts.judged++;
-    if (isLeft[element] === 1) continue;
+    if (isInLastRead[element] === 1) continue;
     counts.lost++;
     if (lastReaders.get(key)!.some((reader) => provesLoss(txn, reader))) counts.proven++;
   }

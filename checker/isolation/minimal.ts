@@ -4,8 +4,9 @@ import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { type Committed, restrict } from "./committed.js";
 
 /**
- * `txns` must contradict the level. `contradicts` decides that for a part. It counts its steps in
- * `budget`, if there is one.
+ * Returns a subset of `txns` that still contradicts the level. `txns` itself must contradict it.
+ * `contradicts` decides this for a part of the history, and counts its steps in `budget` if there
+ * is one.
  */
 export const minimalTransactions = (
   committed: Committed,

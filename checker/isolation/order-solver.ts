@@ -2,10 +2,17 @@
  * Chooses one of two directions for every undecided pair such that a graph stays acyclic, or proves
  * that this is impossible.
  *
- * A conflict-driven search (Marques-Silva and Sakallah, "GRASP", 1996) whose conflicts are cycles:
- * each choice adds edges to an `IncrementalOrder`, and the choices on a cycle are never made
- * together again. An undecided pair is first tried in the direction of the current order, which is
- * almost always correct (an idea of VeriStrong).
+ * The search is conflict-driven, like that of a SAT solver (Marques-Silva and Sakallah, "GRASP",
+ * 1996), and its conflicts are cycles. Each choice adds edges to an `IncrementalOrder`, and the
+ * choices on a cycle are never made together again. An undecided pair is first tried in the
+ * direction of the current order, which is almost always correct (an idea of VeriStrong).
+ *
+ * The terms are those of SAT solvers:
+ * - A *choice* is one direction of a pair, and a *clause* lists choices of which one must hold.
+ * - The *trail* lists the choices that were made. Each free choice on it begins a new *level*, to
+ *   which the choices that it forces belong too.
+ * - A clause *watches* two of its choices, and is visited only when one of the two becomes
+ *   impossible.
  */
 
 import { Heap } from "../graph/heap.js";
@@ -14,6 +21,7 @@ import { type Cycle, type IncrementalOrder, PERMANENT } from "../graph/increment
 /** The two directions of pair p are 2p and 2p + 1. */
 export type Choice = number;
 export const opposite = (choice: Choice): Choice => choice ^ 1;
+const pairOf = (choice: Choice): number => choice >> 1;
 
 export interface PairEdges {
   /** Adds the edges of a choice. Stops and returns the cycle if there is one. */
@@ -32,7 +40,8 @@ interface Clause {
   /** Clauses that it was derived from. */
   readonly from: readonly Clause[];
   /**
-   * Alternatively, the edge that would have closed a cycle, and the number of edges at that time.
+   * For a clause from `prove`: the edge that would have closed a cycle, and the number of added
+   * edges at that time. The cycle itself is looked up only if a proof needs it.
    */
   readonly closing?: { readonly from: number; readonly to: number; readonly added: number };
 }
@@ -47,19 +56,23 @@ export type Solved =
     }
   | { readonly kind: "undecided" };
 
+/** The states of a choice. A choice is impossible if its opposite was made. */
+const IMPOSSIBLE = 0;
+const MADE = 1;
 const UNDECIDED = 2;
+
 /** The search restarts after this many conflicts, plus a quarter of the number of pairs. */
 const FIRST_RESTART = 100;
 /** After each restart, the number of conflicts until the next one grows by this factor. */
 const RESTART_GROWTH = 1.3;
 /** If a conflict would undo more levels than this, only the last one is undone. */
-const FAR = 100;
+const BACKJUMP_MAX = 100;
 
 export class OrderSolver {
   readonly #order: IncrementalOrder;
   readonly #edges: PairEdges;
-  /** For each choice: 1 if it was made, 0 if the opposite was made, otherwise UNDECIDED. */
-  readonly #value: number[] = [];
+  /** For each choice: `MADE`, `IMPOSSIBLE` or `UNDECIDED`. */
+  readonly #state: number[] = [];
   /** For each pair, the level at which it was decided. Level 0 has the proven choices. */
   readonly #level: number[] = [];
   /** For each pair, the clause that forced its choice; null if the choice was free. */
@@ -73,15 +86,16 @@ export class OrderSolver {
   /** For each level, the number of added edges before it. */
   readonly #levelEdges: number[] = [];
   /** The number of choices on the trail whose edges have been added. */
-  #done = 0;
-  /** Pairs before this one have been tried separately. */
-  #tried = 0;
+  #propagated = 0;
+  /** The number of pairs that `#tryNewPairs` has tried separately. */
+  #triedPairs = 0;
+  /** A clause that the proven choices violate, once one is found. */
   #contradiction: Clause | null = null;
   /** Pairs that took part in recent conflicts have the lowest ranks, and are decided first. */
   readonly #rank: number[] = [];
-  #lowest = 0;
-  /** All undecided pairs, and some others. */
-  #open = new Heap(this.#rank);
+  #lowestRank = 0;
+  /** The pairs to decide. It may also contain decided pairs, which are skipped when popped. */
+  #openPairs = new Heap(this.#rank);
 
   constructor(order: IncrementalOrder, edges: PairEdges) {
     this.#order = order;
@@ -90,7 +104,7 @@ export class OrderSolver {
 
   addPair(): number {
     const pair = this.#level.length;
-    this.#value.push(UNDECIDED, UNDECIDED);
+    this.#state.push(UNDECIDED, UNDECIDED);
     this.#watches.push(undefined, undefined);
     this.#level.push(-1);
     this.#reason.push(null);
@@ -113,7 +127,7 @@ export class OrderSolver {
    * after `reset`.
    */
   prove(choice: Choice, from: number, to: number): void {
-    if (this.#value[choice] !== UNDECIDED) return;
+    if (this.#state[choice] !== UNDECIDED) return;
     this.#take(choice, {
       choices: [choice],
       nodes: [],
@@ -128,28 +142,28 @@ export class OrderSolver {
   }
 
   isProved(pair: number): boolean {
-    return this.#level[pair] === 0 && this.#value[2 * pair] !== UNDECIDED;
+    return this.#level[pair] === 0 && this.#state[2 * pair] !== UNDECIDED;
   }
 
   /**
-   * Decides new pairs without changing the latest solution. Returns false if there is none, or if
-   * that is impossible for all of them.
+   * Decides new pairs without changing the latest solution. Returns false if there is no solution
+   * yet, or if no new pair could be decided.
    */
   extend(): boolean {
     if (this.#levelTrail.length === 0) return false;
     const undecided: number[] = [];
-    for (let pair = this.#open.pop(); pair >= 0; pair = this.#open.pop()) {
-      if (this.#value[2 * pair] === UNDECIDED) undecided.push(pair);
+    for (let pair = this.#openPairs.pop(); pair >= 0; pair = this.#openPairs.pop()) {
+      if (this.#state[2 * pair] === UNDECIDED) undecided.push(pair);
     }
 
     let isChanged = false;
     for (const pair of undecided) {
       const choice = this.#edges.suggest(pair);
-      isChanged = this.#isPossible(choice) || this.#isPossible(opposite(choice)) || isChanged;
+      isChanged = this.#tryChoice(choice) || this.#tryChoice(opposite(choice)) || isChanged;
     }
 
-    // The others wait for the next search, which begins with all pairs.
-    while (this.#open.pop() >= 0);
+    // The pairs that are still undecided wait for the next search, which begins with all pairs.
+    while (this.#openPairs.pop() >= 0);
     return isChanged;
   }
 
@@ -157,37 +171,37 @@ export class OrderSolver {
   solve(workMax: number, conflictsMax: number): Solved {
     this.#tryNewPairs();
 
-    let restart = FIRST_RESTART + this.#level.length / 4;
-    let conflicts = 0;
-    let all = 0;
+    let restartAfter = FIRST_RESTART + this.#level.length / 4;
+    let conflictsSinceRestart = 0;
+    let totalConflicts = 0;
 
     while (true) {
       if (this.#contradiction !== null) return this.#proof(this.#contradiction);
       const conflict = this.#propagate();
       if (conflict !== null) {
-        conflicts++;
-        all++;
+        conflictsSinceRestart++;
+        totalConflicts++;
         this.#resolve(conflict);
         continue;
       }
 
-      if (this.#order.work > workMax || all > conflictsMax) return { kind: "undecided" };
-      if (conflicts >= restart) {
-        conflicts = 0;
-        restart *= RESTART_GROWTH;
+      if (this.#order.work > workMax || totalConflicts > conflictsMax) return { kind: "undecided" };
+      if (conflictsSinceRestart >= restartAfter) {
+        conflictsSinceRestart = 0;
+        restartAfter *= RESTART_GROWTH;
         this.#backTo(0);
         continue;
       }
 
-      let pair = this.#open.pop();
-      while (pair >= 0 && this.#value[2 * pair] !== UNDECIDED) pair = this.#open.pop();
+      let pair = this.#openPairs.pop();
+      while (pair >= 0 && this.#state[2 * pair] !== UNDECIDED) pair = this.#openPairs.pop();
       if (pair < 0) return { kind: "ordered" };
       this.#decide(this.#edges.suggest(pair));
     }
   }
 
   /** Makes a choice, unless it contradicts the previous ones. */
-  #isPossible(choice: Choice): boolean {
+  #tryChoice(choice: Choice): boolean {
     this.#decide(choice);
     if (this.#propagate() === null) return true;
     this.#backTo(this.#levelTrail.length - 1);
@@ -201,35 +215,39 @@ export class OrderSolver {
   }
 
   /**
-   * Tries each new pair separately before the search. Most choices that the current order suggests
-   * wrongly contradict proven ones, and learning that during the search would undo everything each
-   * time.
+   * Tries each new pair separately before the search. If the current order suggests a wrong choice,
+   * that choice usually contradicts proven choices. Learning this during the search would undo all
+   * other choices each time.
    */
   #tryNewPairs(): void {
-    if (this.#tried === this.#level.length) return;
+    if (this.#triedPairs === this.#level.length) return;
     this.#backTo(0);
 
     // Conflicting pairs are usually close to each other. Deciding them in order limits how much has
     // to be undone.
-    this.#open = new Heap(this.#rank);
+    this.#openPairs = new Heap(this.#rank);
     const arranged = this.#edges.arranged();
-    this.#lowest -= arranged.length;
+    this.#lowestRank -= arranged.length;
     arranged.reverse().forEach((pair, i) => {
-      this.#rank[pair] = this.#lowest + i;
-      this.#open.push(pair);
+      this.#rank[pair] = this.#lowestRank + i;
+      this.#openPairs.push(pair);
     });
 
     this.#contradiction ??= this.#propagate();
-    for (; this.#tried < this.#level.length && this.#contradiction === null; this.#tried++) {
-      if (this.#value[2 * this.#tried] !== UNDECIDED) continue;
-      const choice = this.#edges.suggest(this.#tried);
+    for (
+      ;
+      this.#triedPairs < this.#level.length && this.#contradiction === null;
+      this.#triedPairs++
+    ) {
+      if (this.#state[2 * this.#triedPairs] !== UNDECIDED) continue;
+      const choice = this.#edges.suggest(this.#triedPairs);
       const before = this.#order.added;
       const cycle = this.#edges.add(choice);
       this.#order.removeTo(before);
       if (cycle === null) continue;
 
       const needsUnproven = cycle.labels.some(
-        (label) => label !== choice && this.#level[label >> 1] !== 0,
+        (label) => label !== choice && this.#level[pairOf(label)] !== 0,
       );
       if (needsUnproven) continue;
       this.#take(opposite(choice), this.#clauseOf(cycle));
@@ -238,29 +256,36 @@ export class OrderSolver {
   }
 
   #take(choice: Choice, reason: Clause | null): void {
-    const pair = choice >> 1;
-    this.#value[choice] = 1;
-    this.#value[opposite(choice)] = 0;
+    const pair = pairOf(choice);
+    this.#state[choice] = MADE;
+    this.#state[opposite(choice)] = IMPOSSIBLE;
     this.#level[pair] = this.#levelTrail.length;
     this.#reason[pair] = reason;
     this.#trail.push(choice);
   }
 
+  /** Adds the edges of new choices and makes the choices that they force. Returns any conflict. */
   #propagate(): Clause | null {
-    while (this.#done < this.#trail.length) {
-      const choice = this.#trail[this.#done++]!;
+    while (this.#propagated < this.#trail.length) {
+      const choice = this.#trail[this.#propagated++]!;
       const cycle = this.#edges.add(choice);
       if (cycle !== null) return this.#clauseOf(cycle);
-      const conflict = this.#follow(opposite(choice));
+      const conflict = this.#visitWatchers(opposite(choice));
       if (conflict !== null) return conflict;
     }
     return null;
   }
 
-  /** Visits the clauses that watch a choice which has become impossible. */
-  #follow(impossible: Choice): Clause | null {
+  /**
+   * Visits the clauses that watch a choice which has become impossible. Each clause that does not
+   * hold yet watches another choice instead, or else forces its other watched choice. If that
+   * choice is impossible too, the clause is returned as a conflict.
+   */
+  #visitWatchers(impossible: Choice): Clause | null {
     const watching = this.#watches[impossible];
     if (watching === undefined) return null;
+
+    // The clauses that go on watching this choice are moved to the front of the list.
     let kept = 0;
     for (let i = 0; i < watching.length; i++) {
       const clause = watching[i]!;
@@ -271,15 +296,17 @@ export class OrderSolver {
       }
 
       const other = choices[0]!;
-      if (this.#value[other] !== 1) {
-        const free = choices.findIndex((choice, at) => at > 1 && this.#value[choice] !== 0);
-        if (free > 0) {
-          choices[1] = choices[free]!;
-          choices[free] = impossible;
+      if (this.#state[other] !== MADE) {
+        const replacement = choices.findIndex(
+          (choice, at) => at > 1 && this.#state[choice] !== IMPOSSIBLE,
+        );
+        if (replacement > 0) {
+          choices[1] = choices[replacement]!;
+          choices[replacement] = impossible;
           this.#watch(choices[1], clause);
           continue;
         }
-        if (this.#value[other] === 0) {
+        if (this.#state[other] === IMPOSSIBLE) {
           while (i < watching.length) watching[kept++] = watching[i++]!;
           watching.length = kept;
           return clause;
@@ -303,53 +330,54 @@ export class OrderSolver {
   }
 
   /**
-   * Learns from a conflicting clause (first unique implication point), and returns to the level
-   * where it decides something.
+   * Learns a clause from a conflict (by the first unique implication point), and returns to the
+   * level at which the learned clause forces a choice.
    */
   #resolve(conflict: Clause): void {
     const levelOf = (choice: Choice): number =>
-      this.#isCertain(choice >> 1) ? 0 : this.#level[choice >> 1]!;
-    const top = conflict.choices.reduce((most, choice) => Math.max(most, levelOf(choice)), 0);
-    if (top === 0) {
+      this.#isCertain(pairOf(choice)) ? 0 : this.#level[pairOf(choice)]!;
+    const topLevel = conflict.choices.reduce((most, choice) => Math.max(most, levelOf(choice)), 0);
+    if (topLevel === 0) {
       this.#contradiction = conflict;
       return;
     }
-    this.#backTo(top);
+    this.#backTo(topLevel);
 
     // Replace choices of the top level by their reasons, until only one of them is left.
     const seen = new Set<number>();
     const from: Clause[] = [conflict];
     const learned: Choice[] = [];
-    let open = 0;
+    let unresolved = 0;
     let at = this.#trail.length;
     let clause: Clause = conflict;
     let decided = -1;
     while (true) {
       for (const choice of clause.choices) {
-        const pair = choice >> 1;
+        const pair = pairOf(choice);
         if (seen.has(pair)) continue;
         seen.add(pair);
         this.#bump(pair);
         // Proven choices need no condition, but the proof must include their reasons.
-        if (this.#isCertain(pair)) from.push(...this.#proved(pair));
-        else if (this.#level[pair] === top) open++;
+        if (this.#isCertain(pair)) from.push(...this.#reasonsOf(pair));
+        else if (this.#level[pair] === topLevel) unresolved++;
         else learned.push(choice);
       }
 
+      // Go back along the trail to the latest choice that is part of the conflict.
       do {
         at--;
-      } while (!seen.has(this.#trail[at]! >> 1) || this.#isCertain(this.#trail[at]! >> 1));
+      } while (!seen.has(pairOf(this.#trail[at]!)) || this.#isCertain(pairOf(this.#trail[at]!)));
       decided = this.#trail[at]!;
-      open--;
-      if (open === 0) break;
-      clause = this.#reason[decided >> 1]!;
+      unresolved--;
+      if (unresolved === 0) break;
+      clause = this.#reason[pairOf(decided)]!;
       from.push(clause);
     }
 
-    const back = learned.reduce((most, choice) => Math.max(most, levelOf(choice)), 0);
+    const backLevel = learned.reduce((most, choice) => Math.max(most, levelOf(choice)), 0);
     // Returning further than necessary would undo thousands of unrelated choices (Nadel and
     // Ryvchin, "Chronological backtracking", SAT 2018).
-    this.#backTo(top - back > FAR ? top - 1 : back);
+    this.#backTo(topLevel - backLevel > BACKJUMP_MAX ? topLevel - 1 : backLevel);
     this.#learn({ choices: [opposite(decided), ...learned], nodes: [], from });
   }
 
@@ -358,7 +386,8 @@ export class OrderSolver {
     return this.#level[pair] === 0 || this.#reason[pair]?.choices.length === 1;
   }
 
-  #proved(pair: number): readonly Clause[] {
+  /** The clause that forced the choice of a pair, as a list that is empty for a free choice. */
+  #reasonsOf(pair: number): readonly Clause[] {
     const reason = this.#reason[pair]!;
     return reason === null ? [] : [reason];
   }
@@ -367,12 +396,12 @@ export class OrderSolver {
   #learn(clause: Clause): void {
     const { choices } = clause;
     const rank = (choice: Choice): number =>
-      this.#value[choice] === 0 ? this.#level[choice >> 1]! : Number.POSITIVE_INFINITY;
+      this.#state[choice] === IMPOSSIBLE ? this.#level[pairOf(choice)]! : Number.POSITIVE_INFINITY;
     // Watches possible choices first, then those that became impossible last.
     choices.sort((a, b) => (rank(a) === rank(b) ? 0 : rank(b) - rank(a)));
 
     const [first, second] = choices;
-    if (first === undefined || this.#value[first] === 0) {
+    if (first === undefined || this.#state[first] === IMPOSSIBLE) {
       this.#contradiction ??= clause;
       return;
     }
@@ -380,38 +409,40 @@ export class OrderSolver {
       this.#watch(first, clause);
       this.#watch(second, clause);
     }
-    if ((second === undefined || this.#value[second] === 0) && this.#value[first] === UNDECIDED) {
-      this.#take(first, clause);
-    }
+    const isOnlyFirstLeft = second === undefined || this.#state[second] === IMPOSSIBLE;
+    if (isOnlyFirstLeft && this.#state[first] === UNDECIDED) this.#take(first, clause);
   }
 
+  /** Undoes the choices above `level`. Proven choices among them are made again at once. */
   #backTo(level: number): void {
     if (this.#levelTrail.length <= level) return;
-    const keep = this.#levelTrail[level]!;
+    const trailLength = this.#levelTrail[level]!;
     const certain: Clause[] = [];
     this.#order.removeTo(this.#levelEdges[level]!);
-    for (let i = this.#trail.length - 1; i >= keep; i--) {
+    for (let i = this.#trail.length - 1; i >= trailLength; i--) {
       const choice = this.#trail[i]!;
-      const pair = choice >> 1;
-      this.#value[choice] = UNDECIDED;
-      this.#value[opposite(choice)] = UNDECIDED;
+      const pair = pairOf(choice);
+      this.#state[choice] = UNDECIDED;
+      this.#state[opposite(choice)] = UNDECIDED;
       if (this.#isCertain(pair)) certain.push(this.#reason[pair]!);
       this.#reason[pair] = null;
-      this.#open.push(pair);
+      this.#openPairs.push(pair);
     }
 
-    this.#trail.length = keep;
-    this.#done = Math.min(this.#done, keep);
+    this.#trail.length = trailLength;
+    this.#propagated = Math.min(this.#propagated, trailLength);
     this.#levelTrail.length = level;
     this.#levelEdges.length = level;
     for (const clause of certain) this.#take(clause.choices[0]!, clause);
   }
 
+  /** Makes a pair the next one to be decided. */
   #bump(pair: number): void {
-    this.#rank[pair] = --this.#lowest;
-    this.#open.push(pair);
+    this.#rank[pair] = --this.#lowestRank;
+    this.#openPairs.push(pair);
   }
 
+  /** Collects the nodes and pairs of all clauses from which the clause `last` was derived. */
   #proof(last: Clause): Solved {
     const nodes = new Set<number>();
     const pairs = new Set<number>();
@@ -422,13 +453,13 @@ export class OrderSolver {
       for (const before of clause.from) clauses.add(before);
       const labels = clause.closing === undefined ? [] : this.#path(clause.closing, nodes);
       for (const label of labels) {
-        pairs.add(label >> 1);
-        for (const before of this.#proved(label >> 1)) clauses.add(before);
+        pairs.add(pairOf(label));
+        for (const before of this.#reasonsOf(pairOf(label))) clauses.add(before);
       }
       for (const choice of clause.choices) {
-        pairs.add(choice >> 1);
-        if (this.#isCertain(choice >> 1)) {
-          for (const before of this.#proved(choice >> 1)) clauses.add(before);
+        pairs.add(pairOf(choice));
+        if (this.#isCertain(pairOf(choice))) {
+          for (const before of this.#reasonsOf(pairOf(choice))) clauses.add(before);
         }
       }
     }

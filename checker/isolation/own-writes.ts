@@ -23,10 +23,10 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
   const isList = history.workload === "list-append";
   const mopLength = isList ? history.mopLength.slice() : history.mopLength;
   const missed = new InferredAnomalies();
-  let reported = -1;
+  let reportedTxn = -1;
 
-  // For the current transaction: its latest write of each key and, for lists, the previous own
-  // element of each element.
+  // `latest` has the current transaction's latest write of each key, or -1. For lists,
+  // `appendedBefore` links each element to the one that its transaction appended to the key before.
   const latest = new Int32Array(keys);
   const appendedBefore = new Int32Array(isList ? elements : 0).fill(-1);
 
@@ -35,34 +35,46 @@ export const withoutOwnWrites = (history: TxnHistory, { mops }: Writers): Withou
     const txn = txnOf[mop]!;
     const previous = before[mop]!;
     const key = mopKey[mop]!;
+
+    // `previous` is the transaction's previous access to the key. If it is the first access and a
+    // read, `latest[key]` still belongs to an earlier transaction and must be cleared.
     if (mopKind[previous] !== READ) latest[key] = mopTarget[previous]!;
     else if (before[previous]! < 0) latest[key] = -1;
-    let own = latest[key]!;
-    if (own < 0 || txnType[txn] !== OK) continue;
+    let ownElement = latest[key]!;
+    if (ownElement < 0 || txnType[txn] !== OK) continue;
 
     const target = mopTarget[mop]!;
     if (mopKind[mop] !== READ) {
-      if (isList) appendedBefore[target] = own;
+      if (isList) appendedBefore[target] = ownElement;
       continue;
     }
 
     if (isList) {
-      let others = mopLength[mop]!;
-      // An own element that the list contains twice stays, so that it is reported.
+      let foreignLength = mopLength[mop]!;
+      // Match the end of the list with the transaction's appends, the latest first. If all of them
+      // match, cut them off. A list that has one of them twice stays whole, so that it is reported.
       let isRepeated = false;
-      for (; own >= 0 && others > 0 && lists[target]![others - 1] === own; others--) {
-        isRepeated ||= lists[target]!.indexOf(own) < others - 1;
-        own = appendedBefore[own]!;
+      for (
+        ;
+        ownElement >= 0 && foreignLength > 0 && lists[target]![foreignLength - 1] === ownElement;
+        foreignLength--
+      ) {
+        isRepeated ||= lists[target]!.indexOf(ownElement) < foreignLength - 1;
+        ownElement = appendedBefore[ownElement]!;
       }
-      if (own < 0 && !isRepeated) mopLength[mop] = others;
+      if (ownElement < 0 && !isRepeated) mopLength[mop] = foreignLength;
     }
 
-    const isSeen = isList ? own < 0 : own === target;
-    if (isSeen || txn === reported) continue;
-    reported = txn;
+    const isSeen = isList ? ownElement < 0 : ownElement === target;
+    if (isSeen || txn === reportedTxn) continue;
+    reportedTxn = txn;
     const expected: number[] = [];
-    for (own = latest[key]!; own >= 0; own = isList ? appendedBefore[own]! : -1) {
-      expected.unshift(own);
+    for (
+      ownElement = latest[key]!;
+      ownElement >= 0;
+      ownElement = isList ? appendedBefore[ownElement]! : -1
+    ) {
+      expected.unshift(ownElement);
     }
     missed.add("internal", { kind: "internal", txn, mop, expected, prefix: isList });
   }

@@ -3,9 +3,12 @@
  * a predicate).
  *
  * Such a read sees one version of every key. The rows that it returned are ordinary reads. Of each
- * other key it saw some version that does not match, perhaps the initial one or a deletion. That is
- * a read with several possible writers, which `repeats.ts` and `choices.ts` decide. Keys that never
- * match are left out, because any of their versions will do.
+ * other key it saw some version that does not match, perhaps the initial one or a deletion. Such a
+ * *missed row* is a read with several possible writers, which `repeats.ts` and `choices.ts` decide.
+ * Keys that never match are left out, because any of their versions will do.
+ *
+ * In the history, a predicate has the number of a key. Its micro-operation is followed by one read
+ * for each row, and its `mopLength` is the number of these rows.
  */
 
 import { Ints } from "../history/growable.js";
@@ -60,19 +63,20 @@ export function withMissedRows(history: TxnHistory): TxnHistory {
     const start = history.mopStart[txn]!;
     for (let mop = start; mop < start + history.mopCount[txn]!; mop++) {
       const key = mopKey[mop]!;
-      const at = kinds.length;
+      const predicateMop = kinds.length;
       add(mopKind[mop]!, key, mopTarget[mop]!, mopLength[mop]!);
       if (mopKind[mop] === WRITE) ownWrites.set(key, mopTarget[mop]!);
       if (txnType[txn] !== OK || !predicates.has(key)) continue;
 
+      // Add a missed row for each candidate that was not returned, and count it as a row.
       const returned = new Set(mopKey.subarray(mop + 1, mop + 1 + mopLength[mop]!));
       for (const other of candidates.get(key)!) {
         // An own write that does not match explains why the row is missing.
-        const own = ownWrites.get(other);
+        const ownElement = ownWrites.get(other);
         if (returned.has(other)) continue;
-        if (own !== undefined && !selectsVersion(history, key, other, own)) continue;
+        if (ownElement !== undefined && !selectsVersion(history, key, other, ownElement)) continue;
         add(READ, other, NOTHING, MISSED);
-        lengths.buffer[at]!++;
+        lengths.buffer[predicateMop]!++;
       }
     }
     mopCount[txn] = kinds.length - mopStart[txn]!;
@@ -115,8 +119,8 @@ function findCandidates(history: TxnHistory): ReadonlyMap<number, readonly numbe
 }
 
 /**
- * Finds rows that a read returned twice or although they do not match, and missed rows that matched
- * all the time.
+ * Finds wrong rows: a row that a predicate returned twice, a returned row that does not match, and
+ * a missed row that matched all the time.
  */
 export function checkRows(history: TxnHistory, findings: InferredAnomalies): void {
   const { txns, txnType, mopStart, mopCount, mopKey, mopTarget, mopLength, predicates } = history;
@@ -124,14 +128,21 @@ export function checkRows(history: TxnHistory, findings: InferredAnomalies): voi
 
   for (let txn = 0; txn < txns; txn++) {
     if (txnType[txn] !== OK) continue;
-    for (let step = mopStart[txn]!; step < mopStart[txn]! + mopCount[txn]!; step++) {
-      if (!predicates.has(mopKey[step]!)) continue;
+    for (
+      let predicateStep = mopStart[txn]!;
+      predicateStep < mopStart[txn]! + mopCount[txn]!;
+      predicateStep++
+    ) {
+      if (!predicates.has(mopKey[predicateStep]!)) continue;
       const seen = new Set<number>();
-      for (let mop = step + 1; mop <= step + mopLength[step]!; mop++) {
+      for (let mop = predicateStep + 1; mop <= predicateStep + mopLength[predicateStep]!; mop++) {
         const key = mopKey[mop]!;
         const element = mopTarget[mop]!;
         const isMissed = mopLength[mop] === MISSED;
-        if (seen.has(key) || selectsVersion(history, mopKey[step]!, key, element) === isMissed) {
+        const isWrong =
+          seen.has(key) ||
+          selectsVersion(history, mopKey[predicateStep]!, key, element) === isMissed;
+        if (isWrong) {
           findings.add("wrong-row", { kind: "odd-element", txn, mop, element });
         }
         seen.add(key);

@@ -29,15 +29,15 @@ export const checkRegisterReads = (
     const element = mopTarget[mop]!;
     if (txnType[txn] !== OK || element === NOTHING) continue;
 
-    const aborted = failed[element]!;
-    const over = overwriter[element]!;
-    if (aborted >= 0) {
-      findings.add("G1a", { kind: "bad-read", txn, mop, writer: aborted, element });
+    const abortedWriter = failed[element]!;
+    const overwritingTxn = overwriter[element]!;
+    if (abortedWriter >= 0) {
+      findings.add("G1a", { kind: "bad-read", txn, mop, writer: abortedWriter, element });
     } else if (writer[element]! < 0) {
       findings.add("garbage-read", { kind: "odd-element", txn, mop, element });
     }
-    if (over !== txn && over >= 0) {
-      findings.add("G1b", { kind: "bad-read", txn, mop, writer: over, element });
+    if (overwritingTxn !== txn && overwritingTxn >= 0) {
+      findings.add("G1b", { kind: "bad-read", txn, mop, writer: overwritingTxn, element });
     }
     if (writer[element] === txn) ofOwnWrites.push(mop);
   }
@@ -47,8 +47,8 @@ export const checkRegisterReads = (
 };
 
 /**
- * Reads of another value than the transaction last read or wrote. At most one finding per
- * transaction.
+ * Finds reads that differ from what their transaction last read from the key or wrote to it. Adds
+ * at most one finding per transaction.
  */
 const checkInternal = (
   { txnType, mopKind, mopTarget, mopLength }: TxnHistory,
@@ -56,22 +56,22 @@ const checkInternal = (
   findings: InferredAnomalies,
 ): void => {
   const { revisits, txnOf, before } = mops;
-  let reported = -1;
+  let reportedTxn = -1;
   for (let i = 0; i < revisits.length; i++) {
     const mop = revisits[i]!;
     const txn = txnOf[mop]!;
-    const known = mopTarget[before[mop]!]!;
-    if (txnType[txn] !== OK || txn === reported) continue;
-    if (mopKind[mop] !== READ || known === mopTarget[mop]) continue;
+    const previousElement = mopTarget[before[mop]!]!;
+    if (txnType[txn] !== OK || txn === reportedTxn) continue;
+    if (mopKind[mop] !== READ || previousElement === mopTarget[mop]) continue;
     // The version of a missed row is only a guess.
     if (mopLength[mop] === MISSED || mopLength[before[mop]!] === MISSED) continue;
 
-    reported = txn;
+    reportedTxn = txn;
     findings.add("internal", {
       kind: "internal",
       txn,
       mop,
-      expected: known === NOTHING ? [] : [known],
+      expected: previousElement === NOTHING ? [] : [previousElement],
       prefix: false,
     });
   }
@@ -85,14 +85,14 @@ const checkFuture = (
   findings: InferredAnomalies,
 ): void => {
   const { mopStart, mopCount, mopKind, mopTarget } = history;
-  let reported = -1;
+  let reportedTxn = -1;
   for (const mop of reads) {
     const txn = mops.txnOf[mop]!;
     const element = mopTarget[mop]!;
     const end = mopStart[txn]! + mopCount[txn]!;
-    for (let later = mop + 1; txn !== reported && later < end; later++) {
+    for (let later = mop + 1; txn !== reportedTxn && later < end; later++) {
       if (mopKind[later] !== WRITE || mopTarget[later] !== element) continue;
-      reported = txn;
+      reportedTxn = txn;
       findings.add("future-read", { kind: "odd-element", txn, mop, element });
     }
   }

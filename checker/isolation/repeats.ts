@@ -2,8 +2,9 @@
  * Prepares a history in which a value is written to a key more than once, or a register is deleted
  * (a write of null).
  *
- * Each such write gets an element of its own, as if all values were distinct. A read that several
- * writes can explain gets the likeliest one, and `choices.ts` searches the others.
+ * In the input, all writes of one value to one key share an element, their *original*. Each further
+ * write gets an element of its own here, as if all values were distinct. A read that several writes
+ * can explain is assigned the likeliest write, and `choices.ts` searches the other writes.
  */
 
 import { addTo, countBelow, countWhile } from "../base/lists.js";
@@ -50,7 +51,8 @@ export function separateWrites(history: TxnHistory): Separated {
   /** The writes of each original. */
   const writes = new Map<number, Write[]>();
 
-  // Transactions that did not fail come first, so that the elements of lists stay theirs.
+  // The first write of an original keeps it. Transactions that did not fail come first, so that the
+  // elements in lists refer to their writes.
   const all = Array.from({ length: txns }, (_, txn) => txn);
   const notFailed = all.filter((txn) => txnType[txn] !== FAIL);
   const failed = all.filter((txn) => txnType[txn] === FAIL);
@@ -102,11 +104,14 @@ function assignReads(
 ): Separated["sources"] {
   const { txns, txnType, txnBegun, txnCompleted, mopStart, mopCount, mopKind, mopKey, elementKey } =
     history;
+
+  // For each key that was deleted, the original of its writes of null.
   const deletes = new Map<number, number>();
   for (const element of writes.keys()) {
     if (history.elementValue(element) === null) deletes.set(elementKey[element]!, element);
   }
 
+  // When a transaction probably took effect. The initial state counts as transaction -1.
   const timeOf = (txn: number): number => {
     if (txn < 0) return -1;
     return txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!;
@@ -136,10 +141,12 @@ function assignReads(
     known.get(original) ?? collect(original, [original], isInitial(original));
   /** A row that a predicate did not return had any version that does not match. */
   const findUnselected = (predicate: number, key: number) => {
-    const isOther = (element: number): boolean => !selectsVersion(history, predicate, key, element);
+    const isUnselected = (element: number): boolean =>
+      !selectsVersion(history, predicate, key, element);
     const name = `${predicate} ${key}`;
     return (
-      known.get(name) ?? collect(name, (byKey.get(key) ?? []).filter(isOther), isOther(NOTHING))
+      known.get(name) ??
+      collect(name, (byKey.get(key) ?? []).filter(isUnselected), isUnselected(NOTHING))
     );
   };
 
@@ -154,13 +161,14 @@ function assignReads(
       if (mopKind[mop] !== READ) ownWrites.set(key, mop);
       if (history.predicates.has(key)) predicate = key;
       const isMissed = history.mopLength[mop] === MISSED;
+      // A read of nothing may have seen a deletion. If the key has none, the read stays as it is.
       const original =
         history.mopTarget[mop] === NOTHING && !isMissed ? deletes.get(key) : history.mopTarget[mop];
       if (mopKind[mop] !== READ || original === undefined) continue;
 
-      const own = ownWrites.get(key);
-      if (own !== undefined && history.mopTarget[own] === original) {
-        mopTarget[mop] = mopTarget[own]!;
+      const ownMop = ownWrites.get(key);
+      if (ownMop !== undefined && history.mopTarget[ownMop] === original) {
+        mopTarget[mop] = mopTarget[ownMop]!;
         continue;
       }
 
@@ -170,22 +178,24 @@ function assignReads(
 
       // The likeliest write is near the reader's completion, is allowed by real time, and has a
       // known outcome if possible.
-      const at = countWhile(visible.length, (i) => timeOf(visible[i]!.txn) < timeOf(txn));
+      const writesBefore = countWhile(visible.length, (i) => timeOf(visible[i]!.txn) < timeOf(txn));
       const near = [
-        ...visible.slice(Math.max(0, at - NEAR), at).reverse(),
-        ...visible.slice(at, at + NEAR),
+        ...visible.slice(Math.max(0, writesBefore - NEAR), writesBefore).reverse(),
+        ...visible.slice(writesBefore, writesBefore + NEAR),
       ].filter((write) => write.txn !== txn);
       const overwritten = findLastOverwrite(key, txnBegun[txn]!);
-      const possible = near.filter(
-        (write) =>
-          (txnBegun[write.txn] ?? -1) < timeOf(txn) &&
-          (txnType[write.txn] === INFO || timeOf(write.txn) >= overwritten),
-      );
+      const possible = near.filter((write) => {
+        const beganInTime = (txnBegun[write.txn] ?? -1) < timeOf(txn);
+        const mayBeCurrent = txnType[write.txn] === INFO || timeOf(write.txn) >= overwritten;
+        return beganInTime && mayBeCurrent;
+      });
       const likeliest =
         possible.find((write) => txnType[write.txn] !== INFO) ?? possible[0] ?? near[0];
       // Without a visible write it is an aborted, intermediate, future or garbage read.
       mopTarget[mop] = likeliest?.element ?? original;
 
+      // A read is ambiguous if at least two writes of other transactions can explain it. At most
+      // one of the visible writes is the reader's own.
       const isAmbiguous =
         visible.length > 2 || (visible.length === 2 && visible.every((write) => write.txn !== txn));
       if (isAmbiguous) sources.set(mop, elements);
@@ -195,8 +205,9 @@ function assignReads(
 }
 
 /**
- * Returns a function for the latest invocation of a write of a key that completed before an event;
- * -1 if there is none.
+ * Returns a function that looks at the writes of a key that completed before an event, and returns
+ * the latest of their invocations, or -1 if there is no such write. Any write that completed before
+ * that invocation was overwritten by the time of the event.
  */
 function indexOverwrites(history: TxnHistory): (key: number, event: number) => number {
   const { txnType, txnBegun, txnCompleted, mopStart, mopCount, mopKind, mopKey } = history;

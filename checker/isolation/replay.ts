@@ -19,12 +19,14 @@ export const replay = (committed: Committed, level: Level, events: Int32Array): 
   const { txns, keys, cumulative, versionKey, versionWriter, versionStart, ordered } = committed;
   const { readStart, readKey, readVersion, writeStart, writeVersion } = committed;
   const current = new Int32Array(keys).fill(INITIAL_VERSION);
+  // The index in `events` at which each transaction began and committed, or -1 if it has not yet.
   const began = new Int32Array(txns).fill(-1);
   const commits = new Int32Array(txns).fill(-1);
 
   for (let time = 0; time < events.length; time++) {
     const txn = events[time]! >> 1;
-    if ((events[time]! & 1) === 0) {
+    const isBegin = (events[time]! & 1) === 0;
+    if (isBegin) {
       began[txn] = time;
       for (let read = readStart[txn]!; read < readStart[txn + 1]!; read++) {
         if (current[readKey[read]!] !== readVersion[read]) return false;
@@ -33,11 +35,18 @@ export const replay = (committed: Committed, level: Level, events: Int32Array): 
     }
 
     commits[txn] = time;
-    if (began[txn]! < 0 || (rule === "serializable" && began[txn] !== time - 1)) return false;
+
+    // In a serial order, nothing comes between the begin and the commit of a transaction.
+    if (began[txn]! < 0) return false;
+    if (rule === "serializable" && began[txn] !== time - 1) return false;
+
     for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
       const version = writeVersion[i]!;
       const key = versionKey[version]!;
       const before = current[key]!;
+
+      // With snapshot isolation, nobody else may have committed the key since this transaction
+      // began.
       if (rule === "snapshot" && before >= 0 && commits[versionWriter[before]!]! > began[txn]!) {
         return false;
       }
@@ -49,14 +58,14 @@ export const replay = (committed: Committed, level: Level, events: Int32Array): 
       current[key] = version;
     }
   }
-  return !commits.includes(-1) && respects(committed, level, began, commits);
+  return !commits.includes(-1) && respectsGivenOrder(committed, level, began, commits);
 };
 
 /**
- * Whether everything that the level's given order puts before a transaction had committed when it
- * began.
+ * Whether each transaction began only after the commits of all transactions that precede it in the
+ * level's given order.
  */
-const respects = (
+const respectsGivenOrder = (
   { txns, process, begun, ended }: Committed,
   { order }: Level,
   began: Int32Array,
@@ -70,18 +79,20 @@ const respects = (
       if (ended[txn] !== OPEN_END) latest.set(process[txn]!, txn);
     }
   } else if (order === "realtime") {
-    const at = new Int32Array(2 * txns);
+    const eventAt = new Int32Array(2 * txns);
     for (let txn = 0; txn < txns; txn++) {
-      at[began[txn]!] = 2 * txn;
-      at[commits[txn]!] = 2 * txn + 1;
+      eventAt[began[txn]!] = 2 * txn;
+      eventAt[commits[txn]!] = 2 * txn + 1;
     }
 
-    // Going backwards, `first` is the earliest completion among the transactions that commit later.
-    let first = OPEN_END;
-    for (let time = at.length - 1; time >= 0; time--) {
-      const txn = at[time]! >> 1;
-      if ((at[time]! & 1) === 1) first = Math.min(first, ended[txn]!);
-      else if (first < begun[txn]!) return false;
+    // Go backwards, and keep the earliest completion among the transactions that commit later. None
+    // of those may have completed before the transaction that begins here was invoked.
+    let earliestEnd = OPEN_END;
+    for (let time = eventAt.length - 1; time >= 0; time--) {
+      const txn = eventAt[time]! >> 1;
+      const isCommit = (eventAt[time]! & 1) === 1;
+      if (isCommit) earliestEnd = Math.min(earliestEnd, ended[txn]!);
+      else if (earliestEnd < begun[txn]!) return false;
     }
   }
   return true;

@@ -1,4 +1,7 @@
-/** Collects which versions must be earlier than others, according to the reads. */
+/**
+ * Collects the order of commits that the reads require. If a transaction had to see one version of
+ * a key but read another, the writer of the first version must commit before that of the second.
+ */
 
 import { EdgeList } from "../graph/digraph.js";
 import { Ints } from "../history/growable.js";
@@ -8,8 +11,8 @@ export class Requirements {
   /** From transactions to those that must commit later. */
   readonly edges: EdgeList;
   /**
-   * For each of the first edges, the transaction that had to see the earlier version and read the
-   * later one.
+   * For each edge that `require` added, the transaction that had to see the earlier version and
+   * read the later one. These edges are the first in `edges`.
    */
   readonly #readers: Ints;
   /** Transactions that no commit order explains. */
@@ -37,12 +40,11 @@ export class Requirements {
   ): void {
     const { cumulative, readVersion, readWriter } = this.#committed;
     const later = readWriter[read]!;
-    if (earlier === later || earlier === reader || (cumulative && seen <= readVersion[read]!)) {
-      return;
-    }
+    const isContainedInList = cumulative && seen <= readVersion[read]!;
+    if (earlier === later || earlier === reader || isContainedInList) return;
 
-    // No version precedes the initial one. For lists, a read of a version also shows the previous
-    // ones.
+    // No order can help if the read returned the initial version, which nothing precedes. Nor can
+    // it for a list, which would contain `seen` if that version were earlier.
     if (later < 0 || cumulative) {
       this.contradiction ??= [earlier, reader, ...this.between(earlier, reader)];
       return;
@@ -54,12 +56,12 @@ export class Requirements {
   /** The readers from which the requirements between these transactions follow. */
   reasonsAmong(txns: readonly number[]): readonly number[] {
     const inside = new Set(txns);
-    const known = new Set<number>();
+    const explainedEdges = new Set<number>();
     return Array.from(this.#readers.view()).flatMap((reader, i) => {
       const [earlier, later] = this.edges.at(i);
-      const name = earlier * this.#committed.txns + later;
-      if (!inside.has(earlier) || !inside.has(later) || known.has(name)) return [];
-      known.add(name);
+      const edgeId = earlier * this.#committed.txns + later;
+      if (!inside.has(earlier) || !inside.has(later) || explainedEdges.has(edgeId)) return [];
+      explainedEdges.add(edgeId);
       return [reader, ...this.between(earlier, reader)];
     });
   }

@@ -1,10 +1,11 @@
 /**
- * Lists in which an element is appended again after a timeout. Each of its appends may have taken
- * effect, and a read does not show which one it contains.
+ * Checks histories of lists in which an element is appended again after a timeout. Each of these
+ * appends may have taken effect, and a read does not show which of them it contains.
  *
- * Given the order of these appends, the first occurrence in a list is that of the first one, and so
- * on, and the history is one with distinct elements. A claim holds if it does for some orders. Only
- * those are varied that a violation depends on.
+ * Once an order of an element's appends is assumed, its first occurrence in a list belongs to the
+ * first append, its second to the second, and so on. The history then has distinct elements and can
+ * be checked as usual. A claim holds if it holds for some choice of these orders. The search varies
+ * only the orders that a violation depends on.
  */
 
 import { addTo, countEach } from "../base/lists.js";
@@ -42,8 +43,8 @@ const CHECK_STEPS = 1e5;
 const ITEM_STEPS = 200;
 
 /**
- * `check` decides a history without retries. The levels that are not claimed stay undecided unless
- * they hold.
+ * Decides a history with retries. `check` decides a history without retries. A level that is not
+ * claimed stays undecided unless it holds, because another order of the appends might satisfy it.
  */
 export function checkRetries(
   history: TxnHistory,
@@ -57,38 +58,40 @@ export function checkRetries(
   },
 ): Verdict<IsolationDetails> {
   const orders = guessOrders(history, retries);
-  let left = stepsMax;
+  let stepsLeft = stepsMax;
 
   /**
-   * Varies the orders that are not fixed. The `reasons` of the result are the fixed orders that a
-   * violation depends on.
+   * Varies the orders of the elements that are not in `fixed`. The `reasons` of the result are the
+   * fixed elements on whose orders the violation depends.
    */
   const search = (
     fixed: ReadonlySet<number>,
   ): { verdict: Verdict<IsolationDetails>; reasons: readonly number[] } => {
-    left -= CHECK_STEPS + ITEM_STEPS * history.mopKind.length;
+    stepsLeft -= CHECK_STEPS + ITEM_STEPS * history.mopKind.length;
     const verdict = check(withDistinctElements(history, orders));
     if (verdict.status !== "invalid") return { verdict, reasons: [] };
 
-    // Vary an element of the anomaly that involves the fewest repeated ones.
+    // Vary an element of the anomaly that involves the fewest repeated elements. An anomaly whose
+    // transactions are not all shown may involve any of them.
     const [involved = []] = verdict.details.anomalies
       .map(({ transactions, omitted }) => {
         const events = new Set(transactions.map(({ invoked, completed }) => completed ?? invoked));
+        const isShown = ({ txn }: Append): boolean => events.has(eventOf(history, txn));
         return [...retries.keys()].filter(
-          (one) =>
-            omitted > 0 || retries.get(one)!.some(({ txn }) => events.has(eventOf(history, txn))),
+          (item) => omitted > 0 || retries.get(item)!.some(isShown),
         );
       })
       .sort((a, b) => a.length - b.length);
-    const element = involved.find((one) => !fixed.has(one));
+    const element = involved.find((item) => !fixed.has(item));
     if (element === undefined) return { verdict, reasons: involved };
 
     const first = orders.get(element)!;
     const reasons = new Set<number>();
     for (const order of permute(first)) {
-      if (left < 0) return { verdict: { ...verdict, status: "unknown" }, reasons: [] };
+      if (stepsLeft < 0) return { verdict: { ...verdict, status: "unknown" }, reasons: [] };
       orders.set(element, order);
       const found = search(new Set(fixed).add(element));
+      // If the result does not depend on this element, its other orders cannot change the result.
       if (!found.reasons.includes(element)) return found;
       for (const reason of found.reasons) if (reason !== element) reasons.add(reason);
     }
@@ -106,6 +109,7 @@ export function checkRetries(
   if (verdict.status === "invalid") return { ...verdict, details: { ...details, broken } };
   if (broken.length === 0) return { ...verdict, details };
 
+  // The last check found a violation, but the budget ended before all orders were tried.
   const because = `the order of appends that were repeated after a timeout could not be decided within ${stepsMax} steps`;
   return {
     ...verdict,
@@ -116,8 +120,9 @@ export function checkRetries(
 }
 
 /**
- * If no list has an element as often as it was appended, the attempts without an answer probably
- * had no effect.
+ * The orders to try first. Appends are in the order of their invocations. But if no list has an
+ * element as often as it was appended, the attempts without an answer probably had no effect, so
+ * they come last.
  */
 function guessOrders(
   { lists, txnType }: TxnHistory,
@@ -125,16 +130,16 @@ function guessOrders(
 ): Map<number, readonly Append[]> {
   const complete = new Set<number>();
   for (const list of lists) {
-    for (const [element, count] of countEach(list.filter((one) => retries.has(one)))) {
+    for (const [element, count] of countEach(list.filter((item) => retries.has(item)))) {
       if (count >= retries.get(element)!.length) complete.add(element);
     }
   }
 
   const rank = ({ txn }: Append): number => Number(txnType[txn] !== OK);
   return new Map(
-    [...retries].map(([one, all]) => [
-      one,
-      complete.has(one) ? all : all.toSorted((a, b) => rank(a) - rank(b)),
+    [...retries].map(([item, all]) => [
+      item,
+      complete.has(item) ? all : all.toSorted((a, b) => rank(a) - rank(b)),
     ]),
   );
 }
@@ -159,6 +164,8 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
     }
   }
 
+  // The nth occurrence of an element becomes the element of its nth append. Occurrences beyond the
+  // last append repeat that append's element.
   const rename = (list: readonly number[]): number[] => {
     const seen = new Map<number, number>();
     return list.map((element) => {
@@ -175,18 +182,22 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
   // A list ends with the reader's own appends, even if it lacks an earlier attempt of them.
   for (const txn of new Set([...orders.values()].flat().map((append) => append.txn))) {
     if (txnType[txn] !== OK) continue;
-    const own = new Map<number, number[]>();
+    const ownAppends = new Map<number, number[]>();
     for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
-      if (mopKind[mop] !== READ) addTo(own, mopKey[mop]!, mop);
-      const appends = own.get(mopKey[mop]!);
+      if (mopKind[mop] !== READ) addTo(ownAppends, mopKey[mop]!, mop);
+      const appends = ownAppends.get(mopKey[mop]!);
       if (mopKind[mop] !== READ || appends === undefined || mopLength[mop]! < appends.length) {
         continue;
       }
 
       const read = history.lists[mopTarget[mop]!]!;
-      const others = mopLength[mop]! - appends.length;
-      if (appends.some((append, i) => read[others + i] !== history.mopTarget[append])) continue;
-      lists.push([...rename(read.slice(0, others)), ...appends.map((one) => mopTarget[one]!)]);
+      const foreignLength = mopLength[mop]! - appends.length;
+      if (appends.some((append, i) => read[foreignLength + i] !== history.mopTarget[append]))
+        continue;
+      lists.push([
+        ...rename(read.slice(0, foreignLength)),
+        ...appends.map((item) => mopTarget[item]!),
+      ]);
       mopTarget[mop] = lists.length - 1;
       listKey.push(mopKey[mop]!);
     }

@@ -1,7 +1,10 @@
 /**
  * Strict serializability of register transactions is linearizability of all registers together.
- * This file puts the question to the search of `../linearizability/backtracking.ts`, which runs one
- * transaction after the other, and so need not choose a writer for each read.
+ * This file puts the question to the search of `../linearizability/backtracking.ts`. That search
+ * runs one transaction after the other, and so need not choose a writer for each read.
+ *
+ * A state of the search is a vector with the *value* of each register. A value is a number that
+ * stands for all versions that explain the same reads (see `numberValues`).
  */
 
 import { countWhile } from "../base/lists.js";
@@ -108,17 +111,21 @@ function keepsReadsPossible(
   isPlaced: Uint8Array,
   now: number,
 ): boolean {
-  const isLater = (txn: Transaction): boolean => txn !== write.txn && isPlaced[txn.position] === 0;
+  const isUnplaced = (txn: Transaction): boolean =>
+    txn !== write.txn && isPlaced[txn.position] === 0;
 
+  // By the time `overwrittenAt`, another unplaced writer will have replaced the value of `write`.
   let next = countWhile(writers.length, (i) => writers[i]!.end < now);
-  while (next < writers.length && !isLater(writers[next]!)) next++;
+  while (next < writers.length && !isUnplaced(writers[next]!)) next++;
   const overwrittenAt = writers[next]?.end ?? Infinity;
 
+  // An unplaced read whose sources are all placed can only get its value from `write`. So `write`
+  // must have a value that explains the read, and must last until the read begins.
   const horizon = write.txn.end === Infinity ? now : write.txn.end;
   const firstOpen = countWhile(reads.length, (i) => reads[i]!.latestEnd < now);
   for (let i = firstOpen; i < reads.length && reads[i]!.overwrittenBefore <= horizon; i++) {
     const { txn, values, sources } = reads[i]!;
-    if (!isLater(txn) || sources.some(isLater)) continue;
+    if (!isUnplaced(txn) || sources.some(isUnplaced)) continue;
     if (overwrittenAt < txn.start || !values.has(write.value)) return false;
   }
   return true;
@@ -140,6 +147,8 @@ function collectAccesses(committed: Committed, byStart: Int32Array) {
     overwrittenBefore: -1,
   }));
 
+  // Records the write as a source of the read, if its value explains the read. Every write is
+  // offered to the reads that are open when it begins, and to later ones until it is overwritten.
   const offer = (write: Write, read: Read): void => {
     if (write.txn === read.txn || !read.values.has(write.value)) return;
     read.sources.push(write.txn);
@@ -147,8 +156,8 @@ function collectAccesses(committed: Committed, byStart: Int32Array) {
   };
 
   const begin = (txn: Transaction): void => {
-    const number = byStart[txn.position]!;
-    for (let i = readStart[number]!; i < readStart[number + 1]!; i++) {
+    const txnIndex = byStart[txn.position]!;
+    for (let i = readStart[txnIndex]!; i < readStart[txnIndex + 1]!; i++) {
       const key = readKey[i]!;
       const { reads, openReads, visibleWrites, overwrittenBefore } = registers[key]!;
       const latestEnd = Math.max(txn.end, reads.at(-1)?.latestEnd ?? -1);
@@ -166,7 +175,7 @@ function collectAccesses(committed: Committed, byStart: Int32Array) {
       for (const write of visibleWrites) offer(write, read);
     }
 
-    for (let i = writeStart[number]!; i < writeStart[number + 1]!; i++) {
+    for (let i = writeStart[txnIndex]!; i < writeStart[txnIndex + 1]!; i++) {
       const key = writeKey[i]!;
       const write = { txn, key, value: valueOfVersion[writeVersion[i]!]!, isReadable: false };
       txn.writes.push(write);
@@ -203,7 +212,8 @@ function numberValues({ alternatives, readVersion, versionKey }: Committed) {
     (version, read) => alternatives?.get(read) ?? [version],
   );
 
-  // Each list separates its versions from the others that had the same number so far.
+  // Refine a partition of the versions: the list of each read moves its versions to new numbers,
+  // which separates them from the other versions that had the same number so far.
   const valueOfVersion = new Int32Array(versionKey.length).fill(UNREAD_VALUE);
   let lastValue = UNREAD_VALUE;
   for (const versions of new Set(versionsOfRead)) {

@@ -27,6 +27,8 @@ export const checkDirtyUpdates = (
   versions.order.forEach((order, key) => {
     if (!order.some((element) => writers.failed[element]! >= 0)) return;
 
+    // While `aborted` is set, `txns` and `elements` hold the writes since the first aborted one
+    // that no committed write has followed yet.
     let aborted = false;
     let txns: number[] = [];
     let elements: number[] = [];
@@ -76,12 +78,13 @@ export const checkLostUpdates = (
 ): void => {
   const { txnType, mopKind, mopKey, elements } = history;
   const { revisits, txnOf, before } = mops;
-  const list = history.workload === "list-append";
+  const isList = history.workload === "list-append";
   const branches = new Int32Array(history.keys);
   for (const key of history.listKey) branches[key] = branches[key]! + 1;
 
-  // The first transaction that updated each version. Groups are created only if there is a second
-  // one.
+  // Each version has a slot: its element or, for the initial state, a slot after all elements.
+  // `first` has the first transaction that updated the version in each slot. A group of updaters
+  // is usually created only when a second transaction updates the version.
   const first = new Int32Array(elements + history.keys).fill(-1);
   const groups = new Map<number | string, { key: number; version: number; txns: number[] }>();
 
@@ -96,18 +99,18 @@ export const checkLostUpdates = (
     if (mopKind[read] !== READ || ambiguous?.has(read) === true) continue;
 
     const key = mopKey[mop]!;
-    const version = list ? lastRead(history, read) : (history.mopTarget[read] ?? NOTHING);
+    const version = isList ? lastRead(history, read) : (history.mopTarget[read] ?? NOTHING);
     const slot = version === INITIAL ? elements + key : version;
 
     // If reads of a key contradict each other, versions with the same last element may still
     // differ.
-    const several = list && branches[key]! > 1;
-    const name = several ? `${slot} ${JSON.stringify(listRead(history, read))}` : slot;
-    const group = groups.get(name);
+    const hasBranches = isList && branches[key]! > 1;
+    const groupId = hasBranches ? `${slot} ${JSON.stringify(listRead(history, read))}` : slot;
+    const group = groups.get(groupId);
     if (group !== undefined) group.txns.push(txn);
-    else if (several) groups.set(name, { key, version, txns: [txn] });
+    else if (hasBranches) groups.set(groupId, { key, version, txns: [txn] });
     else if (first[slot]! < 0) first[slot] = txn;
-    else groups.set(name, { key, version, txns: [first[slot]!, txn] });
+    else groups.set(groupId, { key, version, txns: [first[slot]!, txn] });
   }
 
   for (const group of groups.values()) {

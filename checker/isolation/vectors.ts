@@ -2,7 +2,9 @@
  * Numbers vectors of integers, so that equal vectors have equal numbers. Vector 0 has only zeros.
  *
  * A vector is a binary tree in which each pair of children is stored once. A changed copy therefore
- * takes logarithmic time and memory, which matters with thousands of keys.
+ * takes logarithmic time and memory, which matters with thousands of keys. The bits of an index,
+ * from the highest down, choose the path to its entry. The number of a vector is that of its root,
+ * and the children of the lowest nodes are the entries themselves.
  */
 
 import { Ints } from "../history/growable.js";
@@ -18,6 +20,8 @@ export class Vectors {
 
   constructor(length: number) {
     this.#topBit = 31 - Math.clz32(Math.max(1, length - 1));
+
+    // Node 0 is both of its own children, so it stands for zeros at every depth.
     this.#children.push(0);
     this.#children.push(0);
   }
@@ -44,9 +48,11 @@ export class Vectors {
       : this.#join(left, this.with(right, index, value, bit - 1));
   }
 
+  /** The node with these two children. It is created if it does not exist yet. */
   #join(left: number, right: number): number {
     const children = this.#children;
     if (left === 0 && right === 0) return 0;
+    // Each node takes two entries of `children`, so this keeps the table about half empty.
     if (children.length > this.#table.length) this.#growTable();
 
     const place = this.#findPlace(left, right);
@@ -58,6 +64,7 @@ export class Vectors {
     return this.#table[place]!;
   }
 
+  /** The place in the table of the node with these children, or the free place where it belongs. */
   #findPlace(left: number, right: number): number {
     const children = this.#children.buffer;
     const mask = this.#table.length - 1;

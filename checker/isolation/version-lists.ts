@@ -31,6 +31,10 @@ export interface VersionLists {
 
 const NO_ELEMENTS: readonly number[] = [];
 
+/** In the result of `findOnlyAppends`: the key has no append, or more than one. */
+const NO_APPEND = -1;
+const SEVERAL_APPENDS = -2;
+
 /** Of several equally long reads that contradict each other, the first counts. */
 export const versionLists = (history: TxnHistory, writers: Writers): VersionLists => {
   const { keys, lists, listKey } = history;
@@ -41,10 +45,11 @@ export const versionLists = (history: TxnHistory, writers: Writers): VersionList
   for (let list = 0; list < lists.length; list++) {
     const key = listKey[list]!;
     const best = longest[key]!;
-    const more = observed[list]! - (best < 0 ? 0 : observed[best]!);
-    if (more > 0) longest[key] = list;
+    const bestLength = best < 0 ? 0 : observed[best]!;
+    if (observed[list]! > bestLength) longest[key] = list;
   }
 
+  // If no read shows an element of a key, its order is still known if it has only one append.
   const position = new Int32Array(history.elements).fill(-1);
   const order: (readonly number[])[] = [];
   for (let key = 0; key < keys; key++) {
@@ -86,25 +91,28 @@ const findLongestReads = (
 };
 
 /**
- * For each key, the element of its only append that did not fail; -1 if there is none, -2 if there
- * are several.
+ * For each key, the element of its only append that did not fail, or else `NO_APPEND` or
+ * `SEVERAL_APPENDS`.
  */
 const findOnlyAppends = (
   { txnType, mopTarget, mopKey, keys }: TxnHistory,
   { mops }: Writers,
 ): Int32Array => {
   const { writes, txnOf } = mops;
-  const only = new Int32Array(keys).fill(-1);
+  const only = new Int32Array(keys).fill(NO_APPEND);
   for (let i = 0; i < writes.length; i++) {
     const mop = writes[i]!;
-    if (txnType[txnOf[mop]!] !== FAIL) {
-      only[mopKey[mop]!] = only[mopKey[mop]!] === -1 ? mopTarget[mop]! : -2;
-    }
+    if (txnType[txnOf[mop]!] === FAIL) continue;
+    const key = mopKey[mop]!;
+    only[key] = only[key] === NO_APPEND ? mopTarget[mop]! : SEVERAL_APPENDS;
   }
   return only;
 };
 
-/** Stores the positions of the first `count` elements, each at its first occurrence. */
+/**
+ * Returns the first `count` elements of a list without repetitions, and stores the index of each
+ * returned element in `position`. The list is copied only if the result differs from it.
+ */
 const distinct = (
   list: readonly number[],
   count: number,

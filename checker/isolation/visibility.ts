@@ -2,13 +2,13 @@
  * Decides the levels that only define which effects a transaction must see: read uncommitted and
  * committed, monotonic atomic view, read atomic, causal. Complete, in nearly linear time.
  *
- * A history has such a level exactly if its commits can be ordered such that, whenever a
- * transaction must see one version of a key and read another one, it read the later one (Biswas and
- * Enea, "On the complexity of checking transactional consistency", OOPSLA 2019). What a transaction
- * must see does not depend on that order. So each such read orders two writers, and the level is
- * violated exactly if there is a cycle. The selection of pairs that must be compared follows
- * Møldrup and Pavlogiannis, "AWDIT" (PLDI 2025). The versions of lists are already ordered, so
- * there each read is either correct or not.
+ * A history has such a level exactly if its commits can be ordered as follows: whenever a
+ * transaction must see one version of a key but read another, the version that it read is the later
+ * one (Biswas and Enea, "On the complexity of checking transactional consistency", OOPSLA 2019).
+ * What a transaction must see does not depend on that order. So each such read orders two writers,
+ * and the level is violated exactly if there is a cycle. The selection of pairs that must be
+ * compared follows Møldrup and Pavlogiannis, "AWDIT" (PLDI 2025). The versions of lists are already
+ * ordered, so there each read is either correct or not.
  */
 
 import { type EdgeList, topological } from "../graph/digraph.js";
@@ -49,7 +49,8 @@ export const findVisibilityOrder = (
   const { edges } = found;
   const nodes = txns + linksOf(committed, order);
   addKnownOrder(committed, order, edges);
-  // Writers precede their readers. The reads are such a graph already, backwards.
+  // Writers precede their readers. The columns of the reads already form a graph of these edges in
+  // reverse, so the other edges are reversed too, and so is the resulting order.
   const reads =
     rule === "uncommitted" ? undefined : { nodes: txns, start: readStart, to: readWriter };
   const sequence = topological(edges.backwards(nodes), reads)?.reverse();
@@ -68,13 +69,16 @@ export const findVisibilityOrder = (
       }
     }
   }
-  const inside = shortCycle(edges.forwards(nodes)).filter((node) => node < txns);
-  return { kind: "contradiction", txns: [...new Set([...inside, ...found.reasonsAmong(inside)])] };
+  const cycleTxns = shortCycle(edges.forwards(nodes)).filter((node) => node < txns);
+  return {
+    kind: "contradiction",
+    txns: [...new Set([...cycleTxns, ...found.reasonsAmong(cycleTxns)])],
+  };
 };
 
 /**
- * A transaction that saw one effect of another one sees all of them: in its later reads, or in all
- * if `isAtomic`. This function handles lists.
+ * For lists: a transaction that saw one effect of another transaction must see all its effects.
+ * This applies to its later reads or, if `isAtomic` is set, to all its reads.
  */
 const requireWholeAppends = (
   committed: Committed,
@@ -99,7 +103,14 @@ const requireWholeAppends = (
   }
 };
 
-/** Does the work of `requireWholeAppends` for registers. */
+/** A lookup of one write by binary search counts as much as visiting this many writes. */
+const LOOKUP_COST = 4;
+
+/**
+ * Does the work of `requireWholeAppends` for registers. The reads of each transaction are visited
+ * from the last to the first. At its first read from a writer, every write of that writer is
+ * required to precede what the affected reads of the same key returned.
+ */
 const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requirements): void => {
   const {
     txns,
@@ -113,10 +124,12 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
     writeVersion,
   } = committed;
 
-  // For each key, `first` is the first read of the current transaction that must see the writer,
-  // and `second` the next one with another result.
+  // For each key, `first` is the earliest read of the current transaction that must see the writer,
+  // and `second` is the next such read with another result, or -1. An entry of `first` that lies
+  // before the transaction's reads is left over from an earlier transaction.
   const first = new Int32Array(keys).fill(-1);
   const second = new Int32Array(keys);
+  // For each writer, the current transaction's first read from it.
   const firstReadFrom = new Int32Array(txns).fill(-1);
 
   const addRead = (read: number, start: number): void => {
@@ -134,6 +147,8 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
   for (const txn of findCandidates(committed)) {
     const start = readStart[txn]!;
     const end = readStart[txn + 1]!;
+
+    // With read atomic, all reads are affected, and two reads of a key must not differ.
     for (let read = end - 1; read >= start; read--) {
       if (readWriter[read]! >= 0) firstReadFrom[readWriter[read]!] = read;
       if (!isAtomic) continue;
@@ -141,7 +156,7 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
       const other = second[readKey[read]!]!;
       if (other >= 0) {
         found.contradiction ??= [txn, readWriter[read]!, readWriter[other]!].filter(
-          (each) => each >= 0,
+          (involved) => involved >= 0,
         );
       }
     }
@@ -149,8 +164,9 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
     for (let read = end - 1, later = end; read >= start; read--) {
       const writer = readWriter[read]!;
       if (writer >= 0 && firstReadFrom[writer] === read) {
-        // Iterates over the smaller set of keys.
-        if (writeStart[writer + 1]! - writeStart[writer]! <= 4 * (end - start)) {
+        // Iterate over the writer's keys or over the reader's keys, whichever is cheaper.
+        const writeCount = writeStart[writer + 1]! - writeStart[writer]!;
+        if (writeCount <= LOOKUP_COST * (end - start)) {
           for (let write = writeStart[writer]!; write < writeStart[writer + 1]!; write++) {
             if (first[writeKey[write]!]! >= start) requireWrite(writer, write, txn);
           }
@@ -163,7 +179,8 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
       }
       if (isAtomic) continue;
 
-      // The rows of one predicate were read in an unknown order.
+      // This read is affected by the writers of all earlier reads. But the rows of one predicate
+      // were read in an unknown order, so they are added together.
       const isSameStep =
         readStep !== null && read > start && readStep[read]! >> 1 === readStep[read - 1]! >> 1;
       if (isSameStep) continue;
@@ -179,8 +196,9 @@ const requireWholeWrites = (committed: Committed, isAtomic: boolean, found: Requ
 const COMPARED_MAX = 32;
 
 /**
- * The transactions that may have seen only a part of another one, because they read its keys more
- * than once. Most do not, and counting is several times faster than finding the reads.
+ * The transactions that may have seen only a part of a writer, because they have more than one read
+ * of the writer's keys. Most transactions do not, and counting the reads is several times faster
+ * than finding them.
  */
 const findCandidates = ({
   txns,
@@ -192,34 +210,34 @@ const findCandidates = ({
   writeKey,
 }: Committed): number[] => {
   const candidates: number[] = [];
-  const readsOf = new Int32Array(keys);
+  const readsOfKey = new Int32Array(keys);
   for (let txn = 0; txn < txns; txn++) {
     const start = readStart[txn]!;
     const end = readStart[txn + 1]!;
-    for (let read = start; read < end; read++) readsOf[readKey[read]!]!++;
-    let further = 0;
+    for (let read = start; read < end; read++) readsOfKey[readKey[read]!]!++;
+    let furtherReads = 0;
     for (let read = start; read < end; read++) {
       const writer = readWriter[read]!;
       if (writer < 0) continue;
       const last = writeStart[writer + 1]!;
       let write = writeStart[writer]!;
       if (last - write > COMPARED_MAX) {
-        further++;
+        furtherReads++;
         continue;
       }
-      // The read that names this writer is counted below, but is no further one.
-      further--;
-      for (; write < last; write++) further += readsOf[writeKey[write]!]!;
+      // The loop below also counts this read itself, so subtract it.
+      furtherReads--;
+      for (; write < last; write++) furtherReads += readsOfKey[writeKey[write]!]!;
     }
-    if (further > 0) candidates.push(txn);
-    for (let read = start; read < end; read++) readsOf[readKey[read]!] = 0;
+    if (furtherReads > 0) candidates.push(txn);
+    for (let read = start; read < end; read++) readsOfKey[readKey[read]!] = 0;
   }
   return candidates;
 };
 
 /**
- * The index of a transaction's write of a key; -1 if there is none. Its keys are ascending, like
- * its versions.
+ * The index of a transaction's write of a key, or -1 if there is none. This is a binary search,
+ * because the writes of a transaction are sorted by version, and therefore by key.
  */
 const findWrite = ({ writeStart, writeKey }: Committed, writer: number, key: number): number => {
   let low = writeStart[writer]!;
@@ -246,7 +264,8 @@ const requireOwnProcess = (committed: Committed, found: Requirements): void => {
   const writeStart = pickRows(committed.writeStart, order);
   const writeEnd = pickRows(committed.writeStart.subarray(1), order);
 
-  // For each key, the latest version and the position of its writer in `order`.
+  // For each key, the latest version and the position of its writer in `order`. That writer belongs
+  // to the current process if its position is not before the first one of the process.
   const latest = new Int32Array(keys);
   const latestAt = new Int32Array(keys).fill(-1);
   let first = 0;
@@ -280,17 +299,18 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
     versionKey,
   } = committed;
 
-  // The versions of each key in order of their writers' completions, and how many writers have
-  // completed so far.
+  // The versions of each key, in the order of their writers' completions.
   const byKey = new Int32Array(versionWriter.length);
   const filled = versionStart.slice();
   for (const version of sortedBy(versionWriter.map((txn) => ended[txn]!))) {
     byKey[filled[versionKey[version]!]!++] = version;
   }
 
+  // For each key, the index in `byKey` of the first version whose writer has not completed so far.
   const completed = versionStart.slice();
+  // For each key, the highest version whose writer has completed, or -1.
   const highest = new Int32Array(committed.keys).fill(-1);
-  // For each version, up to which position the previous ones are already required to precede it.
+  // For each version, the index in `byKey` up to which versions are already required to precede it.
   const required = new Int32Array(versionWriter.length);
 
   for (const txn of sortedBy(begun)) {
@@ -310,11 +330,11 @@ const requireCompleted = (committed: Committed, found: Requirements): void => {
         continue;
       }
 
-      // Versions whose writers completed before the writer of this version began precede it in real
-      // time.
-      const since = begun[versionWriter[version]!]!;
+      // Require the completed versions, the latest first. Stop at those that completed before the
+      // writer of the returned version began, because real time puts them before it anyway.
+      const writerBegan = begun[versionWriter[version]!]!;
       for (let i = count - 1; i >= required[version]! && i >= versionStart[key]!; i--) {
-        if (ended[versionWriter[byKey[i]!]!]! < since) break;
+        if (ended[versionWriter[byKey[i]!]!]! < writerBegan) break;
         found.require(byKey[i]!, txn, read);
       }
       required[version] = count;
@@ -329,6 +349,7 @@ const addKnownOrder = (committed: Committed, order: Order, edges: EdgeList): voi
   addGivenOrder(committed, order, { begin: itself, end: itself, link: txns }, edges);
   for (let key = 0; key < keys; key++) {
     if (ordered[key] === 0) continue;
+    // Each version follows the previous one, or the last ordered one if its own place is unknown.
     const last = versionStart[key]! + ordered[key]! - 1;
     for (let version = versionStart[key]! + 1; version < versionStart[key + 1]!; version++) {
       edges.add(versionWriter[Math.min(version - 1, last)]!, versionWriter[version]!);

@@ -2,17 +2,18 @@
 
 import { FAIL, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
 
+/** Each array is indexed by element. An element is one value that was written or appended. */
 export interface Writers {
   /**
    * The transaction that wrote the element and did not fail, preferably an ok one; -1 if there is
    * none.
    */
   readonly writer: Int32Array;
-  /** The transaction that wrote it and failed; -1 if there is none. */
+  /** The transaction that wrote the element and failed, or -1. */
   readonly failed: Int32Array;
-  /** The transaction that wrote it and then wrote the same key again; -1 if there is none. */
+  /** The transaction that wrote the element and then wrote the same key again, or -1. */
   readonly overwriter: Int32Array;
-  /** The element that its transaction wrote to the same key before; -1 if there is none. */
+  /** The element that the same transaction wrote to the same key before, or -1. */
   readonly preceding: Int32Array;
   readonly mops: MopIndex;
 }
@@ -26,8 +27,8 @@ export interface MopIndex {
   readonly reads: Int32Array;
   readonly writes: Int32Array;
   /**
-   * The micro-operations on a key that their transaction used before. Only they can contradict or
-   * overwrite what it did.
+   * The micro-operations on a key that their transaction has used before. Only these can contradict
+   * or overwrite an earlier operation of the same transaction.
    */
   readonly revisits: Int32Array;
   /** For each micro-operation, its transaction. */
@@ -66,18 +67,20 @@ const indexMops = ({ txns, mopStart, mopCount, mopKind, mopKey, keys }: TxnHisto
     const start = mopStart[txn]!;
     const end = start + mopCount[txn]!;
     for (let mop = start; mop < end; mop++) {
-      // To avoid a test, it is stored in both lists and counted in one: READ is 0 and WRITE is 1.
+      // To avoid a branch, the micro-operation is stored in both lists, but only the count of its
+      // own list advances. This relies on READ being 0 and WRITE being 1.
       reads[readCount] = mop;
       writes[writeCount] = mop;
       readCount += WRITE - mopKind[mop]!;
       writeCount += mopKind[mop]!;
 
       txnOf[mop] = txn;
-      const other = latest[mopKey[mop]!]!;
+      const previous = latest[mopKey[mop]!]!;
       latest[mopKey[mop]!] = mop;
       before[mop] = -1;
-      if (other < start || other > mop) continue;
-      before[mop] = other;
+      const isOfSameTxn = previous >= start && previous <= mop;
+      if (!isOfSameTxn) continue;
+      before[mop] = previous;
       revisits[revisitCount++] = mop;
     }
   }
