@@ -1,9 +1,12 @@
 /**
  * Reads and writes by key, in columns. All checkers of registers start from them.
  *
- * Every operation is a pair of value numbers: a read has only `from` (the result), a write only
- * `to`, a cas both. Failed operations and reads with an unknown outcome are left out. The
- * operations of a key are adjacent, because following one key through the whole history is slow.
+ * An *access* is a read, a write or a cas, reduced to two value numbers: `from` is the value that
+ * it saw, and `to` the value that it stored. A read has only `from`, a write only `to`, and a cas
+ * has both. Values are numbered for each key separately.
+ *
+ * Failed operations and reads with an unknown outcome are left out. The accesses of a key are
+ * adjacent, because following one key through the whole history is slow.
  */
 
 import { memoize } from "../base/memoize.js";
@@ -21,9 +24,11 @@ export const INITIAL_ID = 0;
 
 export interface KeyAccesses {
   readonly key: string | null;
-  /** In order of invocation. */
+  /** The row of each access in the history, in order of invocation. */
   readonly rows: Int32Array;
+  /** The number of the value that each access saw, or `NONE`. */
   readonly from: Int32Array;
+  /** The number of the value that each access stored, or `NONE`. */
   readonly to: Int32Array;
   /** Index of the invocation. */
   readonly start: Float64Array;
@@ -53,10 +58,12 @@ const KINDS: { readonly [f: string]: number } = { read: READ, write: WRITE, cas:
 /** Stands for a missing code. Codes of values are larger. */
 const ABSENT = -0x80000000;
 
-/**
- * Numbers in a sorted access: the row, the codes of `from` and `to`, the invocation and the
- * completion.
- */
+// While the accesses are sorted, each takes `WIDTH` consecutive numbers, with these offsets.
+const ROW = 0;
+const FROM_CODE = 1;
+const TO_CODE = 2;
+const INVOKED = 3;
+const COMPLETED = 4;
 const WIDTH = 5;
 
 function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
@@ -76,15 +83,19 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
     end: new Float64Array(total),
   };
 
+  // Moves the sorted accesses of one key into the columns, and replaces codes by value numbers.
   const ids = new ValueIds();
   const unpack = (first: number, last: number): void => {
     const { rows, from, to, start, end } = all;
     for (let at = first, i = WIDTH * first; at < last; at++, i += WIDTH) {
-      rows[at] = sorted[i]!;
-      from[at] = sorted[i + 1] === ABSENT ? NONE : ids.number(sorted[i + 1]!);
-      to[at] = sorted[i + 2] === ABSENT ? NONE : ids.number(sorted[i + 2]!);
-      start[at] = sorted[i + 3]!;
-      end[at] = sorted[i + 4] === NEVER ? Number.POSITIVE_INFINITY : sorted[i + 4]!;
+      const fromCode = sorted[i + FROM_CODE]!;
+      const toCode = sorted[i + TO_CODE]!;
+      const completed = sorted[i + COMPLETED]!;
+      rows[at] = sorted[i + ROW]!;
+      from[at] = fromCode === ABSENT ? NONE : ids.number(fromCode);
+      to[at] = toCode === ABSENT ? NONE : ids.number(toCode);
+      start[at] = sorted[i + INVOKED]!;
+      end[at] = completed === NEVER ? Number.POSITIVE_INFINITY : completed;
     }
   };
 
@@ -110,7 +121,10 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
 
 /**
  * Counts the accesses of each key, and lists its failed and foreign rows. The results are indexed
- * by the place of a key: 0 for operations without a key, then the keys by number.
+ * by the *place* of a key, `key - NO_KEY`: 0 for operations without a key, then the keys by number.
+ *
+ * `order` lists the places in the order of their first operations. After sorting, the accesses of
+ * place p will be at the positions from `starts[p]` up to, but excluding, `starts[p + 1]`.
  */
 function classifyRows(
   { count, f, type, key, keys, value, result, values }: OperationColumns,
@@ -164,17 +178,17 @@ function sortByKey(
     const at = WIDTH * next[key[row]! - NO_KEY]!++;
     const kind = kinds[f[row]!];
 
-    sorted[at] = row;
-    if (kind === READ) sorted[at + 1] = result[row]!;
-    else if (kind === CAS) sorted[at + 1] = values.member(value[row]!, 0);
-    else sorted[at + 1] = ABSENT;
+    sorted[at + ROW] = row;
+    if (kind === READ) sorted[at + FROM_CODE] = result[row]!;
+    else if (kind === CAS) sorted[at + FROM_CODE] = values.member(value[row]!, 0);
+    else sorted[at + FROM_CODE] = ABSENT;
 
-    if (kind === WRITE) sorted[at + 2] = value[row]!;
-    else if (kind === CAS) sorted[at + 2] = values.member(value[row]!, 1);
-    else sorted[at + 2] = ABSENT;
+    if (kind === WRITE) sorted[at + TO_CODE] = value[row]!;
+    else if (kind === CAS) sorted[at + TO_CODE] = values.member(value[row]!, 1);
+    else sorted[at + TO_CODE] = ABSENT;
 
-    sorted[at + 3] = invoked[row]!;
-    sorted[at + 4] = type[row] === INFO ? NEVER : completed[row]!;
+    sorted[at + INVOKED] = invoked[row]!;
+    sorted[at + COMPLETED] = type[row] === INFO ? NEVER : completed[row]!;
   }
   return sorted;
 }

@@ -1,10 +1,13 @@
 /**
- * Converts whole operations, with the times of call and return, to events in the order of these
- * times.
+ * Converts calls to events in the order of their times. A *call* is a record that describes a whole
+ * operation, with its start and end times. A call without an end has an unknown outcome.
  *
  * If times are equal, invocations come before completions. The operations then overlap, which can
- * hide a violation but never invents one. Only a client that makes one call at a time keeps its own
- * order. Without an end, the outcome is unknown.
+ * hide a violation but never invents one.
+ *
+ * The exceptions are calls that *touch*: a call begins at the very time at which the previous call
+ * of the same client, its *predecessor*, ended. If every client makes one call at a time, the
+ * predecessor completes before the call is invoked.
  */
 
 import { Ints } from "./growable.js";
@@ -23,10 +26,10 @@ interface CallSinks {
   readonly problems: Problems;
 }
 
-/** Numbers in the row of a call, see `take`. */
+/** The number of fields that `take` stores for each call. The first field is the process. */
 const WIDTH = 11;
-/** The rank of the completions that come last among the events of one time. */
-const LAST = 0x7fffffff;
+/** Ranks order events that have the same time. Completions have this highest rank by default. */
+const LAST_RANK = 0x7fffffff;
 
 export class CallTable {
   /**
@@ -37,15 +40,20 @@ export class CallTable {
    */
   strictOrder: Int32Array | null = null;
   readonly #input: CallSinks;
-  readonly #rows = new Ints();
-  readonly #start: number[] = [];
-  /** Infinity if the call did not end. */
-  readonly #end: number[] = [];
+  /**
+   * The fields of all calls, `WIDTH` numbers for each. Calls are numbered in the order of `take`.
+   */
+  readonly #fields = new Ints();
+  /** The start time of each call. */
+  readonly #startTimes: number[] = [];
+  /** The end time of each call; infinity if the call did not end. */
+  readonly #endTimes: number[] = [];
 
   constructor(input: CallSinks) {
     this.#input = input;
   }
 
+  /** Validates a call, and stores it until `finish`. */
   take(record: HistoryRecord): void {
     const { start, end, line, process, type, f, key, value, result, node, error, unused } = record;
     const { problems } = this.#input;
@@ -61,24 +69,25 @@ export class CallTable {
 
     const isGuess = Number(record.isGuess);
     const row = [process, type, f, key, value, result, node, error, line, unused, isGuess];
-    for (const code of row) this.#rows.push(code);
-    this.#start.push(start);
-    this.#end.push(Number.isNaN(end) ? Number.POSITIVE_INFINITY : end);
+    for (const code of row) this.#fields.push(code);
+    this.#startTimes.push(start);
+    this.#endTimes.push(Number.isNaN(end) ? Number.POSITIVE_INFINITY : end);
   }
 
   /** Passes the events on to the builder. Returns notes on what was assumed. */
   finish(): string[] {
     const { operations, micro } = this.#input;
-    const count = this.#start.length;
-    const start = this.#start;
-    const end = this.#end;
+    const count = this.#startTimes.length;
+    const start = this.#startTimes;
+    const end = this.#endTimes;
 
     const order = Array.from({ length: count }, (_, call) => call).sort(
       (a, b) => start[a]! - start[b]! || end[a]! - end[b]! || a - b,
     );
     const { kept, all } = this.#findTouching(order);
-    const { clients, notes } = this.#clients(order, kept);
+    const { clients, notes } = this.#assignClients(order, kept);
 
+    // Emit the events. Remember which row the builder gives to each call.
     const record = new HistoryRecord();
     const rows = new Int32Array(count);
     this.#eachEvent(order, kept, (call, isReturn) => {
@@ -92,6 +101,7 @@ export class CallTable {
       operations.take(record);
     });
 
+    // If the order of some touching calls was dropped, number the events again with all of them.
     if (all.size > kept.size) {
       const events = new Int32Array(2 * count);
       let event = 0;
@@ -104,33 +114,40 @@ export class CallTable {
   }
 
   /**
-   * Visits all events by time. At one time, the calls in `previous` begin after those that they
-   * follow have ended. That is after the other invocations, and before the other completions.
+   * Visits all events in the order of their times. `predecessors` maps calls to their predecessors.
+   *
+   * Events with the same time are visited in three groups: first the invocations of calls without a
+   * predecessor, then each predecessor's completion followed by the invocation of its successor,
+   * and last all other completions.
    */
   #eachEvent(
     order: readonly number[],
-    previous: ReadonlyMap<number, number>,
+    predecessors: ReadonlyMap<number, number>,
     visit: (call: number, isReturn: boolean) => void,
   ): void {
-    const start = this.#start;
-    const end = this.#end;
+    const start = this.#startTimes;
+    const end = this.#endTimes;
 
-    // Ranks order the events that have the same time.
+    // By default, invocations have the rank 0 and completions the rank LAST. A predecessor instead
+    // completes right after the invocations of rank 0. If it took no time, it must also complete
+    // after its own invocation, whose rank may be higher.
     const startRank = new Int32Array(order.length);
-    const endRank = new Int32Array(order.length).fill(LAST);
-    for (const [call, before] of previous) {
-      endRank[before] = start[before] === end[before] ? startRank[before]! + 1 : 1;
+    const endRank = new Int32Array(order.length).fill(LAST_RANK);
+    for (const [call, before] of predecessors) {
+      const tookNoTime = start[before] === end[before];
+      endRank[before] = tookNoTime ? startRank[before]! + 1 : 1;
       startRank[call] = endRank[before] + 1;
     }
 
     const begins =
-      previous.size === 0
+      predecessors.size === 0
         ? order
         : order.toSorted((a, b) => start[a]! - start[b]! || startRank[a]! - startRank[b]!);
     const returns = order
       .filter((call) => Number.isFinite(end[call]))
       .sort((a, b) => end[a]! - end[b]! || endRank[a]! - endRank[b]!);
 
+    // Merge the two sorted lists.
     let ended = 0;
     for (const next of begins) {
       for (; ended < returns.length; ended++) {
@@ -144,9 +161,10 @@ export class CallTable {
     while (ended < returns.length) visit(returns[ended++]!, true);
   }
 
+  /** Copies the fields of a call into the record, in the order in which `take` stored them. */
   #fill(record: HistoryRecord, call: number): void {
     record.clear();
-    const rows = this.#rows.buffer;
+    const rows = this.#fields.buffer;
     let at = call * WIDTH;
     record.process = rows[at++]!;
     record.type = rows[at++]!;
@@ -162,25 +180,28 @@ export class CallTable {
   }
 
   /**
-   * Maps each call that began just as the previous one of its client ended to that previous call.
-   * The maps are empty if any client had several open calls. `kept` has the calls of only one
-   * client for each time, because ordering those of two would also order different clients.
+   * Maps the calls that touch to their predecessors. `all` has every such call. `kept` has the
+   * calls of only one client for each time, because ordering the calls of two clients at one time
+   * would also order these clients against each other.
+   *
+   * Both maps are empty if any client had several calls open at once.
    */
   #findTouching(order: readonly number[]): {
     readonly [which in "all" | "kept"]: ReadonlyMap<number, number>;
   } {
-    const start = this.#start;
-    const end = this.#end;
+    const start = this.#startTimes;
+    const end = this.#endTimes;
     const all = new Map<number, number>();
     const kept = new Map<number, number>();
-    const latest = new Map<number, number>();
-    let time = Number.NaN;
-    let client = ABSENT;
+    const latestOfClient = new Map<number, number>();
+    // The latest time at which calls touched, and the client whose order is kept at that time.
+    let touchTime = Number.NaN;
+    let keptClient = ABSENT;
 
     for (const call of order) {
-      const process = this.#rows.buffer[call * WIDTH]!;
-      const before = latest.get(process);
-      latest.set(process, call);
+      const process = this.#fields.buffer[call * WIDTH]!;
+      const before = latestOfClient.get(process);
+      latestOfClient.set(process, call);
       const isUnnamed = process === ABSENT || process === NULL;
       if (isUnnamed || before === undefined || !Number.isFinite(end[before])) continue;
 
@@ -188,39 +209,44 @@ export class CallTable {
       if (end[before] !== start[call]) continue;
 
       all.set(call, before);
-      if (start[call] !== time) {
-        time = start[call]!;
-        client = process;
+      if (start[call] !== touchTime) {
+        touchTime = start[call]!;
+        keptClient = process;
       }
-      if (process === client) kept.set(call, before);
+      if (process === keptClient) kept.set(call, before);
     }
     return { all, kept };
   }
 
-  /** The client of each call. A client with several open calls becomes several clients. */
-  #clients(
+  /**
+   * Assigns a client to each call. A process can have only one open operation, so a client with
+   * overlapping calls is split into copies, such as "7" and "7 (2)". Each call goes to the first
+   * copy that is free.
+   */
+  #assignClients(
     order: readonly number[],
-    previous: ReadonlyMap<number, number>,
+    predecessors: ReadonlyMap<number, number>,
   ): { readonly clients: Int32Array; readonly notes: string[] } {
     const { values } = this.#input.operations.table;
-    const clients = new Int32Array(this.#start.length);
-    /** For each client, the latest calls of it and of its copies. */
-    const busy = new Map<number, number[]>();
+    const clients = new Int32Array(this.#startTimes.length);
+    /** For each client, the latest call of each of its copies. Copy 0 is the client itself. */
+    const latestCalls = new Map<number, number[]>();
     let overlapping = 0;
     let unnamed = 0;
 
     for (const call of order) {
-      const process = this.#rows.buffer[call * WIDTH]!;
+      const process = this.#fields.buffer[call * WIDTH]!;
       if (process === ABSENT || process === NULL) {
         unnamed++;
         clients[call] = call;
         continue;
       }
 
-      const calls = busy.get(process) ?? [];
-      busy.set(process, calls);
+      const calls = latestCalls.get(process) ?? [];
+      latestCalls.set(process, calls);
       const free = calls.findIndex(
-        (other) => this.#end[other]! < this.#start[call]! || previous.get(call) === other,
+        (other) =>
+          this.#endTimes[other]! < this.#startTimes[call]! || predecessors.get(call) === other,
       );
       const copy = free === -1 ? calls.length : free;
       calls[copy] = call;

@@ -9,7 +9,10 @@ import { INFO, OK, type OperationTable, rowsByCompletion } from "./operation-col
 import { ABSENT } from "./record-constants.js";
 import { ADD, NULL } from "./values.js";
 
-/** If an operation stores its argument but was invoked without one, its answer becomes that. */
+/**
+ * If an operation that stores its argument was invoked without one, takes its answer as the
+ * argument. `answer` is a code.
+ */
 export function takeChosenValue(table: OperationTable, row: number, answer: number): void {
   // Words such as ok and true have the codes from -1 down to ADD.
   const isWord = answer < 0 && answer >= ADD;
@@ -21,16 +24,21 @@ export function takeChosenValue(table: OperationTable, row: number, answer: numb
 }
 
 /**
- * An operation that chooses its value and has no answer may have stored any value. The earliest one
- * gets the first value that was read and that nobody else stored, and so on: it can take effect at
- * any later time, so no other assignment explains more. Returns how many operations got a value.
+ * Guesses the arguments of operations that choose their value and have an unknown outcome. Such an
+ * operation may have stored any value. Returns how many operations got a value.
+ *
+ * For each key, the earliest such operation gets the first value that was read although no other
+ * operation stored it, the second gets the next such value, and so on. An operation with an unknown
+ * outcome can take effect at any later time, so no other assignment explains more reads.
  */
 export function assignUnknownValues(table: OperationTable): number {
   const { count, f, key, type, value, result, values, choosing, completed } = table;
   if (choosing.size === 0) return 0;
 
   const { names } = table.names;
+  /** By key, the rows that still need a value. The earliest row is last, so `pop` takes it. */
   const waiting = new Map<number, number[]>();
+  /** The values whose origin is known, each as its key and its code. */
   const stored = new Set<string>();
   for (let row = count - 1; row >= 0; row--) {
     if (type[row] === INFO && value[row] === NULL && choosing.has(f[row]!)) {
@@ -42,6 +50,7 @@ export function assignUnknownValues(table: OperationTable): number {
     }
   }
 
+  // Hand out the unexplained values in the order in which reads returned them.
   let assigned = 0;
   for (const row of rowsByCompletion(completed.subarray(0, count))) {
     const rows = waiting.get(key[row]!) ?? [];

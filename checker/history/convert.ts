@@ -22,14 +22,15 @@ export const OUTPUT_FORMATS = {
 export type OutputFormat = keyof typeof OUTPUT_FORMATS;
 
 /**
- * What `writeHistory` would leave out. Formats with events can represent everything, formats with
- * calls cannot.
+ * Lists what `writeHistory` would leave out. The formats with events can represent every history,
+ * but the formats with whole operations cannot.
  */
 export function lossesOf(history: History, format: OutputFormat): readonly string[] {
   if (format !== "calls" && format !== "csv") return [];
 
   const { count, invoked, completed, siblings, finalReads } = columnsOf(history);
   const faults = history.faults.filter(({ phase }) => phase === "begin").length;
+  // An operation without an invocation has the same event as its invocation and its completion.
   const timeless = invoked.reduce((sum, event, row) => sum + (event === completed[row] ? 1 : 0), 0);
 
   const losses: string[] = [];
@@ -91,7 +92,7 @@ function* eventsOf(history: History): Generator<HistoryEvent, void> {
   let index = 0;
   for (const [event, moment] of momentsOf(history).entries()) {
     for (const fault of faults.get(event) ?? []) yield { ...fault, index: index++ };
-    if (moment === 0) continue;
+    if (moment === NO_OPERATION) continue;
 
     const op = columns.operation(rowOf(moment));
     const { process, f, key, node } = op;
@@ -116,9 +117,13 @@ function* eventsOf(history: History): Generator<HistoryEvent, void> {
   }
 }
 
+/** The moment of an event that does not belong to an operation, such as a fault. */
+const NO_OPERATION = 0;
+
 /**
- * For each event: 2 * row + 1 for the invocation of an operation, 2 * row + 2 for its completion,
- * and 0 for others. An operation without an invocation has only a completion.
+ * Returns the *moment* of each event, which says what the event is: 2 * row + 1 for the invocation
+ * of the operation in that row, 2 * row + 2 for its completion, or `NO_OPERATION`. An operation
+ * without an invocation has only a completion.
  */
 function momentsOf(history: History): Int32Array {
   const { count, invoked, completed } = columnsOf(history);
@@ -159,7 +164,7 @@ function* callsOf(history: History): Generator<Call, void> {
   const end = new Float64Array(count);
   let latest = Number.NEGATIVE_INFINITY;
   for (const moment of momentsOf(history)) {
-    if (moment === 0) continue;
+    if (moment === NO_OPERATION) continue;
     const row = rowOf(moment);
     const time = isInvocation(moment) ? invokedTime[row]! : completedTime[row]!;
     latest = Math.max(time, latest + 1);
@@ -167,7 +172,8 @@ function* callsOf(history: History): Generator<Call, void> {
     else end[row] = latest;
   }
 
-  // In a field of its own, the echo of an increment could be taken for the count.
+  // If the updates of a counter merely repeat their arguments as results, the results are left out.
+  // In a field for results, they could be mistaken for the count.
   const hasEchoes = withCounts(history) !== history;
   for (let row = 0; row < count; row++) {
     const { process, f, key, value, type, result: answer, node, error } = columns.operation(row);

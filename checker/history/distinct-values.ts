@@ -9,13 +9,14 @@ import type { OperationColumns } from "./operation-columns.js";
 import type { Problem } from "./problems.js";
 
 /**
- * Considers all writes and cas that did not fail. Failed ones may be retried with the same value. A
- * cas from a value to itself counts as a read. The initial value, null, counts as written before
- * all others.
+ * Reports each write or cas that stores a value for the second time. Failed operations do not
+ * count, because they may be retried with the same value. A cas from a value to itself counts as a
+ * read. The initial value, null, counts as written before all others.
  */
 export function findRepeatedValues(columns: OperationColumns): readonly Problem[] {
   const problems: Problem[] = [];
   for (const { key, rows, from, to, codes } of accessesByKey(columns)) {
+    // For each value that must not be written again, the reason.
     const reasons = new Map([[INITIAL_ID, "it is the initial value"]]);
     const where = key === null ? "" : ` to key ${JSON.stringify(key)}`;
     for (const [i, id] of to.entries()) {

@@ -2,9 +2,9 @@
  * A doubt is something that a history file leaves open. A verdict counts only if it does not depend
  * on any doubt (see `../check-history.ts`).
  *
- * A doubt is tested with the most lenient or the strictest reading that is plausible. A violation
- * stands if the lenient reading has one too, and a valid verdict if the strict reading is valid
- * too.
+ * A *reading* is the history under one interpretation of what is open. A doubt is tested with the
+ * most lenient or the strictest reading that is plausible. A violation stands if the lenient
+ * reading has a violation too. A valid verdict stands if the strict reading is valid too.
  */
 
 import type { ModelName } from "../model/models.js";
@@ -40,23 +40,26 @@ export interface Reading {
   readonly history: History;
   readonly because: string;
   /**
-   * The reading is possible, but too unlikely to cast doubt on a violation. It is only mentioned.
+   * Whether the reading is possible, but too unlikely to cast doubt on a violation. Such a reading
+   * is only mentioned.
    */
   readonly isRemote?: boolean;
   /**
-   * There are too many readings to try, so the violation does not count whatever `history` shows.
+   * Whether there were too many readings to try. Then the violation does not count, whatever
+   * `history` shows.
    */
   readonly isOpen?: boolean;
 }
 
 export interface Doubt {
   /**
-   * Whether the file is refused if the verdict depends on this. Otherwise the verdict is unknown.
+   * What happens if the verdict depends on this doubt: true refuses the file, and false makes the
+   * verdict unknown.
    */
   readonly refuses: boolean;
   /**
-   * The most lenient reading, or null if this history has none. `judge` helps to choose among
-   * several.
+   * The most lenient reading, or null if this history has none. `judge` checks a reading, which
+   * helps to choose among several.
    */
   lenient?(
     history: History,
@@ -65,16 +68,20 @@ export interface Doubt {
   /** The strictest reading, or null if this history has none. */
   strict?(history: History): Reading | null;
   /**
-   * Tests a doubt that has no other reading. Returns a sentence that names the doubt if a verdict
-   * with the events of `witness` as its proof may depend on it. `model` is the built-in model that
-   * gave the verdict, if one did.
+   * Tests a doubt for which no other reading can be built. `witness` lists the events that prove
+   * the verdict, and `model` is the built-in model that gave the verdict, if any. Returns a
+   * sentence that names the doubt if the verdict may depend on it, and otherwise null.
    */
   affects?(witness: readonly number[], model: ModelName | null): string | null;
 }
 
+/** The hash of an event that has no unused fields. See `HistoryRecord.unused`. */
+const NO_UNUSED_FIELDS = 0;
+
 /**
- * Fields that no rule mentions may be keys, arguments or outcomes, unless they are the same in all
- * operations concerned.
+ * Doubts the fields that no rule mentions, because they may be keys, arguments or outcomes. They
+ * are harmless if they have the same values in all operations of the witness or, without a witness,
+ * of the history. `unused` holds a hash of these fields for each event.
  */
 export function doubtUnusedFields(
   mapper: Mapper,
@@ -90,18 +97,23 @@ export function doubtUnusedFields(
     if (mapper.isJepsen && witness.length === 0) return null;
 
     const events = new Set(witness);
-    const arguments_ = new Set<number>();
-    const answers = new Set<number>();
+    const invocationHashes = new Set<number>();
+    const completionHashes = new Set<number>();
     for (let row = 0; row < count; row++) {
       if (events.size > 0 && !events.has(invoked[row]!) && !events.has(completed[row]!)) continue;
-      arguments_.add(unused[invoked[row]!] ?? 0);
-      // A limit or a direction changes what a scan misses, even if all operations have the same.
-      if (events.size > 0 && operations[f[row]!] === "scan") arguments_.add(0);
-      if (completed[row] !== NEVER) answers.add(unused[completed[row]!] ?? 0);
+      invocationHashes.add(unused[invoked[row]!] ?? NO_UNUSED_FIELDS);
+      // A limit or a direction changes what a scan misses, even if all scans have the same one. So
+      // for a scan, any unused field counts as a difference.
+      if (events.size > 0 && operations[f[row]!] === "scan") invocationHashes.add(NO_UNUSED_FIELDS);
+      if (completed[row] !== NEVER) {
+        completionHashes.add(unused[completed[row]!] ?? NO_UNUSED_FIELDS);
+      }
     }
 
+    // A nested name, such as `Input.Ttl`, has a dot.
     const isPartOfCall = witness.length === 0 && names.some((name) => name.includes("."));
-    if (arguments_.size <= 1 && answers.size <= 1 && !isPartOfCall) return null;
+    const isSameEverywhere = invocationHashes.size <= 1 && completionHashes.size <= 1;
+    if (isSameEverywhere && !isPartOfCall) return null;
 
     const ignore = names.map((name) => `ignore=${name}`).join(",");
     const key =
@@ -116,8 +128,9 @@ export function doubtUnusedFields(
 }
 
 /**
- * `rows` are operations with an error or a status that may stand for a failure, an unknown outcome
- * or a negative answer.
+ * Doubts the outcomes that were guessed. `rows` are the operations with an error or a status that
+ * may stand for a failure, an unknown outcome or a negative answer. The lenient reading makes their
+ * outcomes unknown, and the strict reading takes them as negative answers.
  */
 export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): readonly Doubt[] {
   if (rows.length === 0) return [];
@@ -127,7 +140,7 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
   const because = `the verdict depends on what a failure means: add ${rules("info")} if the operation may have happened, =fail if it did not, or =no if the key was missing or the condition was false`;
 
   const guessed = new Set(rows);
-  const answer = ({ f }: Operation, row: number): Partial<Operation> => {
+  const asNegativeAnswer = ({ f }: Operation, row: number): Partial<Operation> => {
     const kind = guessed.has(row) ? answerOf(f) : "none";
     if (kind === "none" || kind === "other") return {};
     if (kind === "condition") return { type: "fail", result: false, error: null };
@@ -142,7 +155,7 @@ export function doubtOutcomes({ guesses }: Mapper, rows: readonly number[]): rea
     {
       refuses: true,
       lenient: (history) => ({ history: withUnknownOutcome(history, rows), because }),
-      strict: (history) => ({ history: withChanges(history, answer), because }),
+      strict: (history) => ({ history: withChanges(history, asNegativeAnswer), because }),
     },
   ];
 }
@@ -152,9 +165,9 @@ export interface UninvokedWrite extends Pick<Operation, "f" | "key" | "value"> {
 }
 
 /**
- * A write without an invocation may have begun at any time. A violation stands if it remains
- * without the operations that may have seen that write. These are known only for registers and
- * keys.
+ * Doubts writes that have no invocation, because they may have begun at any time. The lenient
+ * reading removes the operations that may have seen such a write. Those operations can be
+ * determined only for registers and key-value maps. With any other model, no violation stands.
  */
 export const doubtUninvokedWrites = (writes: readonly UninvokedWrite[]): Doubt => ({
   refuses: false,
@@ -172,18 +185,22 @@ export const doubtUninvokedWrites = (writes: readonly UninvokedWrite[]): Doubt =
 
 /** The operations whose answers may depend on the write. */
 function listAffected(history: History, write: UninvokedWrite): readonly Operation[] {
+  // The write may still have Jepsen's form `[key value]`, see `tuples.ts`.
   let { key, value } = write;
   if (key === null && columnsOf(history).keys.length > 0 && isArray(value) && value.length === 2) {
     key = nameKey(value[0]!);
     value = value[1]!;
   }
 
-  const isKnown = ["write", "put"].includes(write.f) && typeof value !== "object" && value !== "";
-  const differs = (seen: Json): boolean =>
-    isKnown && (seen === null || (typeof seen !== "object" && nameKey(seen) !== nameKey(value)));
+  const isValueKnown =
+    ["write", "put"].includes(write.f) && typeof value !== "object" && value !== "";
+  const isOtherValue = (seen: Json): boolean =>
+    isValueKnown &&
+    (seen === null || (typeof seen !== "object" && nameKey(seen) !== nameKey(value)));
+  // An operation is independent of the write if it saw another value, or does not read at all.
   const isIndependent = (op: Operation): boolean => {
-    if (isGet(op)) return differs(op.result);
-    if (op.f === "cas") return op.type !== "fail" && differs(casPair(op)?.[0] ?? null);
+    if (isGet(op)) return isOtherValue(op.result);
+    if (op.f === "cas") return op.type !== "fail" && isOtherValue(casPair(op)?.[0] ?? null);
     return isPut(op);
   };
 
@@ -196,7 +213,10 @@ function listAffected(history: History, write: UninvokedWrite): readonly Operati
 const hasRule = ({ mapping }: Mapper, f: string, text: string): boolean =>
   mapping.outcomes.some((rule) => rule.of === f && selects(rule.text, text));
 
-/** An answer that the model does not use may say what was written, or contradict the rest. */
+/**
+ * Doubts answers that the model does not use, such as the result of a write. Such an answer may say
+ * what was written, or contradict other operations. With a witness, only its keys are examined.
+ */
 export const doubtUnusedAnswers = ({ mapping }: Mapper, history: History): Doubt => ({
   refuses: true,
   affects(witness, model) {
@@ -242,8 +262,9 @@ export const doubtUnusedAnswers = ({ mapping }: Mapper, history: History): Doubt
 });
 
 /**
- * A read that returned what nobody wrote may have returned its outcome, or an envelope around the
- * value.
+ * Doubts reads that returned what nobody wrote. In the log of another tool, such a result may be
+ * the outcome of the read, or an envelope around the value. The lenient reading makes the outcomes
+ * of the suspicious reads unknown.
  */
 export function doubtResults(mapper: Mapper): readonly Doubt[] {
   const lenient = (history: History): Reading | null => {
@@ -252,7 +273,8 @@ export function doubtResults(mapper: Mapper): readonly Doubt[] {
     const written = new Set(value.filter((_, row) => kinds[f[row]!] !== "value"));
     for (const code of written) for (const member of values.itemsOf(code)) written.add(member);
 
-    // Clients fill in 0 for an argument that they do not have.
+    // Whether a read has a written value in the field for arguments. Its result may then be only a
+    // status. Clients fill in 0 for an argument that they do not have, so 0 does not count.
     const hasOtherValue = (row: number): boolean =>
       mapper.nameOf("result") !== undefined &&
       value[row] !== NULL &&
@@ -315,41 +337,43 @@ export function withCounts(history: History): History {
 }
 
 /**
- * The history if updates return the state. A cas that found another value than it expected is a
- * read of that value.
+ * Returns the history under the assumption that updates return the state. A cas that found another
+ * value than it expected becomes a read of that value.
  */
 export function withReturnedStates(history: History): History {
   if (!columnsOf(history).names.includes("cas")) return withCounts(history);
 
   return withChanges(history, ({ f, type, value, result }) => {
     if (f !== "cas" || type !== "ok" || !isArray(value)) return {};
+    // A cas succeeded if it returned the value that it expected, or its whole argument.
     const isDone = [value, value[0] ?? null].some((one) => canonical(one) === canonical(result));
     return isDone ? { result: value } : { f: "read", value: null };
   });
 }
 
 /**
- * A log with one field for versions may have the revision that the store returned there, and not
- * the version that a put requires. Revisions need not count the changes of one key, but they rise
- * with each put.
+ * Doubts what the only version field of a log means. The model takes it as the version that a put
+ * requires, but it may be a revision that the store returned. Revisions rise with each put, but
+ * need not count the changes of one key. The lenient reading drops the versions.
  */
 export const doubtVersions = (mapper: Mapper): Doubt => ({
   refuses: true,
   lenient(history) {
-    const ofPuts = mapper.nameOf("version");
-    const ofGets = mapper.nameOf("result-version");
-    const hasOneField = (ofPuts === undefined) !== (ofGets === undefined);
+    const putField = mapper.nameOf("version");
+    const getField = mapper.nameOf("result-version");
+    const hasOneField = (putField === undefined) !== (getField === undefined);
     if (!hasOneField || mapper.mapping.returns === "argument") return null;
 
     const puts = history.operations.filter(({ f }) => f === "versioned-put");
-    // What is known at the invocation, or leads to a refusal, is a condition.
+    // A version that is known at the invocation, or that leads to a refusal, is a condition of the
+    // put. It cannot be a revision that the store returned.
     const isAnswer = ({ value, result }: Operation): boolean =>
       result !== null && !sameJson(value, result);
     if (puts.some(({ result }) => result === false)) return null;
-    if (ofPuts !== undefined && !mapper.hasCalls && !puts.some(isAnswer)) return null;
+    if (putField !== undefined && !mapper.hasCalls && !puts.some(isAnswer)) return null;
     if (!mayBeRevisions(history)) return null;
 
-    const name = ofPuts ?? ofGets;
+    const name = putField ?? getField;
     const plain = withChanges(history, ({ f, value, result }) => {
       if (f === "versioned-put") {
         return { f: "put", value: isArray(value) ? value[1]! : value, result: null };
@@ -379,6 +403,7 @@ function mayBeRevisions({ operations }: History): boolean {
     addTo(byKey, put.key, { put, version: Number(pair?.[0]) });
   }
 
+  // In the order of versions, no put may have ended before a put with a lower version began.
   return [...byKey.values()].every((puts) => {
     let latestStart = -1;
     return puts
@@ -391,8 +416,8 @@ function mayBeRevisions({ operations }: History): boolean {
 }
 
 /**
- * Marks results such as "empty" of queues and stacks, unless such an element was added. A user's
- * model sees them as they are.
+ * Marks the results of queues and stacks that mean that nothing was found, such as "empty", unless
+ * an element with that value was added. Only the built-in models use the marks.
  */
 export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   const { count, names, f, type, value, result, values } = table;
@@ -402,7 +427,9 @@ export function markEmptyAnswers(mapper: Mapper, table: OperationTable): void {
   const added = new Set(value.subarray(0, count).filter((_, row) => isTaking[f[row]!] === false));
   for (let row = 0; row < count; row++) {
     const code = result[row]!;
-    if (type[row] !== OK || isTaking[f[row]!] === false || code >= NULL || added.has(code)) {
+    // Words such as "empty" have codes below that of null.
+    const mayBeWord = code < NULL;
+    if (type[row] !== OK || isTaking[f[row]!] === false || !mayBeWord || added.has(code)) {
       continue;
     }
 
@@ -429,7 +456,8 @@ export function doubtTies(events: Int32Array): Doubt {
 }
 
 /**
- * The values of acquire and release count as owners of one lock, but may be the names of several.
+ * Doubts what the values of acquire and release mean. They count as the owners of one lock, but may
+ * be the names of several locks. The lenient reading takes them as keys.
  */
 export const NAMED_LOCKS: Doubt = {
   refuses: true,
@@ -449,15 +477,17 @@ export const NAMED_LOCKS: Doubt = {
 };
 
 /**
- * Some clients write numbers and read their texts. If two notations of a number were written, they
- * are different values. `isExact` says that the format distinguishes them, as Jepsen's does.
+ * Doubts that 15 and "15" differ, because some clients write numbers and read their texts. There is
+ * no doubt if two notations of one number were written, which shows that they are different values.
+ * `isExact` says that the format distinguishes numbers from texts, as Jepsen's does.
  */
 export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
   refuses: false,
   lenient(history) {
     const { values } = columnsOf(history);
 
-    // Most histories have no text of a number among their values.
+    // Most histories have no text of a number among their values. Texts have negative codes, so
+    // the search has failed when it reaches 0.
     let code = -values.count;
     while (code < 0 && !(values.isScalar(code) && isNumberText(values.value(code)))) code++;
     if (code === 0) return null;
@@ -470,16 +500,18 @@ export const doubtTextsOfNumbers = (isExact: boolean): Doubt => ({
       mapScalars(result, (scalar) => returned.add(scalar).size);
     }
 
+    // Find a value that was read in one notation and written in the other.
     const numbers = new Set([...written].map(toNumber));
-    const odd = [...returned].find(
+    const asRead = [...returned].find(
       (scalar) => !written.has(scalar) && numbers.has(toNumber(scalar)),
     );
-    if (odd === undefined || numbers.size < written.size) return null;
+    const wroteBothNotations = numbers.size < written.size;
+    if (asRead === undefined || wroteBothNotations) return null;
 
-    const twin = [...written].find((scalar) => toNumber(scalar) === toNumber(odd));
+    const asWritten = [...written].find((scalar) => toNumber(scalar) === toNumber(asRead));
     return {
       history: withNumbers(history),
-      because: `${JSON.stringify(twin)} was written and ${JSON.stringify(odd)} was read: add --map values=numbers if they are equal, or --map values=exact if not`,
+      because: `${JSON.stringify(asWritten)} was written and ${JSON.stringify(asRead)} was read: add --map values=numbers if they are equal, or --map values=exact if not`,
       isRemote: isExact,
     };
   },

@@ -1,8 +1,8 @@
 /**
- * Numbers the keys and elements of transactions, from the codes of their values (`values.ts`).
+ * Gives consecutive numbers to keys, elements and register values, which arrive as codes
+ * (`values.ts`). An *element* is one value of one key of a transaction.
  *
- * If the codes of a key are dense, elements are found by indexing. Otherwise they are in one hash
- * table for all keys.
+ * Codes are usually small, so they can index an array. Large codes go into a hash table instead.
  */
 
 import { Ints, widened } from "./growable.js";
@@ -12,33 +12,35 @@ const placeOf = (code: number): number => ((code << 1) ^ (code >> 31)) >>> 0;
 
 /** Maps codes of values to numbers: in an array for small codes, in a map for others. */
 export class CodeNumbers {
-  #near = new Int32Array(64).fill(-1);
-  readonly #far = new Map<number, number>();
+  /** The number of each small code, at the place of the code; -1 if the code has no number. */
+  #small = new Int32Array(64).fill(-1);
+  readonly #large = new Map<number, number>();
 
   /** Returns the number of the code, or -1 if it has none. */
   get(code: number): number {
     const place = placeOf(code);
-    if (place < this.#near.length) return this.#near[place]!;
-    return this.#far.get(code) ?? -1;
+    if (place < this.#small.length) return this.#small[place]!;
+    return this.#large.get(code) ?? -1;
   }
 
   set(code: number, number: number): void {
     const place = placeOf(code);
-    if (place >= 4 * this.#near.length) {
-      this.#far.set(code, number);
+    // A single large code must not make the array large.
+    if (place >= 4 * this.#small.length) {
+      this.#large.set(code, number);
       return;
     }
-    if (place >= this.#near.length) this.#widen(place);
-    this.#near[place] = number;
+    if (place >= this.#small.length) this.#widen(place);
+    this.#small[place] = number;
   }
 
   /** Enlarges the array, and moves the codes that now fit from the map into it. */
   #widen(place: number): void {
-    const near = new Int32Array(Math.max(2 * this.#near.length, place + 1)).fill(-1);
-    this.#near = widened(this.#near, near);
-    for (const [code, number] of this.#far) {
+    const near = new Int32Array(Math.max(2 * this.#small.length, place + 1)).fill(-1);
+    this.#small = widened(this.#small, near);
+    for (const [code, number] of this.#large) {
       if (placeOf(code) >= near.length) continue;
-      this.#far.delete(code);
+      this.#large.delete(code);
       this.set(code, number);
     }
   }
@@ -67,52 +69,55 @@ export class Elements {
   /** The code of each element. */
   readonly codes = new Ints();
   /**
-   * Elements by code. Key k has `#length[k]` entries, beginning at `#start[k]`. An entry is the
-   * number of the element plus one, or 0 if there is none.
+   * Elements by code. Key k has `#rangeLength[k]` entries, beginning at `#rangeStart[k]`. An entry
+   * is the number of the element plus one, or 0 if there is none.
    */
   #dense = new Int32Array(1024);
-  readonly #start = new Ints();
-  readonly #length = new Ints();
+  readonly #rangeStart = new Ints();
+  readonly #rangeLength = new Ints();
   /** The end of the used part of `#dense`. */
-  #end = 0;
+  #denseEnd = 0;
   /** The hash table for the other codes. A slot holds an element, or -1. */
   #slots = new Int32Array(64).fill(-1);
   /** The number of full slots. */
-  #used = 0;
+  #fullSlots = 0;
 
+  /** Returns the number of the element with this key and code. Adds the element if it is new. */
   intern(key: number, code: number): number {
-    while (this.#start.length <= key) {
-      this.#start.push(0);
-      this.#length.push(0);
+    while (this.#rangeStart.length <= key) {
+      this.#rangeStart.push(0);
+      this.#rangeLength.push(0);
     }
 
-    const length = this.#length.buffer[key]!;
-    if (code < 0 || code > length * 2 + 64) return this.#sparse(key, code);
+    // The range of a key grows only for a code that is near its end.
+    const length = this.#rangeLength.buffer[key]!;
+    const isFar = code < 0 || code > length * 2 + 64;
+    if (isFar) return this.#internInTable(key, code);
     if (code >= length) this.#widen(key, code);
 
-    const place = this.#start.buffer[key]! + code;
+    const place = this.#rangeStart.buffer[key]! + code;
     const known = this.#dense[place]!;
     if (known > 0) return known - 1;
 
     // The array may have grown over a code that was in the hash table before.
-    const element = this.#used > 0 ? this.#sparse(key, code) : this.#add(key, code);
+    const element = this.#fullSlots > 0 ? this.#internInTable(key, code) : this.#add(key, code);
     this.#dense[place] = element + 1;
     return element;
   }
 
   /** Moves the elements of a key to a larger range at the end. */
   #widen(key: number, code: number): void {
-    const start = this.#start.buffer[key]!;
-    const length = this.#length.buffer[key]!;
+    const start = this.#rangeStart.buffer[key]!;
+    const length = this.#rangeLength.buffer[key]!;
     const wider = Math.max(2 * length + 16, code + 1);
-    if (this.#end + wider > this.#dense.length) {
-      this.#dense = widened(this.#dense, new Int32Array(2 * (this.#end + wider)));
+    if (this.#denseEnd + wider > this.#dense.length) {
+      this.#dense = widened(this.#dense, new Int32Array(2 * (this.#denseEnd + wider)));
     }
 
-    this.#dense.copyWithin(this.#end, start, start + length);
-    this.#start.buffer[key] = this.#end;
-    this.#length.buffer[key] = wider;
-    this.#end += wider;
+    this.#dense.copyWithin(this.#denseEnd, start, start + length);
+    this.#rangeStart.buffer[key] = this.#denseEnd;
+    this.#rangeLength.buffer[key] = wider;
+    this.#denseEnd += wider;
   }
 
   #add(key: number, code: number): number {
@@ -121,18 +126,20 @@ export class Elements {
     return this.keys.length - 1;
   }
 
-  #sparse(key: number, code: number): number {
-    if (this.#used * 2 > this.#slots.length) this.#rehash();
+  /** Finds or adds an element in the hash table, which is doubled when it is half full. */
+  #internInTable(key: number, code: number): number {
+    if (this.#fullSlots * 2 > this.#slots.length) this.#rehash();
     const slot = this.#slotOf(key, code);
     const known = this.#slots[slot]!;
     if (known >= 0) return known;
 
-    this.#used++;
+    this.#fullSlots++;
     const element = this.#add(key, code);
     this.#slots[slot] = element;
     return element;
   }
 
+  /** Probes linearly for the slot that holds the element, or for the free slot where it belongs. */
   #slotOf(key: number, code: number): number {
     const slots = this.#slots;
     const mask = slots.length - 1;
@@ -157,8 +164,9 @@ export class Elements {
 
 /** Numbers the values of one register. The table is reused for the next register. */
 export class ValueIds {
+  /** The code of each value, by number. */
   #codes = new Int32Array(64);
-  /** The position of each value in the table. */
+  /** The slot of each value in the hash table, by number. */
   #places = new Int32Array(64);
   #count = 0;
   /** The hash table. A slot holds the number of a value plus one, or 0 if it is free. */
@@ -166,7 +174,8 @@ export class ValueIds {
 
   /** Removes all values except the initial one. */
   restart(initial: number): void {
-    // One register may have had far more values than the others.
+    // An earlier register with many values may have enlarged the table. If few slots are in use,
+    // clearing only those is faster than clearing the whole table.
     if (8 * this.#count > this.#slots.length) this.#slots.fill(0);
     else for (let id = 0; id < this.#count; id++) this.#slots[this.#places[id]!] = 0;
     this.#count = 0;
@@ -177,6 +186,7 @@ export class ValueIds {
     return this.#codes.slice(0, this.#count);
   }
 
+  /** Returns the number of the value with this code. A new value gets the next number. */
   number(code: number): number {
     const mask = this.#slots.length - 1;
     let slot = (Math.imul(code, 0x9e3779b1) >>> 7) & mask;

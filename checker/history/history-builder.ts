@@ -6,6 +6,9 @@
  * completion has an invocation with the same f and key, and no record is missing, duplicated or out
  * of order. A violation of these is an invalid input with a line number, never a verdict. Unusual
  * but harmless input is accepted and counted in `Irregularities`.
+ *
+ * Fields of records are codes (`values.ts`). A *row* is the position of an operation in the table.
+ * A *slot* is the position of a process in the builder's own columns, such as `#openRow`.
  */
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
@@ -50,12 +53,21 @@ const IDLE = -1;
  */
 const RETIRED = -2;
 
-/** Temporary numbers for clients without a number, until all other clients are known. */
+/**
+ * A client without a usable number, such as one with a name, gets a temporary number from this one
+ * upwards. `finish` replaces the temporary numbers, when the numbers of all other clients are
+ * known.
+ */
 const UNNUMBERED = 2 ** 30;
 const PROCESS_MAX = 2 ** 30 - 1;
 const EVENTS_MAX = 2 ** 31 - 3;
 /** The numbers of the names of operations must fit into a byte. */
 const NAMES_MAX = 255;
+
+/** The slot of a record whose process is unknown. */
+const NO_SLOT = -1;
+/** The result of `#nameOf` for a record whose `f` is invalid. */
+const INVALID_NAME = -1;
 
 /** Unusual properties of the input that were accepted. */
 export interface Irregularities {
@@ -63,6 +75,7 @@ export interface Irregularities {
   readonly missing: number;
   /** The line after the first gap in the indexes. */
   readonly missingAt: number;
+  /** The index of the first event; 0 if the events have no indexes. */
   readonly firstIndex: number;
   /** How often time went backwards. */
   readonly backwards: number;
@@ -83,7 +96,7 @@ export interface Irregularities {
 export class HistoryBuilder {
   readonly problems: Problems;
   readonly table: OperationTable;
-  /** A record was lost because it was invalid. Further problems may follow from that. */
+  /** Whether an invalid record was lost. Later problems may be mere consequences of that loss. */
   isBroken = false;
   /** `HistoryRecord.unused` by event. Shorter if the last events have none. */
   readonly unused = new Ints();
@@ -102,9 +115,9 @@ export class HistoryBuilder {
   /** Assigns a slot to each process. The following columns are indexed by slots. */
   readonly #processes = new Keys();
   /** The number that the process has in the history. */
-  readonly #numbers = new Ints();
+  readonly #processNumbers = new Ints();
   /** The row of the open operation of the process, or `IDLE` or `RETIRED`. */
-  readonly #doing = new Ints();
+  readonly #openRow = new Ints();
   /** The code of f in the latest invocation of the process. */
   readonly #invokedF: number[] = [];
   /** The code of the key in the latest invocation of the process. */
@@ -112,34 +125,44 @@ export class HistoryBuilder {
 
   /** The names of the clients with temporary numbers; null for those without a name. */
   readonly #unnumbered: (string | null)[] = [];
+  /** The number of each name of an operation, by its code. */
   readonly #names = new CodeNumbers();
   /** What the results of operations mean, by the numbers of their names. */
   readonly #meanings: {
+    /** Whether the operation stores its argument, which the client may choose at execution. */
     readonly isStoring: boolean;
+    /** Whether a result of false means that the operation was refused. */
     readonly isRefusable: boolean;
+    /** Whether the operation must return a value. */
     readonly isRead: boolean;
   }[] = [];
+  /** The number of each key, by its code. */
   readonly #keys = new CodeNumbers();
+  /** The number of each node, by its code. */
   readonly #nodes = new CodeNumbers();
   readonly #nemesis: NemesisEvent[] = [];
-  /** Dumps are few, and are not among the operations, so they take the slow way. */
+  /** Dumps are few and are not among the operations, so they are paired as objects. */
   readonly #dumps = new Pairing();
   readonly #dumpCode: number;
   readonly #skipped = new Map<string, number>();
 
   #events = 0;
-  /** null until the first event of a client. */
+  /** Whether events name their processes; null until the first event of a client. */
   #hasProcess: boolean | null = null;
   #hasIndex = false;
   #hasTime = false;
   #firstIndex = 0;
   #nextIndex = 0;
+  /** The time of the latest event. It never decreases, even if the times in the file do. */
+  #time = 0;
+
+  // The counters for `Irregularities`, which describes them.
   #missing = 0;
   #missingAt = 0;
-  #time = 0;
   #backwards = 0;
   #backwardsNs = 0;
   #resumed = 0;
+
   #hasInvocations = false;
   /** Number of transactions without an invocation. */
   #completions = 0;
@@ -172,6 +195,7 @@ export class HistoryBuilder {
     this.table.lines.push(record.line);
     if (event >= EVENTS_MAX) throw new RangeError(`more than ${EVENTS_MAX} events`);
 
+    // The usual case needs no further checks: the next index, and a time that does not go back.
     const isInOrder =
       this.#hasIndex &&
       this.#hasTime &&
@@ -201,12 +225,12 @@ export class HistoryBuilder {
 
     const lacksInvocation = type !== INVOKE && !this.#hasInvocations;
     if (lacksInvocation && (record.isTransaction || this.#isFirstInit(record))) {
-      this.#onlyCompleted(record, event);
+      this.#addWithoutInvocation(record, event);
       return;
     }
 
-    const slot = this.#slot(record);
-    if (slot === -1) return;
+    const slot = this.#findSlot(record);
+    if (slot === NO_SLOT) return;
     const mayBeRemark = type === INFO_WORD && !record.isGuess && !this.#isComplete;
     if (type === INVOKE) this.#invoke(record, event, slot);
     else if (mayBeRemark && !this.#isInvoked(record, slot)) this.#skipInfo(record, slot);
@@ -219,8 +243,8 @@ export class HistoryBuilder {
       this.isBroken = true;
       return;
     }
-    const shown = record.type === ABSENT ? "missing" : this.#shown(record.type);
-    this.#wrong(record, `"type" is ${shown} (expected invoke, ok, fail or info)`);
+    const shown = record.type === ABSENT ? "missing" : this.#quote(record.type);
+    this.#reportInvalid(record, `"type" is ${shown} (expected invoke, ok, fail or info)`);
   }
 
   /**
@@ -228,16 +252,18 @@ export class HistoryBuilder {
    * as `info`, such as a reconnection, even while they wait for an answer.
    */
   #isInvoked({ f, isTransaction }: HistoryRecord, slot: number): boolean {
-    if (this.#doing.buffer[slot]! < 0) return false;
+    if (this.#openRow.buffer[slot]! < 0) return false;
     if (isTransaction || f === ABSENT || f === this.#invokedF[slot]) return true;
     return this.table.names.names.includes(operationNamed(this.#values.text(f)));
   }
 
+  /** Skips an `info` event without an invocation, but remembers it if it may stand for a write. */
   #skipInfo({ f, key, value, isTransaction, line }: HistoryRecord, slot: number): void {
     this.skip("info without an invocation");
 
     const name = f === ABSENT ? "" : operationNamed(this.#values.text(f));
-    const isRepeated = this.#doing.buffer[slot] === RETIRED && f === this.#invokedF[slot];
+    // A client may report the unknown outcome of its last operation a second time.
+    const isRepeated = this.#openRow.buffer[slot] === RETIRED && f === this.#invokedF[slot];
     if ((isTransaction || signatureOf(name)?.writes === true) && !isRepeated) {
       this.uninvokedWrites.push({
         line,
@@ -257,7 +283,7 @@ export class HistoryBuilder {
       index,
       time: this.#time,
       process: Number(valueOf(record.process)),
-      // `take` has validated it.
+      // `take` has validated the type.
       type: textOf(record.type) as EventType,
       f: DUMP,
       key: null,
@@ -265,7 +291,7 @@ export class HistoryBuilder {
       node: textOf(record.node),
       error: textOf(record.error),
     });
-    if (problem !== null) this.#inconsistent(record, problem);
+    if (problem !== null) this.#reportInconsistent(record, problem);
   }
 
   #isFirstInit({ f }: HistoryRecord): boolean {
@@ -322,7 +348,7 @@ export class HistoryBuilder {
     }
 
     if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
-    if (this.#transactions.count > 0) this.#checkOthers();
+    if (this.#transactions.count > 0) this.#checkNonTransactions();
     return {
       missing: this.#missing,
       missingAt: this.#missingAt,
@@ -338,15 +364,17 @@ export class HistoryBuilder {
   }
 
   /**
-   * Events may have been left out intentionally, such as those of a nemesis. Then all operations
-   * are complete and there are no faults. Otherwise lines were lost.
+   * Reports gaps in the indexes as lost lines, unless the events may have been left out on purpose.
+   * Some tools remove the events of the nemesis, which come in pairs. Such a file has no faults, an
+   * even number of missing events and no open operation. A file whose transactions have no
+   * invocations may have gaps too.
    */
   #checkMissing(): void {
-    const isWhole =
+    const mayLackOnlyNemesis =
       this.#nemesis.length === 0 &&
       this.#missing % 2 === 0 &&
-      !this.#doing.view().some((doing) => doing >= 0);
-    if ((isWhole || this.#completions > 0) && !this.#isComplete) return;
+      !this.#openRow.view().some((openRow) => openRow >= 0);
+    if ((mayLackOnlyNemesis || this.#completions > 0) && !this.#isComplete) return;
 
     const events = this.#missing === 1 ? "event" : "events";
     this.problems.add(
@@ -356,21 +384,23 @@ export class HistoryBuilder {
   }
 
   /**
-   * Other operations in a history of transactions are skipped, unless the history was declared as
-   * one.
+   * Examines the operations that are not transactions, in a history that has transactions. Such an
+   * operation is skipped if it cannot interfere with the transactions, and is a problem otherwise.
    */
-  #checkOthers(): void {
+  #checkNonTransactions(): void {
     const { transaction, count, value, type, invoked, f, names, lines } = this.table;
     const hasInit =
       this.#transactions.workload !== "list-append" &&
       findInitialRows(this.table.columns()) !== null;
 
     for (let row = hasInit ? 1 : 0; row < count; row++) {
-      if (row < transaction.length && transaction.buffer[row] !== -1) continue;
+      const isTransaction = row < transaction.length && transaction.buffer[row] !== -1;
+      if (isTransaction) continue;
       const name = names.names[f[row]!]!;
 
-      // Operations on keys may contradict the transactions, and any other may add rows. An empty
-      // list may be a transaction.
+      // An operation on a key may contradict the transactions. If transactions read by predicate,
+      // any operation may add rows that they see. An operation whose value is an empty list may be
+      // an empty transaction, which is harmless.
       const mayInterfere =
         Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates;
       const line = lines.buffer[invoked[row]!]!;
@@ -382,7 +412,7 @@ export class HistoryBuilder {
       } else if (name !== "txn") {
         this.skip(`${name} is no transaction`);
       } else if (!this.#micro.isOfCounters(value[row]!)) {
-        const shown = this.#shown(value[row]!);
+        const shown = this.#quote(value[row]!);
         this.problems.add(
           line,
           `${shown} is no transaction (expected a list of [r, w or append, key, value])`,
@@ -391,17 +421,18 @@ export class HistoryBuilder {
     }
   }
 
-  #wrong(record: HistoryRecord, message: string): void {
+  /** Reports a record that is invalid in itself. */
+  #reportInvalid(record: HistoryRecord, message: string): void {
     this.problems.add(record.line, message);
     this.isBroken = true;
   }
 
   /** Reports a problem, unless it may follow from an earlier lost record. */
-  #inconsistent(record: HistoryRecord, message: string): void {
+  #reportInconsistent(record: HistoryRecord, message: string): void {
     if (!this.isBroken) this.problems.add(record.line, message);
   }
 
-  #shown(code: number): string {
+  #quote(code: number): string {
     const text = JSON.stringify(this.#values.value(code));
     return text.length <= 60 ? text : `${text.slice(0, 57)}...`;
   }
@@ -416,23 +447,23 @@ export class HistoryBuilder {
       this.#nextIndex = this.#firstIndex;
       this.#time = this.#hasTime ? time : 0;
       if (this.#isComplete && this.#firstIndex !== 0) {
-        this.#inconsistent(record, `"index" is ${index} (expected 0): lines are missing`);
+        this.#reportInconsistent(record, `"index" is ${index} (expected 0): lines are missing`);
       }
     }
 
     if (!this.#hasIndex) {
       if (index !== ABSENT && index !== NULL) {
-        this.#wrong(record, '"index" is there, although the lines before have none');
+        this.#reportInvalid(record, '"index" is there, although the lines before have none');
       }
     } else if (index === this.#nextIndex) {
       this.#nextIndex++;
     } else {
-      this.#otherIndex(record);
+      this.#takeUnexpectedIndex(record);
     }
 
     if (!this.#hasTime) {
       if (!Number.isNaN(time)) {
-        this.#wrong(record, '"time" is there, although the lines before have none');
+        this.#reportInvalid(record, '"time" is there, although the lines before have none');
       }
       return;
     }
@@ -440,38 +471,44 @@ export class HistoryBuilder {
     if (time >= this.#time) {
       this.#time = time;
     } else if (Number.isNaN(time)) {
-      this.#wrong(record, '"time" is missing or not a number, although the lines before have one');
+      this.#reportInvalid(
+        record,
+        '"time" is missing or not a number, although the lines before have one',
+      );
     } else {
       const by = this.#time - time;
       this.#backwards++;
       this.#backwardsNs = Math.max(this.#backwardsNs, by);
       // The threads of Jepsen take the time before they append their event, so only its order of
       // events counts.
-      if (!this.#hasIndex && !this.#mapper.isJepsen) this.#outOfOrder(record);
+      if (!this.#hasIndex && !this.#mapper.isJepsen) this.#reportOutOfOrder(record);
     }
   }
 
-  #outOfOrder(record: HistoryRecord): void {
+  #reportOutOfOrder(record: HistoryRecord): void {
     const advice =
       "sort the lines by time, or add --map ignore=time if they are in the order of the events";
-    this.#inconsistent(record, `the time goes back by ${this.#time - record.time}: ${advice}`);
+    this.#reportInconsistent(
+      record,
+      `the time goes back by ${this.#time - record.time}: ${advice}`,
+    );
     this.isBroken = true;
   }
 
-  #otherIndex(record: HistoryRecord): void {
+  #takeUnexpectedIndex(record: HistoryRecord): void {
     const { index } = record;
     if (index < 0) {
       const kind =
         index === ABSENT
           ? "missing, although the lines before have one"
-          : `${this.#shown(index)} (expected ${this.#nextIndex})`;
-      this.#wrong(record, `"index" is ${kind}`);
+          : `${this.#quote(index)} (expected ${this.#nextIndex})`;
+      this.#reportInvalid(record, `"index" is ${kind}`);
       this.#nextIndex++;
       return;
     }
 
     if (index < this.#nextIndex) {
-      this.#inconsistent(
+      this.#reportInconsistent(
         record,
         `"index" is ${index} after ${this.#nextIndex - 1}: lines are duplicated or out of order`,
       );
@@ -484,8 +521,8 @@ export class HistoryBuilder {
     this.#nextIndex = index + 1;
   }
 
-  /** The slot of the record's process, or -1 if it has none. */
-  #slot(record: HistoryRecord): number {
+  /** The slot of the record's process. Reports a problem and returns `NO_SLOT` if it has none. */
+  #findSlot(record: HistoryRecord): number {
     const { process } = record;
     const isNamed = process !== ABSENT && process !== NULL;
     this.#hasProcess ??= isNamed;
@@ -493,20 +530,20 @@ export class HistoryBuilder {
       if (!this.#hasProcess) {
         return record.type === INVOKE ? this.#idleSlot() : this.#matchingSlot(record);
       }
-      this.#wrong(
+      this.#reportInvalid(
         record,
         '"process" is missing (expected the number or name of a client, or "nemesis")',
       );
-      return -1;
+      return NO_SLOT;
     }
 
     if (!this.#hasProcess) {
-      this.#wrong(record, '"process" is there, although the lines before have none');
-      return -1;
+      this.#reportInvalid(record, '"process" is there, although the lines before have none');
+      return NO_SLOT;
     }
 
     const slot = this.#processes.intern(process);
-    return slot < this.#doing.length ? slot : this.#addProcess(record, slot);
+    return slot < this.#openRow.length ? slot : this.#addProcess(record, slot);
   }
 
   #addProcess(record: HistoryRecord, slot: number): number {
@@ -515,26 +552,28 @@ export class HistoryBuilder {
     const isNumber = process >= 0 || (typeof value === "string" && /^\d{1,9}$/.test(value));
     const isValid = isNumber || typeof value === "string" || Number.isInteger(value);
     if (!isValid) {
-      this.#wrong(
+      this.#reportInvalid(
         record,
-        `"process" is ${this.#shown(process)} (expected the number or name of a client, or "nemesis")`,
+        `"process" is ${this.#quote(process)} (expected the number or name of a client, or "nemesis")`,
       );
-      return -1;
+      return NO_SLOT;
     }
 
     const keepsNumber = isNumber && Number(value) <= PROCESS_MAX;
-    this.#numbers.push(keepsNumber ? Number(value) : this.#newNumber(this.#values.text(process)));
-    this.#doing.push(IDLE);
+    this.#processNumbers.push(
+      keepsNumber ? Number(value) : this.#newNumber(this.#values.text(process)),
+    );
+    this.#openRow.push(IDLE);
     return slot;
   }
 
   /** Finds the first idle client, in a file whose events name no clients. */
   #idleSlot(): number {
-    const idle = this.#doing.view().indexOf(IDLE);
+    const idle = this.#openRow.view().indexOf(IDLE);
     if (idle !== -1) return idle;
-    const slot = this.#doing.length;
-    this.#numbers.push(slot);
-    this.#doing.push(IDLE);
+    const slot = this.#openRow.length;
+    this.#processNumbers.push(slot);
+    this.#openRow.push(IDLE);
     return slot;
   }
 
@@ -547,20 +586,25 @@ export class HistoryBuilder {
     const name = this.#nameOf(record);
     const argument = record.value;
 
-    const open = Array.from(this.#doing.view().entries()).filter(
+    // The candidates are the open operations with the same name, each as [slot, row]. If there are
+    // several, those with the same argument are preferred.
+    const open = Array.from(this.#openRow.view().entries()).filter(
       ([, row]) => row >= 0 && f[row] === name,
     );
-    const same = open.filter(([, row]) => value[row] === argument);
-    const found = open.length === 1 || same.length === 0 ? open : same;
-    if (found.length === 1) return found[0]![0];
+    const withSameArgument = open.filter(([, row]) => value[row] === argument);
+    const found = open.length === 1 || withSameArgument.length === 0 ? open : withSameArgument;
+    if (found.length === 1) {
+      const [slot] = found[0]!;
+      return slot;
+    }
 
     const openLines = found.map(([, row]) => lines.buffer[invoked[row]!]).join(", ");
     const message =
       found.length === 0
         ? "completes an operation that was not invoked"
         : `completes one of ${found.length} operations, invoked on lines ${openLines}`;
-    this.#wrong(record, `"process" is missing, and the event ${message}`);
-    return -1;
+    this.#reportInvalid(record, `"process" is missing, and the event ${message}`);
+    return NO_SLOT;
   }
 
   #newNumber(name: string | null): number {
@@ -569,12 +613,12 @@ export class HistoryBuilder {
   }
 
   /**
-   * Adds a transaction or an init without an invocation. It may have begun at any time since the
-   * previous one of its client.
+   * Adds a transaction or an init that has no invocation. The operation may have begun at any time
+   * since the previous operation of its client.
    */
-  #onlyCompleted(record: HistoryRecord, event: number): void {
-    const slot = record.process === ABSENT ? -1 : this.#slot(record);
-    const process = slot === -1 ? this.#newNumber(null) : this.#numbers.buffer[slot]!;
+  #addWithoutInvocation(record: HistoryRecord, event: number): void {
+    const slot = record.process === ABSENT ? NO_SLOT : this.#findSlot(record);
+    const process = slot === NO_SLOT ? this.#newNumber(null) : this.#processNumbers.buffer[slot]!;
     const row = this.table.add(process, this.#nameOf(record), NO_KEY, NULL, event, this.#time);
     this.table.completed[row] = event;
     this.table.completedTime[row] = this.#time;
@@ -593,34 +637,34 @@ export class HistoryBuilder {
 
   #invoke(record: HistoryRecord, event: number, slot: number): void {
     this.#hasInvocations = true;
-    const doing = this.#doing.buffer[slot]!;
-    if (doing >= 0) {
+    const openRow = this.#openRow.buffer[slot]!;
+    if (openRow >= 0) {
       const { f, names } = this.table;
-      const open = `its ${names.names[f[doing]!]} of ${this.#placeOf(this.table.invoked[doing]!)} has not completed`;
-      this.#inconsistent(
+      const open = `its ${names.names[f[openRow]!]} of ${this.#placeOf(this.table.invoked[openRow]!)} has not completed`;
+      this.#reportInconsistent(
         record,
-        `process ${this.#shown(record.process)} begins an operation while ${open}: a process can have only one open operation`,
+        `process ${this.#quote(record.process)} begins an operation while ${open}: a process can have only one open operation`,
       );
-    } else if (doing === RETIRED) {
-      this.#numbers.buffer[slot] = this.#newNumber(null);
+    } else if (openRow === RETIRED) {
+      this.#processNumbers.buffer[slot] = this.#newNumber(null);
       this.#resumed++;
     }
 
     const f = this.#nameOf(record);
-    if (f === -1) return;
+    if (f === INVALID_NAME) return;
     const key = this.#keyOf(record);
-    const process = this.#numbers.buffer[slot]!;
+    const process = this.#processNumbers.buffer[slot]!;
     const value = record.value === ABSENT ? NULL : record.value;
     const needsValue = !record.isTransaction && (record.f === WRITE || record.f === CAS);
     if (record.value === ABSENT && needsValue) {
-      this.#wrong(
+      this.#reportInvalid(
         record,
         `"value" is missing (expected the value that this ${this.#values.text(record.f)} writes)`,
       );
     }
 
     const row = this.table.add(process, f, key, value, event, this.#time);
-    this.#doing.buffer[slot] = row;
+    this.#openRow.buffer[slot] = row;
     this.#invokedF[slot] = record.f;
     this.#invokedKey[slot] = record.key;
     if (record.node !== ABSENT) this.#setNode(row, record.node);
@@ -631,19 +675,20 @@ export class HistoryBuilder {
   #complete(record: HistoryRecord, event: number, slot: number): void {
     const { table } = this;
     const { type } = record;
-    const row = this.#doing.buffer[slot]!;
+    const row = this.#openRow.buffer[slot]!;
     if (row < 0) {
-      this.#inconsistent(
+      this.#reportInconsistent(
         record,
-        `process ${this.#shown(record.process)} completes an operation (${this.#values.text(type)}) that it has not invoked`,
+        `process ${this.#quote(record.process)} completes an operation (${this.#values.text(type)}) that it has not invoked`,
       );
       return;
     }
 
-    this.#doing.buffer[slot] = type === INFO_WORD ? RETIRED : IDLE;
+    this.#openRow.buffer[slot] = type === INFO_WORD ? RETIRED : IDLE;
     const isTransaction = table.transaction.length > row && table.transaction.buffer[row] !== -1;
-    const isRepeated = record.f === this.#invokedF[slot] && record.key === this.#invokedKey[slot];
-    if (!isTransaction && !isRepeated && !this.#matches(record, row)) return;
+    // Equal codes are the usual case. Other codes may still name the same operation and key.
+    const hasSameCodes = record.f === this.#invokedF[slot] && record.key === this.#invokedKey[slot];
+    if (!isTransaction && !hasSameCodes && !this.#matches(record, row)) return;
 
     if (type === OK_WORD) table.type[row] = OK;
     else if (type === FAIL_WORD) table.type[row] = FAIL;
@@ -651,7 +696,7 @@ export class HistoryBuilder {
     table.completed[row] = event;
     table.completedTime[row] = this.#time;
     if (record.isGuess) this.guessed.push(row);
-    if (!this.#hasIndex && record.time < table.invokedTime[row]!) this.#outOfOrder(record);
+    if (!this.#hasIndex && record.time < table.invokedTime[row]!) this.#reportOutOfOrder(record);
 
     const result = record.result === ABSENT ? record.value : record.result;
     table.result[row] = result === ABSENT ? NULL : result;
@@ -665,7 +710,10 @@ export class HistoryBuilder {
     if (hasError) table.errors.set(row, this.#values.text(record.error));
     if (record.siblings !== ABSENT) {
       if (this.#values.lengthOf(record.siblings) === -1) {
-        this.#wrong(record, `"siblings" is ${this.#shown(record.siblings)} (expected a list)`);
+        this.#reportInvalid(
+          record,
+          `"siblings" is ${this.#quote(record.siblings)} (expected a list)`,
+        );
       }
       table.siblings.set(row, record.siblings);
     }
@@ -673,7 +721,10 @@ export class HistoryBuilder {
     if (isTransaction) {
       this.#completeTransaction(record, row);
     } else if (record.isTransaction) {
-      this.#inconsistent(record, "completes with a transaction what was invoked as something else");
+      this.#reportInconsistent(
+        record,
+        "completes with a transaction what was invoked as something else",
+      );
     }
   }
 
@@ -685,11 +736,14 @@ export class HistoryBuilder {
     if (record.result === argument && !isRead) this.hasEchoes = true;
     if (isStoring) takeChosenValue(table, row, record.value);
 
-    // A refused operation changed nothing. Its result stays, because the linearizability check
-    // holds the database to it.
+    // A refused operation changed nothing, so it counts as failed. Its result is kept, because the
+    // linearizability check verifies that the refusal was justified.
     if (result === FALSE && argument !== FALSE && isRefusable) table.type[row] = FAIL;
     if (result === ABSENT && isRead) {
-      this.#wrong(record, '"value" is missing: what did this read return? (null for nothing)');
+      this.#reportInvalid(
+        record,
+        '"value" is missing: what did this read return? (null for nothing)',
+      );
     }
   }
 
@@ -699,13 +753,13 @@ export class HistoryBuilder {
     const f = record.f === ABSENT ? table.f[row]! : this.#nameOf(record);
     const key = record.key === ABSENT ? table.key[row]! : this.#keyOf(record);
     if (f === table.f[row] && key === table.key[row]) return true;
-    if (f !== -1) {
+    if (f !== INVALID_NAME) {
       const completed = this.#describe(f, key);
       const invoked = this.#describe(table.f[row]!, table.key[row]!);
       const place = this.#placeOf(table.invoked[row]!);
-      this.#inconsistent(
+      this.#reportInconsistent(
         record,
-        `process ${this.#shown(record.process)} completes ${completed} but had invoked ${invoked} on ${place}`,
+        `process ${this.#quote(record.process)} completes ${completed} but had invoked ${invoked} on ${place}`,
       );
     }
     return false;
@@ -718,27 +772,28 @@ export class HistoryBuilder {
   }
 
   #addTransaction(record: HistoryRecord, row: number): void {
-    if (this.#micro.problem !== null) this.#wrong(record, this.#micro.problem);
+    if (this.#micro.problem !== null) this.#reportInvalid(record, this.#micro.problem);
     this.table.setTransaction(row, this.#transactions.add(record.line));
   }
 
   #completeTransaction(record: HistoryRecord, row: number): void {
     if (!record.isTransaction) {
       if (record.type === OK_WORD) {
-        this.#wrong(record, '"value" is missing: what did this transaction read?');
+        this.#reportInvalid(record, '"value" is missing: what did this transaction read?');
       }
       return;
     }
-    if (this.#micro.problem !== null) this.#wrong(record, this.#micro.problem);
+    if (this.#micro.problem !== null) this.#reportInvalid(record, this.#micro.problem);
 
-    // After an error, clients report the steps that they got to. Then the request says what may
-    // have happened.
+    // After an error, clients may report only the steps that they reached. That is accepted, and
+    // the steps of the request then say what may have happened.
     const isAnswer = this.#transactions.complete(this.table.transaction.buffer[row]!, record.line);
     if (!isAnswer && record.type === OK_WORD) {
-      this.#inconsistent(record, describeOtherSteps(this.#placeOf(this.table.invoked[row]!)));
+      this.#reportInconsistent(record, describeOtherSteps(this.#placeOf(this.table.invoked[row]!)));
     }
   }
 
+  /** The number of the record's operation name, or `INVALID_NAME`. */
   #nameOf(record: HistoryRecord): number {
     const code = record.isTransaction ? TXN : record.f;
     const known = this.#names.get(code);
@@ -749,13 +804,13 @@ export class HistoryBuilder {
     const value = code === ABSENT ? null : this.#values.value(code);
     const name = typeof value === "string" ? operationNamed(value) : value;
     if (typeof name !== "string" || name === "" || this.table.names.names.length === NAMES_MAX) {
-      const kind = name === null ? "missing" : this.#shown(code);
+      const kind = name === null ? "missing" : this.#quote(code);
       const rule = name === null ? "f=NAME" : `f:${kind}=read`;
-      this.#wrong(
+      this.#reportInvalid(
         record,
         `"f" is ${kind} (expected the name of an operation, such as read or write; see --map ${rule})`,
       );
-      return -1;
+      return INVALID_NAME;
     }
 
     const number = this.table.names.number(name);
@@ -778,7 +833,7 @@ export class HistoryBuilder {
   #addKey(record: HistoryRecord, code: number): number {
     const value = this.#values.value(code);
     if (typeof value === "object" && this.#values.lengthOf(code) === -1) {
-      this.#wrong(record, `"key" is ${this.#shown(code)} (expected a string or a number)`);
+      this.#reportInvalid(record, `"key" is ${this.#quote(code)} (expected a string or a number)`);
       return NO_KEY;
     }
     const number = this.table.keys.number(this.#values.text(code));
@@ -803,7 +858,7 @@ export class HistoryBuilder {
     const value = (code: number): Json => (code === ABSENT ? null : this.#values.value(code));
     const { f, phase, fault } = record;
     if (phase !== ABSENT && !["begin", "end", "run"].some((name) => name === value(phase))) {
-      this.#wrong(record, `"phase" is ${this.#shown(phase)} (expected begin, end or run)`);
+      this.#reportInvalid(record, `"phase" is ${this.#quote(phase)} (expected begin, end or run)`);
     }
 
     return {

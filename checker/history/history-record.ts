@@ -1,4 +1,7 @@
-/** One record of a history file, with its fields as codes. It is an event or a whole call. */
+/**
+ * One record of a history file: an event, or a call, which is a whole operation. Its fields are the
+ * codes of their values (`values.ts`), or `ABSENT`. The reader reuses one instance for all records.
+ */
 
 import {
   ABSENT,

@@ -1,4 +1,11 @@
-/** Initial values of registers other than null. */
+/**
+ * Initial values of registers other than null. This file applies the values that the user gives,
+ * infers them from the first reads, and doubts violations that an initial value would explain.
+ *
+ * The first half handles transactions on registers, and the second half single operations. An
+ * initial value is *evident* if nothing else explains a read, and *remote* if it is possible but
+ * unlikely. `doubts.ts` explains doubts and readings.
+ */
 
 import { isObject, type JsonObject } from "../base/json.js";
 import { addTo } from "../base/lists.js";
@@ -56,9 +63,9 @@ export function parseInitial(text: string): Initial {
 }
 
 /**
- * The rows of a first operation `init`, as in Elle's predicate tests: it has the values by key, and
- * succeeded before any other operation began. All other keys are missing at first. Returns null if
- * there is no such operation.
+ * Returns the values by key that a first operation `init` stored, as in Elle's predicate tests.
+ * That operation must have succeeded before any other began, and the keys that it does not name are
+ * missing at first. Returns null if there is no such operation.
  */
 export function findInitialRows(columns: OperationColumns): JsonObject | null {
   const { count, names, f, key, type, value, result, values, invoked, completed } = columns;
@@ -86,7 +93,8 @@ export function withInitial(history: History, initial: Initial): History {
     return historyOf({ ...columns, initial: values }, history);
   }
 
-  // The multi-register takes the values by key, and the isolation checker changed transactions.
+  // The multi-register model takes the initial values by key. The isolation checker instead needs
+  // transactions in which a read of the initial value returns nothing.
   const values = initialValues(initial, nameKeys(found), () => findEvident(listFirstValues(found)));
   const transactions = transactionsOf(history) && readingNothing(found, initial);
   return historyOf({ ...columns, initial: values, transactions }, history);
@@ -139,8 +147,8 @@ export function readingNothing(history: TxnHistory, initial: Initial): TxnHistor
   const isNothing = (element: number): boolean =>
     isInitial[element] === true && !ambiguous.has(elementKey[element]!);
 
-  // Where a key has an initial value and is never deleted, a read that found nothing returned what
-  // nobody wrote.
+  // If a key has an initial value and is never deleted, a read cannot find it missing. Such a read
+  // gets a new element that nobody wrote. `missing` lists the keys of these new elements.
   const missing: number[] = [];
   const translateRead = (target: number, key: number): number => {
     if (target !== NOTHING) return isNothing(target) ? NOTHING : target;
@@ -173,6 +181,7 @@ export function readingNothing(history: TxnHistory, initial: Initial): TxnHistor
   };
 }
 
+/** For each element, 1 if some transaction writes it. */
 function findWritten({ mopKind, mopTarget, elements }: TxnHistory): Uint8Array {
   const isWritten = new Uint8Array(elements);
   for (const [mop, element] of mopTarget.entries()) {
@@ -185,28 +194,28 @@ function findWritten({ mopKind, mopTarget, elements }: TxnHistory): Uint8Array {
 interface FirstValue {
   readonly key: string;
   readonly value: Json;
-  /** The events of those transactions. */
+  /** The events of the transactions that read the value. */
   readonly events: readonly number[];
-  /** Whether it was read before any write of the key had succeeded. */
+  /** Whether a read of the value began before any write of the key had succeeded. */
   readonly isEarly: boolean;
-  /** Whether it was read before any write of it began. */
+  /** Whether a read of the value completed before any write of the value began. */
   readonly isUnexplained: boolean;
   /**
-   * Whether the value is unlikely to be initial. A test that writes each value once does so to
-   * identify where a read came from, so it hardly writes an initial value. Zeros are the exception,
-   * and so is data from before the test, which other keys reveal.
+   * Whether the value is unlikely to be initial. A test writes each value only once in order to
+   * identify the writer of each read, so it will hardly write a value that is also initial. The
+   * exceptions are zeros, and values that resemble the old data found at other keys.
    */
   readonly isRemote: boolean;
 }
 
 /**
  * The values that were read before a write of their key had succeeded, or before a write of the
- * value began. Those that nobody ever wrote come first.
+ * value began. Values that nobody ever wrote come first.
  */
 function listFirstValues(history: TxnHistory): readonly FirstValue[] {
   const { elements, elementKey, mopKind, mopKey, mopTarget, txnType, txnBegun, txnCompleted } =
     history;
-  // After the elements, each key has one more that stands for null.
+  // Null has no element. In this function, the number `elements + key` stands for null at that key.
   const valueOf = (element: number): Json =>
     element === NOTHING || element >= elements ? null : history.elementValue(element);
   const visit = (
@@ -222,6 +231,8 @@ function listFirstValues(history: TxnHistory): readonly FirstValue[] {
     }
   };
 
+  // `writtenAt` holds for each element the event at which its first write began. `replacedAt` holds
+  // for each key the event at which a write first succeeded, which ended the initial state.
   const hasTimes = !isUntimed(history);
   const writtenAt = new Float64Array(elements + history.keys).fill(Infinity);
   const replacedAt = new Float64Array(history.keys).fill(Infinity);
@@ -234,10 +245,12 @@ function listFirstValues(history: TxnHistory): readonly FirstValue[] {
     }
   });
 
+  // For each element, the transactions that may have read it from the initial state.
   const readers = new Map<number, number[]>();
   visit(READ, (txn, key, element) => {
-    const isEarly = txnBegun[txn]! <= replacedAt[key]! || txnCompleted[txn]! < writtenAt[element]!;
-    if (isEarly && txnType[txn] === OK) addTo(readers, element, txn);
+    const maySeeInitial =
+      txnBegun[txn]! <= replacedAt[key]! || txnCompleted[txn]! < writtenAt[element]!;
+    if (maySeeInitial && txnType[txn] === OK) addTo(readers, element, txn);
   });
 
   const unwritten = [...readers.keys()].filter((element) => writtenAt[element] === Infinity);
@@ -266,6 +279,7 @@ function listFirstValues(history: TxnHistory): readonly FirstValue[] {
   });
 }
 
+/** Whether the value appears to be left over from before the test. */
 const isOldData = ({ value, isEarly, isUnexplained }: Omit<FirstValue, "isRemote">): boolean =>
   value !== null && isEarly && isUnexplained;
 
@@ -280,7 +294,11 @@ function findEvident(candidates: readonly FirstValue[]): ReadonlyMap<string, Jso
 
 /**
  * Searches for initial values that explain a violation of transactions. `isObserved` says that the
- * user has already accepted the evident ones.
+ * user has already accepted the evident values.
+ *
+ * The evident values are always assumed. The search adds plausible candidates to them. Remote
+ * candidates are tried only if that fails and no new evident value suggests old data. An assumption
+ * is a position in `candidates`.
  */
 function searchInitial(
   history: History,
@@ -290,8 +308,8 @@ function searchInitial(
   const transactions = findTransactions(history)!;
   const candidates = listFirstValues(transactions);
   const evident = findEvident(candidates);
-  const isSeeded = !isObserved && [...evident.values()].some((value) => value !== null);
-  const observed = isSeeded ? withInitial(history, { kind: "observed" }) : history;
+  const hasNewEvident = !isObserved && [...evident.values()].some((value) => value !== null);
+  const observed = hasNewEvident ? withInitial(history, { kind: "observed" }) : history;
   const toValues = (assumed: readonly number[]): ReadonlyMap<string, Json> =>
     new Map([
       ...assumed.map((i) => [candidates[i]!.key, candidates[i]!.value] as const),
@@ -338,13 +356,14 @@ function searchInitial(
 
   const plausible = search(false);
   if (plausible !== null) return plausible;
-  if (!isSeeded) return search(true);
+  if (!hasNewEvident) return search(true);
 
-  // If a value appears only after a write, to call it initial may merely rename the violation.
-  const remains = (): boolean =>
+  // Only the evident values are left to propose. If such a value appears only after a write,
+  // calling it initial may merely turn the violation into another one.
+  const violationRemains = (): boolean =>
     prove(observed).some(({ checker, status }) => checker === "isolation" && status === "invalid");
   const isLikely = candidates.some((one) => isOldData(one) || ZEROS.has(canonical(one.value)));
-  if (!isLikely && remains()) return null;
+  if (!isLikely && violationRemains()) return null;
   return { history: observed, because: askForInitial([...evident], "observed") };
 }
 
@@ -371,26 +390,28 @@ function askForInitial(
 interface Observation {
   readonly key: string | null;
   readonly value: Json;
-  /** Whether it began before any write of the key had ended, even one that failed. */
+  /** Whether the operation began before any write of the key had ended, even a failed write. */
   readonly isEarly: boolean;
 }
 
 /** The first operations on a key. */
 interface KeyStart {
   /** The operations other than reads that began before the last of `reads` ended. */
-  readonly rows: number[];
-  /** The successful reads and cas that began before any operation had succeeded. */
+  readonly updates: number[];
+  /** The successful reads and cas that began before any operation on the key had succeeded. */
   readonly reads: number[];
-  /** The event at which the first operation succeeded. */
-  first: number;
+  /** The event at which an operation on the key first succeeded. */
+  firstSuccess: number;
   /** The event at which the last of `reads` ended. */
-  last: number;
+  readsEnd: number;
 }
 
 /**
- * For each key, the operation that shows its initial value best. Only those can show it that began
- * before any operation on the key had succeeded. One whose value nobody had begun to write must
- * have seen it.
+ * Finds for each key the operation that best shows its initial value.
+ *
+ * Only a read or cas that began before any operation on the key had succeeded qualifies. The best
+ * one saw a value that nobody had begun to write, because that value must be initial. The second
+ * choice is one that saw anything but null.
  */
 function findObservations(history: History): readonly Observation[] {
   const { count, names, f, type, key, keys, value, result, values, invoked, completed } =
@@ -405,22 +426,28 @@ function findObservations(history: History): readonly Observation[] {
   for (let row = 0; row < count; row++) {
     let start = starts.get(key[row]!);
     if (start === undefined) {
-      start = { rows: [], reads: [], first: Number.POSITIVE_INFINITY, last: -1 };
+      start = { updates: [], reads: [], firstSuccess: Number.POSITIVE_INFINITY, readsEnd: -1 };
       starts.set(key[row]!, start);
     }
 
-    if (invoked[row]! > start.first && invoked[row]! > start.last) continue;
-    if (isRead[f[row]!] === false) start.rows.push(row);
-    if (type[row] !== OK || invoked[row]! > start.first) continue;
-    start.first = Math.min(start.first, completed[row]!);
+    const beganAfterSuccess = invoked[row]! > start.firstSuccess;
+    if (beganAfterSuccess && invoked[row]! > start.readsEnd) continue;
+    if (isRead[f[row]!] === false) start.updates.push(row);
+
+    if (type[row] !== OK || beganAfterSuccess) continue;
+    start.firstSuccess = Math.min(start.firstSuccess, completed[row]!);
+
     if (isRead[f[row]!] === false && !isCas(row)) continue;
     start.reads.push(row);
-    start.last = Math.max(start.last, completed[row]!);
+    start.readsEnd = Math.max(start.readsEnd, completed[row]!);
   }
 
-  return [...starts].flatMap(([number, { rows, reads }]): Observation[] => {
+  return [...starts].flatMap(([number, { updates, reads }]): Observation[] => {
+    // The updates that may have taken effect before a read.
     const before = (read: number): number[] =>
-      rows.filter((row) => row !== read && type[row] !== FAIL && invoked[row]! < completed[read]!);
+      updates.filter(
+        (row) => row !== read && type[row] !== FAIL && invoked[row]! < completed[read]!,
+      );
     const writtenBy = (row: number): number =>
       isCas(row) ? values.member(value[row]!, 1) : value[row]!;
     // After an append or an increment, a read does not show what was there before.
@@ -435,7 +462,7 @@ function findObservations(history: History): readonly Observation[] {
       possible.find((one) => seenBy(one) !== NULL);
     if (read === undefined) return [];
 
-    const isEarly = rows.every(
+    const isEarly = updates.every(
       (row) => completed[row] === NEVER || completed[row]! > invoked[read]!,
     );
     return [
@@ -455,7 +482,8 @@ export const observedInitial = (history: History): ReadonlyMap<string | null, Js
   );
 
 /**
- * The rows whose answers may depend on an initial value: they began before a write had replaced it.
+ * The rows whose answers may depend on an initial value, because they began before a write of their
+ * key had succeeded.
  */
 function listEarlyAnswers({ operations }: History): readonly number[] {
   const replaced = new Map<string | null, number>();
@@ -478,12 +506,13 @@ function listEarlyAnswers({ operations }: History): readonly number[] {
 const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}"]);
 
 /**
- * The keys of a history from elsewhere may have had values before it began. `proof` lists the
- * events of the violation.
+ * Doubts that the keys were empty at first: in a history from another tool, they may have had
+ * values before it began. `proof` lists the events of the violation.
  *
- * That excuses too much if the value is one that was written to another key, or if it is first read
- * after a write that failed or timed out. There it counts only if it is a zero, if values repeat,
- * or if other keys begin with it too.
+ * This doubt would excuse real violations in two cases: if the value was written only to other
+ * keys, or if it is first read after a write that failed or timed out. In these cases the reading
+ * is remote, unless the value is a zero or the history repeats values. A value of other keys also
+ * counts if all observed keys begin with it.
  */
 export const doubtInitial = (proof: readonly number[], isObserved: boolean): Doubt => ({
   refuses: false,
@@ -504,8 +533,8 @@ export const doubtInitial = (proof: readonly number[], isObserved: boolean): Dou
     const first = shown.find((one) => accused.has(one.key));
     if (first === undefined) return null;
 
-    // Keys with an initial value have slower checks, which a violation that needs no early answer
-    // can do without.
+    // Keys with an initial value are checked more slowly. That check is unnecessary if the
+    // violation remains when all answers that may depend on an initial value are ignored.
     const early = listEarlyAnswers(history);
     if (early.every((row) => !events.has(invoked[row]!))) {
       const verdicts = judge(withUnknownOutcome(history, early));
@@ -516,6 +545,7 @@ export const doubtInitial = (proof: readonly number[], isObserved: boolean): Dou
       if (remains) return null;
     }
 
+    // Judge how plausible it is that the accused key began with this value.
     const text = canonical(first.value);
     const isCommon = observations.every(({ value }) => canonical(value) === text);
     const writers = history.operations.filter(

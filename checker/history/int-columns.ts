@@ -1,9 +1,9 @@
 /**
  * Sorts and selects columns of integers in linear time.
  *
- * Each loop is a function of its own. A check runs most loops only once, so compiling them takes as
- * long as running them, unless they are small and shared. The methods of typed arrays are several
- * times slower.
+ * Each loop is a function of its own. A check runs most loops only once, so compiling a loop takes
+ * as long as running it, unless the loop is small and shared by several callers. The built-in
+ * methods of typed arrays are several times slower than these loops.
  */
 
 export interface Groups {
@@ -16,6 +16,9 @@ export interface Groups {
  * Groups rows by their values, which are below `groups`. Rows with a negative value are left out.
  */
 export function groupRows(column: Int32Array, groups: number): Groups {
+  // This is a counting sort. The count of group g goes to start[g + 2], so that after accumulating,
+  // start[g + 1] is where the group begins. Placing the rows advances that entry to the end of the
+  // group, which is where group g + 1 begins.
   const start = new Int32Array(groups + 2);
   countRows(column, start.subarray(2));
   accumulate(start);
@@ -29,6 +32,7 @@ export function countRows(column: Int32Array, counts: Int32Array): void {
   for (let row = 0; row < column.length; row++) if (column[row]! >= 0) counts[column[row]!]!++;
 }
 
+/** Stores each row at the next free position of its group, and advances `next`. */
 function placeRows(column: Int32Array, next: Int32Array, rows: Int32Array): void {
   for (let row = 0; row < column.length; row++) {
     if (column[row]! >= 0) rows[next[column[row]!]!++] = row;

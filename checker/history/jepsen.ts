@@ -10,7 +10,9 @@ import { addTo, countBelow } from "../base/lists.js";
 type StatedWorkload =
   (typeof MAELSTROM_WORKLOADS)[number][1] | "total-queue" | "set" | "set-full" | "pn-counter";
 
-/** What a test says about itself. Its verdict is never read. */
+/**
+ * The settings that a test of Jepsen states in its files. kvtest never reads the test's verdict.
+ */
 export interface JepsenTest {
   /** The workload, by its name in kvtest. */
   readonly workload?: StatedWorkload;
@@ -22,6 +24,7 @@ export interface JepsenTest {
   readonly startsEmpty?: boolean;
 }
 
+/** Each workload by its name in Maelstrom, and by its name in kvtest. */
 const MAELSTROM_WORKLOADS = [
   ["broadcast", "eventual-set"],
   ["g-set", "eventual-set"],
@@ -36,13 +39,13 @@ const MAELSTROM_WORKLOADS = [
 ] as const;
 
 /**
- * kvtest's name for a workload of Maelstrom. Other names stay, also `pn-counter`, which kvtest has
- * too.
+ * Returns kvtest's name for a workload of Maelstrom. Other names are returned unchanged, and so is
+ * `pn-counter`, because kvtest has a workload of that name too.
  */
 export const translateWorkloadName = (name: string): string =>
   name === "pn-counter" ? name : (MAELSTROM_WORKLOADS.find(([one]) => one === name)?.[1] ?? name);
 
-/** A member that only the results of one of Jepsen's checkers have. */
+/** Identifies the workload by a member that only its checker writes to results.edn. */
 const CHECKERS: readonly (readonly [workload: StatedWorkload, member: RegExp])[] = [
   ["eventual-counter", /:final-reads\s/],
   ["set-full", /:stable-count\s/],
@@ -95,7 +98,7 @@ export function translateWorkloads(table: OperationTable): void {
   if (names.includes("send") && table.keys.names.length === 0) unwrapLogs(table);
 }
 
-/** Maelstrom records the whole reply. */
+/** Maelstrom records the whole reply `{type: "echo_ok", echo: X}`. This reduces it to X. */
 function unwrapEchoes({ count, values, value, result }: OperationTable): void {
   const [type, echoOk, echo] = ["type", "echo_ok", "echo"].map((word) => values.code(word));
   for (let row = 0; row < count; row++) {
@@ -104,13 +107,23 @@ function unwrapEchoes({ count, values, value, result }: OperationTable): void {
   }
 }
 
+/** The messages that one poll returned from one log. */
+interface PolledLog {
+  readonly log: string;
+  /** The code of the list of [offset, message] pairs. */
+  readonly messages: number;
+  readonly offsets: readonly number[];
+}
+
 /**
- * `[[:send key message]]` returns `[[:send key [offset message]]]`, and `[[:poll]]` returns
- * `[[:poll {key [[offset message] ...]}]]`.
+ * Rewrites the operations of Maelstrom's kafka workload, which have these forms:
  *
- * The offset at which a poll began is not recorded. A client continues after its previous poll.
- * After `assign` or a failed poll it may begin anywhere, but not after a message that nobody has
- * polled.
+ *     [[:send key message]]  returns  [[:send key [offset message]]]
+ *     [[:poll]]              returns  [[:poll {key [[offset message] ...]}]]
+ *
+ * The offset at which a poll began is not recorded, so it is inferred. A client continues after its
+ * previous poll. After `assign` or a failed poll, the client may begin anywhere, but it must not
+ * skip a message that nobody has polled.
  */
 function unwrapLogs(table: OperationTable): void {
   const { count, values, value, result, key, keys, f, names, type, process } = table;
@@ -119,10 +132,9 @@ function unwrapLogs(table: OperationTable): void {
     return micro.length > 0 && values.value(micro[0]!) === name ? [...micro] : [];
   };
 
-  const polls = new Map<
-    number,
-    readonly (readonly [key: string, messages: number, offsets: readonly number[]])[]
-  >();
+  /** What each successful poll returned, by row. */
+  const polls = new Map<number, readonly PolledLog[]>();
+  /** For each log, the offsets that any poll returned. */
   const polled = new Map<string, number[]>();
 
   // Unwrap the sends, and collect the offsets that the polls returned.
@@ -142,13 +154,14 @@ function unwrapLogs(table: OperationTable): void {
         Number(values.value(values.itemsOf(pair)[0] ?? pair)),
       );
       for (const offset of offsets) addTo(polled, values.text(name), offset);
-      return [values.text(name), messages, offsets] as const;
+      return { log: values.text(name), messages, offsets };
     });
     polls.set(row, parts);
   }
   for (const offsets of polled.values()) offsets.sort((a, b) => a - b);
 
-  // Infer the offset at which each poll began.
+  // Infer the offset at which each poll began. `positions` holds, by process and log, the offset at
+  // which the next poll continues.
   const positions = new Map<number, Map<string, number>>();
   for (let row = 0; row < count; row++) {
     const parts = polls.get(row);
@@ -159,7 +172,7 @@ function unwrapLogs(table: OperationTable): void {
 
     const position = positions.get(process[row]!) ?? new Map<string, number>();
     positions.set(process[row]!, position);
-    const logs = parts.flatMap(([log, messages, offsets]): [string, Json][] => {
+    const logs = parts.flatMap(({ log, messages, offsets }): [string, Json][] => {
       const [first] = offsets;
       if (first === undefined) return [];
       const all = polled.get(log)!;

@@ -31,7 +31,10 @@ export class Lists {
     this.#elements = elements;
   }
 
-  /** The branch of `key` that begins with `codes[0..count-1]`. */
+  /**
+   * Returns a branch of `key` that begins with `codes[0..count-1]`. Extends a branch or adds a new
+   * one if necessary.
+   */
   branch(key: number, codes: Int32Array, count: number): number {
     while (this.#first.length <= key) this.#first.push(-1);
     let list = this.#first.buffer[key]!;
@@ -46,11 +49,16 @@ export class Lists {
     this.elements.push([]);
     this.key.push(key);
 
-    // The first branch stays the first, because most reads agree with it. The others begin with the
-    // latest.
-    this.#next.push(last < 0 ? -1 : this.#next.buffer[this.#first.buffer[key]!]!);
-    if (last < 0) this.#first.buffer[key] = added;
-    else this.#next.buffer[this.#first.buffer[key]!] = added;
+    // The first branch of a key stays the first, because most reads agree with it. A further branch
+    // is linked in right after it, so that the latest branches are tried next.
+    if (last < 0) {
+      this.#next.push(-1);
+      this.#first.buffer[key] = added;
+    } else {
+      const first = this.#first.buffer[key]!;
+      this.#next.push(this.#next.buffer[first]!);
+      this.#next.buffer[first] = added;
+    }
     this.#extend(added, codes, count);
     return added;
   }

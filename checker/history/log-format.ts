@@ -31,11 +31,15 @@ export class LogFormat implements FormatReader {
   #hasError = false;
   /** Whether Maelstrom has announced its final reads. */
   #isFinal = false;
-  /** Whether operations have a prefix. Then lines without an operation are other log messages. */
+  /**
+   * Whether operations have the prefix of a logger, as in jepsen.log. In that case, lines without
+   * an operation are other log messages. Null until the first operation.
+   */
   #isLog: boolean | null = null;
-  #others = 0;
-  /** Lines before the first operation, which are classified later. */
-  readonly #first: { readonly line: number; readonly text: string }[] = [];
+  /** The number of harmless lines without an operation. */
+  #otherLineCount = 0;
+  /** The lines before the first operation. They are classified once `#isLog` is known. */
+  readonly #preamble: { readonly line: number; readonly text: string }[] = [];
 
   constructor(input: Input) {
     this.#input = input;
@@ -44,13 +48,13 @@ export class LogFormat implements FormatReader {
 
   read(isLast: boolean): void {
     const { scanner } = this.#input;
-    eachLine(scanner, isLast, (start, end) => this.#line(start, end));
-    if (isLast && this.#others > 0) {
-      this.notes.push(`${this.#others} lines of the log contain no operation`);
+    eachLine(scanner, isLast, (start, end) => this.#takeLine(start, end));
+    if (isLast && this.#otherLineCount > 0) {
+      this.notes.push(`${this.#otherLineCount} lines of the log contain no operation`);
     }
   }
 
-  #line(start: number, end: number): void {
+  #takeLine(start: number, end: number): void {
     const { scanner, operations } = this.#input;
     let text: string;
     try {
@@ -64,29 +68,32 @@ export class LogFormat implements FormatReader {
     const found = LOGGED.exec(text);
     const process = found?.[1];
     if (found === null || process === undefined) {
-      if (this.#isLog === null) this.#first.push({ line: scanner.line, text });
-      else this.#other(scanner.line, text);
+      if (this.#isLog === null) this.#preamble.push({ line: scanner.line, text });
+      else this.#takeOtherLine(scanner.line, text);
       return;
     }
 
     const at = text.indexOf(process, found.index);
     if (this.#isLog === null) {
-      this.test = parseJepsenTest({ log: this.#first.map((first) => first.text).join("\n") });
+      this.test = parseJepsenTest({ log: this.#preamble.map((first) => first.text).join("\n") });
     }
     this.#isLog ??= at > 0;
-    for (const { line, text: other } of this.#first.splice(0)) this.#other(line, other);
-    this.#operation(text.slice(at));
+    for (const { line, text: other } of this.#preamble.splice(0)) this.#takeOtherLine(line, other);
+    this.#takeOperation(text.slice(at));
   }
 
   /** Counts a line without an operation, or reports it if it looks like a damaged operation. */
-  #other(line: number, text: string): void {
+  #takeOtherLine(line: number, text: string): void {
     if (this.#isLog === true && text.includes("Waiting for recovery")) this.#isFinal = true;
+
+    // In a log, only the messages of jepsen.util are operations. In history.txt, every line is an
+    // operation, unless it continues the error message of the line before.
     const isDamaged =
       this.#isLog === true
         ? /\bjepsen\.util\b.*:(?:read|write|cas|txn|invoke|ok|fail|info)\b/.test(text)
         : !this.#hasError || /^(?:\d+|:nemesis)\s+:|:(?:invoke|ok|fail|info)\s+:/.test(text);
     if (!isDamaged) {
-      this.#others++;
+      this.#otherLineCount++;
       return;
     }
     this.#input.operations.lose(
@@ -95,7 +102,7 @@ export class LogFormat implements FormatReader {
     );
   }
 
-  #operation(text: string): void {
+  #takeOperation(text: string): void {
     const { scanner, records, operations } = this.#input;
     const { record } = records;
     record.clear();

@@ -2,9 +2,10 @@
  * Applies a mapping to records, and proposes rules for the names and values that it does not
  * mention.
  *
- * Records of kvtest and Jepsen need no rules. For other logs, every rule that was used can be
- * printed, and a proposal that has a plausible alternative is a guess, which `doubts.ts` tests
- * against the verdict.
+ * A *rule* says what a name or a value in a log means (`mapping.ts`). The user gives some rules,
+ * and kvtest *proposes* the others. A proposal that has a plausible alternative is a *guess*, and
+ * `doubts.ts` tests whether the verdict depends on it. Records of kvtest and Jepsen need no rules.
+ * For other logs, the rules that were used are printed.
  */
 
 import { answerOf, returnsValue, type Signature, signatureOf } from "../model/signatures.js";
@@ -34,6 +35,7 @@ import {
 
 /** A name in the log, and where its values go. */
 export interface Column {
+  /** The name, preceded by the names that it is nested in, such as `Input.Key`. */
   readonly path: string;
   /** A position in `FIELDS`, or IGNORED, UNUSED or NESTED. */
   readonly field: number;
@@ -61,10 +63,12 @@ interface FirstName {
   readonly parent: Column | null;
 }
 
+/** An operation after the mapping has renamed it. */
 interface OperationName {
+  /** The code that `f` gets in the record. */
   readonly code: number;
   readonly name: string;
-  /** `other` if nothing declares the operation. */
+  /** What the operation returns; `other` if no built-in model knows the operation. */
   readonly answer: Signature["answer"];
 }
 
@@ -80,7 +84,8 @@ const TYPES = { invoke: INVOKE, ok: OK_WORD, fail: FAIL_WORD, info: INFO_WORD };
 const OF_JEPSEN =
   /^(?:index|time|process|type|f|key|value|result|node|redirectedTo|error|siblings|phase|fault|final\?)$/;
 /**
- * The key-value service of MIT's course 6.5840, in which a put names the version that it replaces.
+ * The names by which a log of MIT's course 6.5840 is recognised. In its key-value service, a put
+ * names the version that it replaces.
  */
 const VERSIONED = ["Input.Version", "Output.Version", "Output.Err"];
 /** The most rules, guesses or unused names that a message lists. */
@@ -110,26 +115,30 @@ export class Mapper {
   readonly #values: Values;
   readonly #problems: Problems;
   /** The code of the empty text. */
-  readonly #empty: number;
+  readonly #emptyTextCode: number;
+  /** The columns by their paths. */
   readonly #columns = new Map<string, Column>();
-  /** The first name of each field. */
-  readonly #taken = new Map<number, string>();
+  /** For each field, the path of the first column that was assigned to it. */
+  readonly #pathOfField = new Map<number, string>();
+  /** The operations by the codes of their names in the log. */
   readonly #operations = new Map<number, OperationName>();
+  /** The cache of `#meaning`, by its arguments `of` and `code`. */
   readonly #meanings = new Map<string, Map<number, Meaning>>();
+  /** The rules about operations and outcomes that were used, for `describe`. */
   readonly #rules = new Set<string>();
   /**
    * Whether the type is called "type" and the operation "f". Then invoke, ok, fail and info need no
    * other evidence.
    */
   #hasOwnNames = true;
-  /** Whether the first call without an error had a type. */
+  /** Whether the first record without an error had a type. All such records must agree. */
   #hasType: boolean | null = null;
 
   constructor(mapping: Mapping, values: Values, problems: Problems, keepResults: boolean) {
     this.mapping = mapping;
     this.#values = values;
     this.#problems = problems;
-    this.#empty = values.code("");
+    this.#emptyTextCode = values.code("");
     this.keepResults = keepResults;
     this.isPlain = mapping.operations.size === 0 && mapping.outcomes.length === 0;
   }
@@ -141,7 +150,7 @@ export class Mapper {
 
   /** The name of a field in the log, if it has the field. */
   nameOf(field: Field): string | undefined {
-    return this.#taken.get(FIELDS.indexOf(field));
+    return this.#pathOfField.get(FIELDS.indexOf(field));
   }
 
   /** Proposes the fields from the first record, which is given as the codes of values by name. */
@@ -172,7 +181,7 @@ export class Mapper {
     for (const { name, parent } of names.sort((a, b) => rank(a) - rank(b))) {
       this.column(name, parent);
     }
-    this.hasCalls = this.#taken.has(START);
+    this.hasCalls = this.#pathOfField.has(START);
   }
 
   /**
@@ -202,12 +211,12 @@ export class Mapper {
     }
 
     const type = first.get("type");
-    if (this.#taken.has(F) || type === undefined) return [];
+    if (this.#pathOfField.has(F) || type === undefined) return [];
     if (signatureOf(operationNamed(values.text(type))) !== null) this.#add("type", F);
     return [];
   }
 
-  /** The column of a name. A field is proposed for one name only. */
+  /** Finds or adds the column of a name. Each field is proposed for at most one name. */
   column(name: string, parent: Column | null = null): Column {
     const path = pathOf(name, parent);
     const known = this.#columns.get(path);
@@ -220,9 +229,9 @@ export class Mapper {
     const proposed =
       place === null || (this.isJepsen && !OF_JEPSEN.test(path)) ? null : proposeField(name, place);
     const field = proposed === null ? -1 : FIELDS.indexOf(proposed.field);
-    if (field !== -1 && !this.#taken.has(field)) return this.#add(path, field);
+    if (field !== -1 && !this.#pathOfField.has(field)) return this.#add(path, field);
 
-    const isIgnored = isBookkeeping(name) || (path === "id" && this.#taken.has(KEY));
+    const isIgnored = isBookkeeping(name) || (path === "id" && this.#pathOfField.has(KEY));
     return this.#add(path, isIgnored ? IGNORED : UNUSED);
   }
 
@@ -235,7 +244,7 @@ export class Mapper {
       members: new Map(),
     };
     this.#columns.set(path, column);
-    if (!this.#taken.has(field)) this.#taken.set(field, path);
+    if (!this.#pathOfField.has(field)) this.#pathOfField.set(field, path);
 
     const isRenamed = (field === TYPE || field === F) && path !== FIELDS[field];
     if (isRenamed || FIELDS[field] === "unknown") {
@@ -259,6 +268,8 @@ export class Mapper {
       record.set(column.field, code);
     } else if (code !== NULL) {
       if (code === TRUE || code === FALSE) this.flags.add(column.path);
+
+      // The hashes are summed, so that the order of the members does not matter.
       record.unused =
         (record.unused + Math.imul(code ^ (code >>> 15) ^ 0x5bd1e995, column.salt)) | 0;
     }
@@ -287,13 +298,17 @@ export class Mapper {
     record.f = operation.code;
 
     // Porcupine's gets have an empty text as their argument.
-    if (operation.answer === "value" && record.result !== ABSENT && record.value === this.#empty) {
+    if (
+      operation.answer === "value" &&
+      record.result !== ABSENT &&
+      record.value === this.#emptyTextCode
+    ) {
       record.value = NULL;
     }
 
     const argument = record.value;
     if (!this.#hasOwnNames || !isType(record.type) || this.mapping.outcomes.length > 0) {
-      this.#decide(record, operation);
+      this.#decideType(record, operation);
     }
 
     // Conditions and versions that have fields of their own become part of a pair.
@@ -305,7 +320,7 @@ export class Mapper {
     } else if (
       name === "versioned-get" &&
       record.type === OK_WORD &&
-      this.#taken.has(RESULT_VERSION)
+      this.#pathOfField.has(RESULT_VERSION)
     ) {
       record.result = this.#pair(
         record.result === ABSENT ? argument : record.result,
@@ -330,17 +345,18 @@ export class Mapper {
   #addOperation(code: number): OperationName {
     const value = code === ABSENT ? null : this.#values.value(code);
     const text = code === ABSENT ? "" : this.#values.text(code);
-    const isOfPorcupine = this.#taken.get(F)?.includes(".") === true && this.#taken.has(KEY);
+    const isOfPorcupine =
+      this.#pathOfField.get(F)?.includes(".") === true && this.#pathOfField.has(KEY);
     const renamed =
       this.mapping.operations.get(text) ??
       (typeof value === "number" && isOfPorcupine ? NUMBERED_OPERATIONS[value] : undefined);
     if (renamed !== undefined) this.#rules.add(`f:${patternOf(text)}=${renamed}`);
 
     let name = renamed ?? operationNamed(text);
-    if (answerOf(name) === "none" && name !== "append" && this.#taken.has(VERSION)) {
+    if (answerOf(name) === "none" && name !== "append" && this.#pathOfField.has(VERSION)) {
       name = "versioned-put";
     }
-    if (answerOf(name) === "value" && this.#taken.has(RESULT_VERSION)) name = "versioned-get";
+    if (answerOf(name) === "value" && this.#pathOfField.has(RESULT_VERSION)) name = "versioned-get";
 
     const isNamed = renamed !== undefined || typeof value === "string";
     const operation = {
@@ -353,10 +369,17 @@ export class Mapper {
   }
 
   /**
-   * Sets the type from all that the record says: its flag for unknown outcomes, its error, its type
-   * and its result.
+   * Sets the type of a record from everything that the record says about its outcome. The first of
+   * these that applies decides:
+   *
+   * 1. A call without an end, or a record with the flag `unknown`, has an unknown outcome.
+   * 2. An error decides, unless it means "no error". In a record with Jepsen's own type, an error
+   *    decides only if the user gave a rule for it.
+   * 3. The type decides. A call without a type has succeeded.
+   *
+   * If the operation then seems to have succeeded, its result may still say otherwise.
    */
-  #decide(record: HistoryRecord, { name, answer }: OperationName): void {
+  #decideType(record: HistoryRecord, { name, answer }: OperationName): void {
     const { type, error, result, unknown } = record;
     // An event without a type is rejected later.
     if (type === ABSENT && !this.hasCalls) return;
@@ -369,7 +392,6 @@ export class Mapper {
       return;
     }
 
-    // The flag for unknown outcomes overrides the error, and the error overrides the type.
     const isPending = this.hasCalls && Number.isNaN(record.end);
     const isFlagged = unknown !== ABSENT && unknown !== NULL && unknown !== FALSE && unknown !== 0;
     const hasOwnType = this.#hasOwnNames && isType(type);
@@ -378,31 +400,34 @@ export class Mapper {
     if (isPending || isFlagged) {
       outcome = "info";
     } else if (byError !== null && byError.outcome !== "ok" && (byError.isGiven || !hasOwnType)) {
+      // The error decides. An unknown error in a record whose type says ok is a contradiction.
       if (byError.outcome !== null) {
         outcome = byError.outcome;
       } else if (outcome === "ok" && byType !== null) {
         return this.#refuse(record, byError);
       } else if (outcome !== "fail") {
-        // An error does not say that nothing happened.
+        // An unknown error does not prove that nothing happened.
         outcome = "info";
         if (isAnswered) guess = byError;
       }
     } else {
-      this.#hasType ??= this.#taken.has(TYPE);
+      // The type decides.
+      this.#hasType ??= this.#pathOfField.has(TYPE);
       if (this.#hasType !== (byType !== null)) {
         return this.#problems.add(
           record.line,
-          `"${this.#taken.get(TYPE)}" is in some lines and missing in others`,
+          `"${this.#pathOfField.get(TYPE)}" is in some lines and missing in others`,
         );
       }
 
+      // No rule applies to the type. Only false and texts that mention an error are accepted.
       if (byType?.outcome === null) {
         if (/error/i.test(byType.selector)) {
           outcome = "info";
           if (isAnswered) guess = byType;
         } else if (type !== FALSE) {
           return this.#refuse(record, byType);
-        } else if (answer === "condition" && this.#taken.get(TYPE)!.includes(".")) {
+        } else if (answer === "condition" && this.#pathOfField.get(TYPE)!.includes(".")) {
           // In the output of a cas, false is the answer. Elsewhere it may stand for any failure.
           outcome = "no";
         } else {
@@ -417,6 +442,7 @@ export class Mapper {
       const isData = this.keepResults || (name === "cas" && this.mapping.returns === "state");
       if (name === "cas" && !isData && this.#mayBeFound(record)) return this.#refuseCas(record);
 
+      // For a write or a conditional update, a result other than the argument is a status.
       const isOutcome =
         (answer === "none" || answer === "condition") && !isData && result !== record.value;
       const byResult =
@@ -428,6 +454,8 @@ export class Mapper {
       if (outcome === "ok" && isOutcome) record.result = ABSENT;
     }
 
+    // A negative answer, such as "not found", is a successful operation with an empty result. For
+    // an operation that has no answer, it is a failure.
     if (outcome === "no" && isAnswered) {
       record.result = returnsValue(name) ? NULL : FALSE;
       record.error = ABSENT;
@@ -455,6 +483,9 @@ export class Mapper {
   #mayBeFound({ result, value, expected }: HistoryRecord): boolean {
     const isPair = expected === ABSENT && value !== ABSENT && this.#values.lengthOf(value) === 2;
     const from = isPair ? this.#values.member(value, 0) : expected;
+
+    // A result that repeats the new value suggests success, and so does 1, whereas 0 suggests a
+    // refusal. As the value found, a result means success only if it equals `from`.
     const isOpposite =
       result === value
         ? this.mapping.returns === undefined && from !== ABSENT && result !== from
@@ -478,10 +509,13 @@ export class Mapper {
     this.#reject(record, `the result of cas is ${text}: add --map ${other}, or ${IF_FOUND}`);
   }
 
+  /** Rejects a record because no rule says what one of its values means. */
   #refuse(record: HistoryRecord, { selector }: Meaning): void {
     const [of, text] = selector.split(/:(.*)/);
     const isOfField = of === "type" || of === "error";
-    const what = isOfField ? `"${this.#taken.get(FIELDS.indexOf(of))}"` : `the result of ${of}`;
+    const what = isOfField
+      ? `"${this.#pathOfField.get(FIELDS.indexOf(of))}"`
+      : `the result of ${of}`;
 
     const outcomes =
       this.hasCalls || of !== "type" ? "ok, fail, info or no" : "invoke, ok, fail or info";
@@ -567,6 +601,7 @@ export class Mapper {
 const pathOf = (name: string, parent: Column | null): string =>
   parent === null ? name : `${parent.path}.${name}`;
 
+/** The outcome that a value usually means, or null if it is unclear. `of` is as for `#meaning`. */
 function propose(of: string, code: number, text: string): Outcome | null {
   const word = proposeOutcome(text);
   if (of === "type") {

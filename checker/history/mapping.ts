@@ -30,12 +30,13 @@ export interface Mapping {
   readonly outcomes: readonly {
     /** "type", "error", or the operation whose results are meant. */
     readonly of: string;
+    /** The pattern that the value must match, see `selects`. */
     readonly text: string;
     readonly kind: Outcome;
   }[];
   /** Whether "1" equals 1. */
   readonly values?: "numbers" | "exact";
-  /** Calls of one client with equal times may have happened in any order. */
+  /** If set, calls of one client with equal times may have happened in any order. */
   readonly ties?: "concurrent";
   /**
    * What an update returns: its argument, or the state (the count of a counter, the value that a
@@ -55,6 +56,7 @@ export function parseMapping(text: string, problems: string[]): Mapping {
   let settings: Pick<Mapping, "values" | "ties" | "returns"> = {};
 
   for (const rule of text === "" ? [] : text.split(",")) {
+    // A rule is `name=kind` or `name:selected=kind`. `name` is empty if the rule has neither form.
     const [, name = "", selected, kind = ""] =
       /^\s*([^:=]+?)\s*(?::(.*))?=\s*([^=]+?)\s*$/.exec(rule) ?? [];
     const expect = (what: string): void =>
@@ -94,6 +96,7 @@ export function selects(pattern: string, text: string): boolean {
   const last = parts.pop();
   if (last === undefined) return text === first;
 
+  // Match the parts between the stars from left to right. After a mismatch, `at` stays infinite.
   let at = text.startsWith(first) ? first.length : Number.POSITIVE_INFINITY;
   for (const part of parts) {
     at = text.includes(part, at) ? text.indexOf(part, at) + part.length : Number.POSITIVE_INFINITY;
@@ -101,6 +104,9 @@ export function selects(pattern: string, text: string): boolean {
   return at <= text.length - last.length && text.endsWith(last);
 }
 
-/** The text of a rule that selects this value, short and safe within quotes of a shell. */
+/**
+ * Returns a pattern that selects this text. The pattern is short, and safe within the single quotes
+ * of a shell.
+ */
 export const patternOf = (text: string): string =>
   (text.length > 40 ? `${text.slice(0, 30)}*` : text).replace(/[^ -~]+|[,=']/g, "*");

@@ -36,7 +36,7 @@ const SHORT_INTEGER = 9;
 
 export class MicroOperations {
   readonly #builder: TransactionBuilder;
-  /** A scanner for values that were read before. */
+  /** A second scanner, for transactions that were already read as plain values. */
   readonly #scanner: Scanner;
   /** Elements of the current list. */
   readonly #items = new Ints(256);
@@ -60,9 +60,12 @@ export class MicroOperations {
   begins(scanner: Scanner): boolean {
     const { at } = scanner;
     if (!isOpening(scanner.bytes[at]!)) return false;
+
+    // A list of numbers, such as the argument of a cas, is rejected without scanning.
     const second = scanner.bytes[at + 1]!;
     if (second >= ZERO && second <= NINE) return false;
 
+    // Look for a second opening bracket, followed by the name of a step.
     scanner.at++;
     let name = 0;
     if (isOpening(scanner.next())) {
@@ -169,6 +172,7 @@ export class MicroOperations {
     return true;
   }
 
+  /** Reads the value of a step r, w or append. `withReads` says whether reads have results. */
   #access(
     scanner: Scanner,
     name: number,
@@ -255,7 +259,11 @@ export class MicroOperations {
     this.problem ??= `${kind} in a history of ${builder.workload}: one history cannot have both`;
   }
 
-  /** The hottest loop of the reader: long lists of small integers. */
+  /**
+   * Reads the codes of a list into `#items`. This is the hottest loop of the reader, so the inner
+   * loop parses runs of short integers itself, and the outer loop passes any other item to the
+   * scanner.
+   */
   #readItems(scanner: Scanner, close: number): void {
     const items = this.#items;
     const { bytes } = scanner;
@@ -276,7 +284,8 @@ export class MicroOperations {
           code = (code * 10 + digit) | 0;
         }
 
-        // Anything other than a short integer, even white space, is left to the scanner.
+        // Anything other than a short integer, even white space, is left to the scanner. `digit`
+        // now holds the byte after the integer, minus ZERO.
         const digits = at - start;
         const isLast = digit === close - ZERO;
         if (

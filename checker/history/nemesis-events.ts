@@ -1,11 +1,12 @@
 /**
  * Converts nemesis events to faults with a begin and an end.
  *
- * kvtest records both. Jepsen records two info events for every nemesis operation, and only their
- * names show which belong together: `start-partition` and `stop-partition`, `kill` and `start`,
- * `pause` and `resume`. Suites name their operations freely, and `stop-node` begins a fault. So any
- * other operation is kept as it is, from its first event to the second, and marked as
- * uninterpreted.
+ * kvtest records the begin and the end of each fault. Jepsen records two info events for every
+ * operation of the nemesis, and only the names show which operations belong together:
+ * `start-partition` and `stop-partition`, `kill` and `start`, `pause` and `resume`.
+ *
+ * Suites name their operations freely; for example, `stop-node` begins a fault. So an operation
+ * with an unknown name is marked as uninterpreted, and lasts from its first event to its second.
  */
 
 import { lookUp } from "../base/lists.js";
@@ -37,6 +38,7 @@ export const runEventsOf = (events: readonly NemesisEvent[]): RunEvent[] =>
     phase === "run" ? [{ index, time, process: "nemesis", type: "info", f, phase, value }] : [],
   );
 
+/** Returns the begin and the end of each fault, in the order of their events. */
 export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
   const faults: FaultEvent[] = [];
   /** The id of the active fault of each kind. */
@@ -69,21 +71,24 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
     if (done !== event) i++;
     const { value } = done;
 
-    const [, verb, what = f] = START_OR_STOP.exec(f) ?? [];
-    const endable = verb === "stop" ? [what] : (lookUp(ENDS, f) ?? []);
+    // `start-partition` has the verb "start" and the subject "partition". Other names have no verb,
+    // and are their own subject. First, end the active faults that this operation ends.
+    const [, verb, subject = f] = START_OR_STOP.exec(f) ?? [];
+    const endable = verb === "stop" ? [subject] : (lookUp(ENDS, f) ?? []);
     const ended = endable.filter((kind) => active.has(kind));
     for (const kind of ended) {
       add(done, { f: kind, phase: "end", fault: active.get(kind)!, value });
       active.delete(kind);
     }
     const onlyEnds = verb === "stop" || f === "heal" || (f === "stop" && startsFault);
-    if (ended.length > 0 || onlyEnds || active.has(what)) continue;
+    if (ended.length > 0 || onlyEnds || active.has(subject)) continue;
 
-    const begin = { f: what, phase: "begin", fault: `${what}-${++count}`, value } as const;
+    // Otherwise the operation begins a fault.
+    const begin = { f: subject, phase: "begin", fault: `${subject}-${++count}`, value } as const;
     const isLasting = f === "start" ? startsFault : verb === "start" || LASTING.has(f);
     if (isLasting) {
       add(event, begin);
-      active.set(what, begin.fault);
+      active.set(subject, begin.fault);
     } else {
       add(event, { ...begin, isUninterpreted: true });
       add(done, { ...begin, isUninterpreted: true, phase: "end" });

@@ -1,8 +1,9 @@
 /**
- * The operations of a history in columns. An operation takes about fifty bytes. Objects would take
- * three times as much, and creating them as long as reading the file.
+ * The operations of a history in columns, which are typed arrays with one *row* for each operation.
+ * A row takes about fifty bytes. Objects would take three times as much memory, and creating them
+ * would take as long as reading the file.
  *
- * Fast checkers read the columns. For others, `operations` provides objects.
+ * Fast checkers read the columns directly. For the others, `History.operations` creates objects.
  */
 
 import { isReadStep } from "../model/signatures.js";
@@ -26,10 +27,12 @@ const NO_NODE = -1;
 export interface OperationColumns {
   /** Number of operations, and length of all columns. Rows are in the order of invocation. */
   readonly count: number;
+  /** Decodes the codes in `value`, `result` and `siblings`. */
   readonly values: Values;
   readonly process: Int32Array;
   /** See `clientOf`. */
   readonly client: Int32Array;
+  /** `OK`, `FAIL` or `INFO`. */
   readonly type: Uint8Array;
   /** Index into `names`. */
   readonly f: Uint8Array;
@@ -65,27 +68,28 @@ export interface OperationColumns {
    */
   readonly finalReads: ReadonlySet<number>;
   /**
-   * The invocations of the takes whose result, such as -1, means to the built-in models that
-   * nothing was found.
+   * The invocations of the operations that take an element from a queue or a stack, and whose
+   * result, such as -1, means to the built-in models that nothing was found.
    */
   readonly emptyAnswers: ReadonlySet<number>;
   /** Returns a row as an object. */
   operation(row: number): Operation;
   /** The line of each event. Empty if the history was not read from a file. */
   readonly lines: Int32Array;
-  /** The transaction of each operation; null if there are none. */
+  /** For each operation, its number in `transactions`, or -1. Null if there are no transactions. */
   readonly transaction: Int32Array | null;
+  /** The transactions as the reader found them. See `transactionsOf` for other histories. */
   readonly transactions: txn.TxnHistory | null;
 }
 
-const known = new WeakMap<History, OperationColumns>();
+const columnsByHistory = new WeakMap<History, OperationColumns>();
 
 /** The columns of a history. Creates them if the history consists of objects. */
 export function columnsOf(history: History): OperationColumns {
-  let columns = known.get(history);
+  let columns = columnsByHistory.get(history);
   if (columns === undefined) {
     columns = columnsFrom(history.operations);
-    known.set(history, columns);
+    columnsByHistory.set(history, columns);
   }
   return columns;
 }
@@ -106,7 +110,7 @@ export function historyOf(
     ...(run === undefined ? {} : { run }),
     events,
   };
-  known.set(history, columns);
+  columnsByHistory.set(history, columns);
   return history;
 }
 
@@ -179,6 +183,7 @@ class StoredOperation implements Operation {
   }
 
   get client(): number | undefined {
+    // If the history has no client threads, both columns are the same array.
     const { client, process } = this.#columns;
     return client === process ? undefined : client[this.#row];
   }
@@ -326,7 +331,7 @@ export class OperationTable {
   readonly lines = new Ints();
   readonly finalReads = new Set<number>();
   readonly emptyAnswers = new Set<number>();
-  /** The names of the operations whose value was chosen at execution. */
+  /** The names, as numbers in `f`, of the operations that choose their value at execution. */
   readonly choosing = new Set<number>();
 
   constructor(values: Values) {
@@ -348,7 +353,7 @@ export class OperationTable {
     return row;
   }
 
-  /** Stores an operation that begins in an existing row. */
+  /** Overwrites an existing row with an open operation. */
   set(
     row: number,
     process: number,
@@ -399,7 +404,7 @@ export class OperationTable {
       operation: (row) => new StoredOperation(columns, row),
       values: this.values,
       process,
-      client: clients === null ? process : process.map((each) => each % clients),
+      client: clients === null ? process : process.map((number) => number % clients),
       type: this.type.subarray(0, count),
       f: this.f.subarray(0, count),
       names: this.names.names,

@@ -84,8 +84,8 @@ export const DUMP = "dump";
 export const isDump = ({ f }: { readonly f: string }): boolean => f === DUMP;
 
 /**
- * The events before the one with this index, without the operations that `isKept` rejects. An
- * operation that is open at that event has an unknown outcome.
+ * Returns the history of the events before the index `to`, without the operations that `isKept`
+ * rejects. An operation that is still open at that index has an unknown outcome.
  */
 export const cutHistory = (
   history: History,
@@ -101,6 +101,7 @@ export const cutHistory = (
   events: Math.min(to, history.events),
 });
 
+/** The operation as it was just before `event`: without its completion, if that came later. */
 function reopenAt(op: Operation, event: number): Operation {
   if (op.completed === null || op.completed < event) return op;
   return copyOperation(op, {
@@ -129,7 +130,7 @@ export const describeAnsweringNode = (
 
 /**
  * The number of client threads in a run of kvtest, where process p belongs to thread p % count.
- * Otherwise null.
+ * Null if the history does not record that number.
  */
 export function countClients(run: readonly RunEvent[] = []): number | null {
   const plan = run.find(({ f }) => f === "start")?.value ?? null;

@@ -49,18 +49,19 @@ export const completionTypeOf = (error: ErrorName, f: string): "fail" | "info" =
   READS.has(f) || ERRORS[error].definite ? "fail" : "info";
 
 /**
- * Whether the error of a completion has one of these names. It is recorded as the name, a colon,
- * and a message.
+ * Whether the error of a completion has one of these names. An error is recorded as its name, which
+ * may be followed by a colon and a message.
  */
 export const isErrorOf = (names: readonly ErrorName[], error: string): boolean =>
   names.some((name) => error === name || error.startsWith(`${name}:`));
 
 /**
  * Whether the database answered that the condition of the request did not hold, for example that a
- * lock is taken. That is a claim about its state. Maelstrom's protocol has two names for it.
+ * lock is taken. Such an answer is a claim about the state of the database. kvtest calls the error
+ * `mismatch`; the other two names are those of Maelstrom's protocol.
  */
 export const isMismatchError = (error: string | null | undefined): boolean =>
   /^(?:mismatch|precondition-failed|key-does-not-exist)(?::|$)/.test(error ?? "");
 
-/** Whether the database processed the request and declined it, with or without a claim. */
+/** Whether the database processed the request and declined it, for a mismatch or a conflict. */
 export const isRefusal = (error: string): boolean => isErrorOf(["mismatch", "conflict"], error);

@@ -14,7 +14,7 @@ import { countClients, type History, isDump, type Operation } from "./operation.
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 
-/** State of a process: its open operation, or why it has none. */
+/** The state of a process: its open operation, "idle", or "retired" after an unknown outcome. */
 type Standing = Writable<Operation> | "idle" | "retired";
 
 /**
@@ -118,8 +118,9 @@ export class Pairing {
 const TYPES: readonly string[] = ["invoke", "ok", "fail", "info"];
 
 /**
- * Callers in JavaScript may pass events as a file has them. Only the reader of files can complete
- * and convert those.
+ * Describes the first member that is missing or has the wrong type; null if there is none. Callers
+ * in JavaScript may pass events in the looser form of a file, which only the reader of files
+ * accepts.
  */
 function findMissingMember(event: HistoryEvent): string | null {
   const describe = (name: string, expected: string): string =>

@@ -5,9 +5,10 @@
 import type { Field } from "./history-record.js";
 import type { Outcome } from "./mapping.js";
 
+/** For each field, the names that usually stand for it, separated by spaces. */
 type Names = { readonly [field in Field]?: string };
 
-/** If a record has several names for a field, the first one is proposed. */
+/** The names at the top level of a record. If a record has several for a field, the first wins. */
 const AT_TOP: Names = {
   index: "index",
   process: "process client clientid session sessionid thread worker proc",
@@ -30,7 +31,10 @@ const AT_TOP: Names = {
   end: "end return complete completed finish endtime returntime completetime t1",
 };
 
-/** Members of the input and the output, if the operation is nested in them as for Porcupine. */
+/**
+ * The names by their place in a record: at the top level, or nested in the input or the output of
+ * the operation, as in Porcupine's logs.
+ */
 const NAMES = {
   top: AT_TOP,
   input: { f: `${AT_TOP.f} type`, key: AT_TOP.key, value: "value v", expected: "expected" },

@@ -77,7 +77,8 @@ export interface ReadOptions {
   /** Accept a file that ends within an event, as left by a killed process. Default: false. */
   readonly allowTruncatedTail?: boolean;
   /**
-   * The file contains all events, so a missing index is a lost line. Default: see `Irregularities`.
+   * Whether the file contains all events, so that a missing index is a lost line. Default: false,
+   * which accepts gaps that a tool may have left on purpose.
    */
   readonly isComplete?: boolean;
   /**
@@ -122,8 +123,9 @@ export type ReadResult =
       readonly notes?: readonly string[];
     };
 
-/** The format is detected from this many bytes or lines, or from the first line if it is longer. */
+/** The format is detected once this many bytes have arrived, or the input has ended. */
 const HEAD_BYTES = 4096;
+/** The most lines in which the format is looked for. */
 const HEAD_LINES = 100;
 /**
  * The beginning of an object that has the list of events as a member, such as
@@ -133,8 +135,8 @@ const AROUND_EVENTS =
   /^\s*\{\s*(?:"[^"]*"\s*:\s*(?:"[^"]*"|[\d.]+|true|false|null)\s*,\s*)*[":](?:history|events)"?\s*:?\s*(?=\[)/;
 /** The most bytes in which the format is looked for. */
 const HEAD_BYTES_MAX = 1 << 16;
-/** Number of events from which the size of all events is estimated. */
-const EVENTS_SHOWN = 1000;
+/** The memory for the whole file is estimated once this many events have been read. */
+const SAMPLE_EVENTS = 1000;
 /** Memory is reserved for a little more than the estimate. */
 const RESERVE_FACTOR = 1.05;
 /** The most names of clients that a note lists. */
@@ -150,11 +152,12 @@ export class HistoryReader {
   #format: Format | null = null;
   #reader: FormatReader | null = null;
   /** Why the format could not be detected. */
-  #refused: string | null = null;
+  #formatProblem: string | null = null;
   /** Whether memory for the whole file has been reserved, if its size is known. */
-  #hasRoom = false;
+  #hasReserved = false;
+  /** The number of bytes that were parsed. They are counted only until memory is reserved. */
   #readBytes = 0;
-  /** Pieces of an incomplete line. */
+  /** The pieces of input that have not been passed to the scanner yet. */
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
 
@@ -194,40 +197,41 @@ export class HistoryReader {
 
   /** Reads the next piece of the input, which may end anywhere. */
   push(chunk: string | Uint8Array): void {
-    if (this.#refused !== null) return;
+    if (this.#formatProblem !== null) return;
     const bytes = typeof chunk === "string" ? encodeUtf8(chunk) : chunk;
     const { scanner } = this.#input;
     const unread = scanner.end - scanner.at;
 
-    // A partial last line waits for its end: V8 discards optimized code whenever a piece ends at a
-    // new place in a record.
-    const whole = bytes.lastIndexOf(NEWLINE) + 1 || bytes.length;
-    // An incomplete record is parsed again only when its length has doubled, so that long ones take
-    // linear time.
-    if (this.#waitingBytes + whole < unread) {
+    // Only complete lines are passed on, because V8 discards optimized code whenever a piece ends
+    // at a new place in a record. A piece without any newline is passed on as a whole.
+    const wholeLinesEnd = bytes.lastIndexOf(NEWLINE) + 1 || bytes.length;
+
+    // The unread bytes are an incomplete record. It is parsed again only when its length has
+    // doubled, so that a long record takes linear time.
+    if (this.#waitingBytes + wholeLinesEnd < unread) {
       this.#waiting.push(new Uint8Array(bytes));
       this.#waitingBytes += bytes.length;
       return;
     }
 
-    this.#append([...this.#waiting.splice(0), bytes.subarray(0, whole)]);
-    this.#waiting.push(new Uint8Array(bytes.subarray(whole)));
-    this.#waitingBytes = bytes.length - whole;
+    this.#append([...this.#waiting.splice(0), bytes.subarray(0, wholeLinesEnd)]);
+    this.#waiting.push(new Uint8Array(bytes.subarray(wholeLinesEnd)));
+    this.#waitingBytes = bytes.length - wholeLinesEnd;
     this.#read(false);
-    if (!this.#hasRoom) {
+    if (!this.#hasReserved) {
       this.#readBytes += scanner.at;
       this.#reserve(this.#readBytes);
     }
   }
 
   /**
-   * Allocates memory for the whole file, estimated from the first `read` bytes. Unused memory costs
-   * nothing.
+   * Allocates memory for the whole file, estimated from its first `read` bytes. An estimate that is
+   * too high costs nothing, because the surplus is never touched.
    */
   #reserve(read: number): void {
     const { operations, transactions } = this.#input;
-    if (read === 0 || operations.events < EVENTS_SHOWN) return;
-    this.#hasRoom = true;
+    if (read === 0 || operations.events < SAMPLE_EVENTS) return;
+    this.#hasReserved = true;
     const { bytes } = this.#options;
     if (bytes === undefined) return;
     const times = RESERVE_FACTOR * (bytes / read);
@@ -237,7 +241,7 @@ export class HistoryReader {
 
   /** Ends the input. Returns the history, or the problems of the input. */
   end(): ReadResult {
-    if (this.#refused === null) {
+    if (this.#formatProblem === null) {
       this.#append(this.#waiting.splice(0));
       this.#read(true);
     }
@@ -248,11 +252,12 @@ export class HistoryReader {
       return {
         ok: false,
         format: null,
-        problems: [{ line: 1, message: this.#refused ?? "" }],
+        problems: [{ line: 1, message: this.#formatProblem ?? "" }],
         problemCount: 1,
       };
     }
 
+    // A truncated file has one problem, which the caller may allow.
     const truncated = this.#reader.isCut;
     const tolerated = truncated && this.#options.allowTruncatedTail === true ? 1 : 0;
     const assumed = mapper.hasCalls && problems.count === tolerated ? calls.finish() : [];
@@ -268,6 +273,7 @@ export class HistoryReader {
     });
     if (problems.count > tolerated) return refusal();
 
+    // Rewrite the conventions of other tools to those of kvtest.
     const rest = operations.rest();
     const clients = countClients(rest.run);
     const found =
@@ -282,6 +288,7 @@ export class HistoryReader {
       );
     }
 
+    // Apply the settings of the mapping that change values.
     const literal = historyOf(table.columns(found, clients), rest);
     const { values, returns } = mapper.mapping;
     const numbered = values === "numbers" ? withNumbers(literal) : literal;
@@ -308,6 +315,7 @@ export class HistoryReader {
     };
   }
 
+  /** Lists what the file leaves open, except for what the options have settled. */
   #listDoubts(history: History, format: Format): readonly Doubt[] {
     const { mapper, operations, calls, micro } = this.#input;
     const { values, ties } = mapper.mapping;
@@ -334,7 +342,9 @@ export class HistoryReader {
     return doubts;
   }
 
-  /** Appends pieces to the unread bytes. */
+  /**
+   * Moves the unread bytes to the start of the scanner's buffer, and appends the pieces to them.
+   */
   #append(chunks: readonly Uint8Array[]): void {
     const { scanner } = this.#input;
     const rest = scanner.end - scanner.at;
@@ -361,6 +371,10 @@ export class HistoryReader {
     this.#reader?.read(isLast);
   }
 
+  /**
+   * Detects the format once enough input has arrived, and creates its reader or sets
+   * `#formatProblem`.
+   */
   #recognise(isLast: boolean): void {
     const { scanner } = this.#input;
     const { bytes, end } = scanner;
@@ -370,6 +384,8 @@ export class HistoryReader {
     if (hasByteOrderMark) scanner.at = 3;
     const headEnd = Math.min(end, scanner.at + HEAD_BYTES_MAX);
     const text = decodeLatin1(bytes.subarray(scanner.at, headEnd));
+
+    // If the events are a member of an object, skip ahead to their list.
     const outside = AROUND_EVENTS.exec(text)?.[0] ?? "";
     scanner.at += outside.length;
     scanner.line += outside.split("\n").length - 1;
@@ -377,7 +393,7 @@ export class HistoryReader {
     const hasMapping = (this.#options.map ?? "") !== "" || this.#input.convert !== null;
     const found = recognise(text.slice(outside.length), hasMapping);
     if (typeof found !== "string" || !(found in FORMATS)) {
-      this.#refused = found;
+      this.#formatProblem = found;
       return;
     }
     this.#format = found as Format;
@@ -417,6 +433,7 @@ function recognise(head: string, hasMapping: boolean): string {
   if (isGzip || isZstandard) return "is compressed: unpack it first";
   if (/^(?:\u00FF\u00FE|\u00FE\u00FF)/.test(head)) return "is UTF-16 (expected UTF-8)";
 
+  // Usually a single line shows the format.
   const lines = head
     .split("\n")
     .slice(0, HEAD_LINES)

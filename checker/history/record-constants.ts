@@ -38,8 +38,11 @@ export const ZERO = 0x30;
 export const ZEROS = 0x30303030;
 export const QUOTE = 0x22 ^ ZERO;
 export const COMMA = 0x2c ^ ZERO;
+/** The four bytes of `null` as a little-endian integer. */
 export const NULL_WORD = 0x6c6c756e ^ ZEROS;
+/** The first letter of `null` and `nil`. Unlike the others, this byte is compared without XOR. */
 export const LETTER_N = 0x6e;
+/** The brace that ends a record. */
 export const CLOSE = 0x7d ^ ZERO;
 
 /** Integers with at most this many digits fit into a code. */

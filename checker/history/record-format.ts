@@ -27,17 +27,22 @@ export class RecordFormat implements FormatReader {
   readonly notes: string[] = [];
   isCut = false;
   readonly #input: Input;
+  /** Whether the list of events is a member of an object whose end has not been read yet. */
   #isMember: boolean;
-  /** The closing bracket of the list around all records; 0 if there is none. */
-  #close = 0;
+  /** The closing bracket of the list around all records; 0 if there is no such list. */
+  #closingBracket = 0;
+  /** Whether that closing bracket has been read. */
   #isClosed = false;
-  /** Position of the current record. */
-  #start = 0;
-  #line = 1;
+  /** Where the current record begins. After an exception, the scanner returns there. */
+  #recordStart = 0;
+  /** The line on which the current record begins. */
+  #recordLine = 1;
   /** Whether the rest of an invalid record is being skipped. */
-  #isPassing = false;
+  #isSkipping = false;
 
-  /** `isMember` says that the list of events is a member of an object, whose others are ignored. */
+  /**
+   * `isMember` says that the list of events is a member of an object. Other members are ignored.
+   */
   constructor(
     input: Input,
     { isEdn, isMember }: { readonly isEdn: boolean; readonly isMember: boolean },
@@ -49,41 +54,42 @@ export class RecordFormat implements FormatReader {
 
   read(isLast: boolean): void {
     const { operations, scanner } = this.#input;
-    while (!this.#isPassing || this.#passBad()) {
+    while (!this.#isSkipping || this.#skipInvalid()) {
       try {
         this.#readAll();
         break;
       } catch (error) {
         scanner.reset();
-        scanner.at = this.#start;
-        scanner.line = this.#line;
+        scanner.at = this.#recordStart;
+        scanner.line = this.#recordLine;
         if (error instanceof Incomplete) {
-          if (isLast) this.#cut("the file ends before this event does");
+          if (isLast) this.#reportCut("the file ends before this event does");
           break;
         }
 
         // Other errors are bugs of kvtest and must not look like invalid input.
         if (!(error instanceof Malformed) && !(error instanceof SyntaxError)) throw error;
-        operations.lose(this.#line, error.message + this.#excerpt());
-        this.#isPassing = true;
+        operations.lose(this.#recordLine, error.message + this.#excerpt());
+        this.#isSkipping = true;
       }
     }
 
     if (!isLast) return;
-    if (this.#close !== 0 && !this.#isClosed && !this.isCut && !operations.isBroken) {
-      this.#cut(
-        `the file ends before the ${String.fromCharCode(this.#close)} that closes its list of events`,
+    if (this.#closingBracket !== 0 && !this.#isClosed && !this.isCut && !operations.isBroken) {
+      this.#reportCut(
+        `the file ends before the ${String.fromCharCode(this.#closingBracket)} that closes its list of events`,
       );
     }
   }
 
+  /** Reads records until the available input is used up. Throws at an incomplete or invalid one. */
   #readAll(): void {
     const { scanner, records, operations, mapper, calls, convert } = this.#input;
     const { record } = records;
     for (;;) {
-      const isThere = this.#toRecord();
-      this.#start = scanner.at;
-      this.#line = scanner.line;
+      const isThere = this.#moveToRecord();
+      this.#recordStart = scanner.at;
+      this.#recordLine = scanner.line;
       if (!isThere) return;
 
       record.line = scanner.line;
@@ -98,8 +104,11 @@ export class RecordFormat implements FormatReader {
     }
   }
 
-  /** Moves to the next record. Returns false if it has not arrived yet. */
-  #toRecord(): boolean {
+  /**
+   * Moves to the next record, past the brackets and commas of a list around the records. Returns
+   * false if no further record has arrived yet.
+   */
+  #moveToRecord(): boolean {
     const { scanner } = this.#input;
     for (;;) {
       if (this.#isClosed && this.#isMember) this.#endObject();
@@ -110,12 +119,12 @@ export class RecordFormat implements FormatReader {
         return true;
       }
 
-      const mayOpenList = this.#close === 0 && this.#input.operations.events === 0;
-      if (byte === this.#close && !this.#isClosed) {
+      const mayOpenList = this.#closingBracket === 0 && this.#input.operations.events === 0;
+      if (byte === this.#closingBracket && !this.#isClosed) {
         this.#isClosed = true;
       } else if ((byte === OPEN_LIST || byte === OPEN_ROUND) && mayOpenList) {
-        this.#close = byte === OPEN_LIST ? CLOSE_LIST : CLOSE_ROUND;
-      } else if (byte !== COMMA || this.#close === 0) {
+        this.#closingBracket = byte === OPEN_LIST ? CLOSE_LIST : CLOSE_ROUND;
+      } else if (byte !== COMMA || this.#closingBracket === 0) {
         this.#unexpected("expected an event");
       }
       scanner.at++;
@@ -125,8 +134,8 @@ export class RecordFormat implements FormatReader {
   /** Skips the members after the list of events. */
   #endObject(): void {
     const { scanner } = this.#input;
-    this.#start = scanner.at;
-    this.#line = scanner.line;
+    this.#recordStart = scanner.at;
+    this.#recordLine = scanner.line;
     while (scanner.hasMore(CLOSE_MAP)) {
       scanner.name();
       scanner.code();
@@ -135,8 +144,8 @@ export class RecordFormat implements FormatReader {
   }
 
   #unexpected(message: string): never {
-    this.#start = this.#input.scanner.at;
-    this.#line = this.#input.scanner.line;
+    this.#recordStart = this.#input.scanner.at;
+    this.#recordLine = this.#input.scanner.line;
     throw new Malformed(message);
   }
 
@@ -153,10 +162,10 @@ export class RecordFormat implements FormatReader {
   }
 
   /**
-   * Skips an invalid record up to the next line that begins with a record. Returns false if that
-   * has not arrived yet.
+   * Skips an invalid record, up to the next line that begins with a record. Returns false if that
+   * line has not arrived yet.
    */
-  #passBad(): boolean {
+  #skipInvalid(): boolean {
     const { scanner } = this.#input;
     const { bytes, end } = scanner;
     for (;;) {
@@ -171,14 +180,14 @@ export class RecordFormat implements FormatReader {
       let at = newline + 1;
       while (bytes[at] === SPACE || bytes[at] === TAB) at++;
       if (bytes[at] === OPEN_MAP || bytes[at] === HASH || bytes[at] === OPEN_LIST || at >= end) {
-        this.#isPassing = false;
+        this.#isSkipping = false;
         return true;
       }
     }
   }
 
-  #cut(message: string): void {
+  #reportCut(message: string): void {
     this.isCut = true;
-    this.#input.problems.add(this.#line, message);
+    this.#input.problems.add(this.#recordLine, message);
   }
 }

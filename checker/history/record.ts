@@ -1,8 +1,9 @@
 /**
  * Reads the records of a history file.
  *
- * Records of a file usually have the same fields in the same order. So a field is recognised by
- * comparing its name with the one that followed last time.
+ * A record is a map whose entries are called *members*. The records of a file usually have the same
+ * members in the same order. So the reader predicts each member from the one before it, and
+ * verifies the prediction by comparing the bytes that precede the value, such as `,"key":`.
  */
 
 import type { Json } from "./event.js";
@@ -44,7 +45,10 @@ const DATE_MIN = 1e15;
 
 /** Number of names that are remembered. */
 const MEMBERS_MAX = 64;
-/** What precedes a value, such as `,"key":`, is remembered if it has this many bytes. */
+/**
+ * The text before a value is remembered if its length is within these bounds. Two words of four or
+ * eight bytes, which may overlap, then cover the whole text.
+ */
 const TEXT_MIN = 4;
 const TEXT_MAX = 16;
 
@@ -57,8 +61,8 @@ class Member {
   /** The length of the text before the value. */
   length = TEXT_MIN;
   /**
-   * The first eight bytes of that text, or four if it is shorter than nine. They are kept as a
-   * number, which is compared faster than the bytes one by one. NaN matches nothing.
+   * The first eight bytes of that text, or the first four if the text has at most eight. They are
+   * kept as one number, which is compared faster than single bytes. NaN matches no text.
    */
   head = Number.NaN;
   /** The last bytes of that text, in the same form. */
@@ -78,15 +82,18 @@ export class RecordReader {
   readonly #scanner: Scanner;
   readonly #micro: MicroOperations;
   readonly #mapper: Mapper;
-  #hasBegun = false;
-  /** This is subtracted from all times. null until the first time is read. */
+  #hasMapping = false;
+  /** The time that is subtracted from all times; null until the first time is read. */
   origin: Origin | null = null;
-  /** Precedes the first member of a record. */
-  readonly #beginning = new Member(null);
+  /** A placeholder whose successor is the first member of a record. */
+  readonly #beforeFirst = new Member(null);
   /** The members by the codes of their names. */
-  readonly #known = new Map<number, Member>();
-  /** Position of a transaction that can be read only when the type is known. */
-  #later = -1;
+  readonly #membersByName = new Map<number, Member>();
+  /**
+   * The position of a transaction that precedes the type in the current record, or -1. It is read
+   * last, because the type says whether its reads have results.
+   */
+  #deferredAt = -1;
 
   constructor(scanner: Scanner, micro: MicroOperations, mapper: Mapper) {
     this.#scanner = scanner;
@@ -102,7 +109,7 @@ export class RecordReader {
     const scanner = this.#scanner;
     const { record } = this;
     record.clear();
-    this.#later = -1;
+    this.#deferredAt = -1;
 
     if (scanner.isEdn && scanner.bytes[scanner.at] === HASH) {
       scanner.at++;
@@ -112,12 +119,12 @@ export class RecordReader {
       scanner.fail("expected an event: an object with process, type, f and value");
     }
 
-    if (!this.#hasBegun) this.#begin();
-    this.#members();
-    if (this.#later !== -1) {
+    if (!this.#hasMapping) this.#proposeMapping();
+    this.#readMembers();
+    if (this.#deferredAt !== -1) {
       const end = scanner.at;
-      scanner.at = this.#later;
-      this.#transaction();
+      scanner.at = this.#deferredAt;
+      this.#readTransaction();
       scanner.at = end;
     }
     if (!this.#mapper.isPlain || !isType(record.type) || record.f === TXN) this.translate();
@@ -165,8 +172,8 @@ export class RecordReader {
     return true;
   }
 
-  /** The mapping is proposed from the first record. */
-  #begin(): void {
+  /** Shows the first record to the mapper, which proposes a mapping from it. Keeps the position. */
+  #proposeMapping(): void {
     const scanner = this.#scanner;
     const { at, line, values } = scanner;
     const members = values.entriesOf(scanner.code()) ?? [];
@@ -177,31 +184,32 @@ export class RecordReader {
 
     scanner.at = at;
     scanner.line = line;
-    this.#hasBegun = true;
+    this.#hasMapping = true;
   }
 
   /**
-   * The hottest loop of the reader. It handles members that follow each other as before, and values
-   * that are short integers, times, strings or null. Everything else goes through `#otherMember`
-   * and `#otherValue`.
+   * Reads all members of a record. This is the hottest loop of the reader, so it handles the usual
+   * cases itself: a member that follows the same member as last time, and a value that is a short
+   * integer, a time, a string or null. Everything else goes through `#otherMember` and
+   * `#otherValue`.
    */
-  #members(): void {
+  #readMembers(): void {
     const scanner = this.#scanner;
     const { bytes, view } = scanner;
     const { record } = this;
     let { at } = scanner;
-    let member = this.#beginning;
+    let member = this.#beforeFirst;
     for (;;) {
       // The name: usually the same text follows as in the record before.
       const next = member.following;
       const { length } = next;
-      const isSame =
+      const isPredicted =
         length > 8
           ? view.getFloat64(at, true) === next.head &&
             view.getFloat64(at + length - 8, true) === next.tail
           : view.getInt32(at, true) === next.head &&
             view.getInt32(at + length - 4, true) === next.tail;
-      if (isSame) {
+      if (isPredicted) {
         member = next;
         at += length;
       } else {
@@ -212,7 +220,8 @@ export class RecordReader {
         at = scanner.at;
       }
 
-      // The value. `end` becomes the byte after it, or stays -1 if it needs the slow way.
+      // The value. All bytes are XORed with the digit 0, so a digit is a byte from 0 to 9. `end`
+      // becomes the byte after the value, or -1 if the value must be left to `#otherValue`.
       const { field } = member;
       const start = at;
       let word = view.getInt32(at, true) ^ ZEROS;
@@ -220,19 +229,23 @@ export class RecordReader {
       let end = -1;
       if (first <= 9) {
         let number = 0;
-        // Four digits at once, as long as no byte is more than 9.
+        // Take four digits at once. Adding 0x76 sets the top bit of every byte above 9. The low
+        // bytes of the two halves of `pairs` are the two-digit numbers.
         while ((((word + 0x76767676) | word) & 0x80808080) === 0) {
           const pairs = Math.imul(word, 10) + (word >>> 8);
           number = number * 1e4 + ((pairs & 0xff) * 100 + ((pairs >>> 16) & 0xff));
           at += 4;
           word = view.getInt32(at, true) ^ ZEROS;
         }
+        // Take the remaining digits, at most three, one by one.
         for (end = word & 0xff; end <= 9; end = word & 0xff) {
           number = number * 10 + end;
           word >>>= 8;
           at++;
         }
 
+        // Store the number as a code or as a time. The fields below TIME hold codes. A leading
+        // zero, too many digits or a time relative to a date need the general path.
         const digits = at - start;
         if (first === 0 && digits > 1) end = -1;
         else if (field < TIME && digits <= CODE_DIGITS) record.set(field, number | 0);
@@ -269,7 +282,7 @@ export class RecordReader {
   #otherMember(previous: Member): Member | null {
     const scanner = this.#scanner;
     const { at, line, view } = scanner;
-    if (previous === this.#beginning) {
+    if (previous === this.#beforeFirst) {
       scanner.at++;
       if (scanner.next() === CLOSE_MAP) scanner.fail("an event has no members");
     } else if (!scanner.hasMore(CLOSE_MAP)) {
@@ -277,7 +290,7 @@ export class RecordReader {
     }
 
     const name = scanner.name();
-    const member = this.#known.get(name) ?? this.#addMember(name);
+    const member = this.#membersByName.get(name) ?? this.#addMember(name);
     const length = scanner.at - at;
     // Text with a line break is not remembered, because the scanner counts the lines.
     if (length < TEXT_MIN || length > TEXT_MAX || scanner.line !== line) return member;
@@ -292,16 +305,17 @@ export class RecordReader {
 
   /** Remembers a new name. If there are too many names, the others are forgotten. */
   #addMember(name: number): Member {
-    if (this.#known.size === MEMBERS_MAX) {
-      this.#known.clear();
-      this.#beginning.following = UNKNOWN;
+    if (this.#membersByName.size === MEMBERS_MAX) {
+      this.#membersByName.clear();
+      this.#beforeFirst.following = UNKNOWN;
     }
     const member = new Member(this.#mapper.column(this.#scanner.values.text(name)));
     member.following = UNKNOWN;
-    this.#known.set(name, member);
+    this.#membersByName.set(name, member);
     return member;
   }
 
+  /** Reads any value of a member at the position `at`, and returns the position after it. */
   #otherValue(at: number, { field, column }: Member): number {
     const scanner = this.#scanner;
     scanner.at = at;
@@ -340,6 +354,7 @@ export class RecordReader {
     else record.end = time;
   }
 
+  /** Reads a time, relative to `origin`. Returns NaN if the value is no time. */
   #time(): number {
     const scanner = this.#scanner;
     if (scanner.bytes[scanner.at] === QUOTATION_MARK) {
@@ -371,14 +386,15 @@ export class RecordReader {
       return;
     }
     if (record.type !== ABSENT) {
-      this.#transaction();
+      this.#readTransaction();
     } else {
-      this.#later = scanner.at;
+      this.#deferredAt = scanner.at;
       scanner.skip();
     }
   }
 
-  #transaction(): void {
+  /** Reads a transaction. If it has steps that `MicroOperations` rejects, reads it as a value. */
+  #readTransaction(): void {
     const scanner = this.#scanner;
     const { at, line } = scanner;
     this.record.isTransaction =

@@ -1,8 +1,8 @@
 /**
  * Views a history as registers: the reads and writes of each key, with values as small integers.
  *
- * A write is a `write` or a successful `cas` (of its second argument) that did not fail. A read is
- * an ok `read` or an ok `cas` (of its first argument).
+ * An ok `cas` counts both as a read of its first argument and as a write of its second. A `write`
+ * or `cas` with an unknown outcome counts as a write only. Failed operations are left out.
  */
 
 import { accessesByKey, INITIAL_ID, type KeyAccesses, NONE } from "./accesses.js";
@@ -40,8 +40,8 @@ export interface Register {
   /** Further siblings that a read returned, by position in `reads`. */
   readonly siblings: ReadonlyMap<number, readonly number[]>;
   /**
-   * Whether other operations than read, write and cas may have changed it. Then its value is
-   * unknown.
+   * Whether operations other than read, write and cas may have changed the register. In that case,
+   * its value is unknown.
    */
   readonly isForeign: boolean;
   /** The operation of a row. */
@@ -53,10 +53,15 @@ export const registersOf = memoize((history: History): readonly Register[] => {
   const columns = columnsOf(history);
   const keys = accessesByKey(columns);
   // An operation without a key may have written any key.
-  const all = keys.some(({ key, foreign }) => key === null && foreign.length > 0);
+  const hasKeylessUpdate = keys.some(({ key, foreign }) => key === null && foreign.length > 0);
   return keys.map(
     (accesses) =>
-      new ColumnRegister(history, columns, accesses, all || accesses.foreign.length > 0),
+      new ColumnRegister(
+        history,
+        columns,
+        accesses,
+        hasKeylessUpdate || accesses.foreign.length > 0,
+      ),
   );
 });
 
@@ -148,8 +153,9 @@ const spansAt = ({ rows, start, end }: KeyAccesses, positions: Int32Array): Span
 };
 
 /**
- * The siblings that reads returned, by position, as numbers of values. Some occur in no other
- * operation.
+ * Finds the siblings that the reads in `rows` returned, as numbers of values, by the position of
+ * the read. A sibling may occur in no other operation, so the result also has `codes` with such
+ * values appended.
  */
 function siblingsOf(
   { siblings, values }: OperationColumns,

@@ -27,7 +27,7 @@ export const DEPTH_MAX = 100;
 /** Integers with at most this many digits fit into a code. */
 export const SHORT_INTEGER = 9;
 
-/** The bytes of `nil` and `null`. */
+/** The bytes of `nil` and `null` as little-endian integers. */
 export const NIL_TEXT = 0x6c696e;
 export const NULL_TEXT = 0x6c6c756e;
 /** The scanner's cache of short strings has 2 ** SHORT_BITS entries. */

@@ -55,8 +55,8 @@ export class Incomplete extends Error {}
 const INCOMPLETE = new Incomplete("the text ends before the value does");
 
 /**
- * Number of zeros after the text. Every loop ends at the first one, and known text can be compared
- * without a check for the end of the input.
+ * The number of zero bytes after the text. Every loop stops at the first of them, and several bytes
+ * can be read at once without a check for the end of the input.
  */
 export const PADDING = 24;
 
@@ -65,17 +65,24 @@ export class Scanner {
   /** The current input, see `open`. */
   bytes: Uint8Array = new Uint8Array(PADDING);
   view = new DataView(this.bytes.buffer);
+  /** The position of the next byte to read. */
   at = 0;
+  /** The position after the last byte of the input. */
   end = 0;
   /** The current line, from 1. */
   line = 1;
   isEdn = false;
-  /** Short strings that were read before: eight bytes with the closing quote, and the code. */
-  readonly #short = new Int32Array(3 << SHORT_BITS);
-  readonly #codes = new Ints(256);
+  /**
+   * A cache of short strings. Each entry has three numbers: the first four bytes after the opening
+   * quote, the next four bytes, and the code. Bytes after the closing quote are zero.
+   */
+  readonly #shortStrings = new Int32Array(3 << SHORT_BITS);
+  /** A stack with the codes of the members of all lists that are being read. */
+  readonly #memberStack = new Ints(256);
+  /** The number of lists and maps that are being read. */
   #depth = 0;
   /** Buffers for `within` that are not in use. */
-  readonly #spare: { readonly text: Bytes; view: DataView<ArrayBuffer> }[] = [];
+  readonly #spareBuffers: { readonly text: Bytes; view: DataView<ArrayBuffer> }[] = [];
 
   constructor(values: Values) {
     this.values = values;
@@ -84,7 +91,7 @@ export class Scanner {
   /** Reads from another, complete text, and then returns to the previous position. */
   within<Result>(text: string, read: () => Result): Result {
     const { bytes, view, at, end, line } = this;
-    const spare = this.#spare.pop() ?? {
+    const spare = this.#spareBuffers.pop() ?? {
       text: new Bytes(),
       view: new DataView(new ArrayBuffer(0)),
     };
@@ -101,7 +108,7 @@ export class Scanner {
     try {
       return read();
     } finally {
-      this.#spare.push(spare);
+      this.#spareBuffers.push(spare);
       this.open(bytes, end, view);
       this.at = at;
       this.line = line;
@@ -127,7 +134,7 @@ export class Scanner {
   /** Leaves all open lists after an exception. */
   reset(): void {
     this.#depth = 0;
-    this.#codes.length = 0;
+    this.#memberStack.length = 0;
   }
 
   /** Skips white space and comments. Returns the next byte, 0 at the end. */
@@ -164,6 +171,7 @@ export class Scanner {
     }
   }
 
+  /** Throws `Malformed`, or `Incomplete` at the end of the input, where more may still arrive. */
   fail(message: string): never {
     if (this.at >= this.end) throw INCOMPLETE;
     throw new Malformed(message);
@@ -179,6 +187,8 @@ export class Scanner {
     const bytes = this.bytes;
     const start = this.at;
     const first = bytes[start]!;
+
+    // A short integer is its own code, so it needs no lookup.
     if (first >= ZERO && first <= NINE) {
       let at = start + 1;
       let value = first - ZERO;
@@ -201,6 +211,7 @@ export class Scanner {
     return this.#other(first);
   }
 
+  /** Reads a value that begins with neither a digit nor a quote. */
   #other(first: number): number {
     if (
       !this.isEdn &&
@@ -299,6 +310,8 @@ export class Scanner {
   hasMore(close: number): boolean {
     const { bytes, at } = this;
     const byte = bytes[at]!;
+
+    // The fast path is a closing bracket, or a JSON comma that the next member follows directly.
     if (
       byte !== close &&
       (byte !== COMMA || bytes[at + 1]! <= 0x20 || bytes[at + 1] === close || this.isEdn)
@@ -329,10 +342,10 @@ export class Scanner {
   }
 
   #list(close: number): number {
-    const base = this.#codes.length;
+    const base = this.#memberStack.length;
     this.#members(close);
-    const code = this.values.ofList(this.#codes.buffer, base, this.#codes.length);
-    this.#codes.length = base;
+    const code = this.values.ofList(this.#memberStack.buffer, base, this.#memberStack.length);
+    this.#memberStack.length = base;
     return code;
   }
 
@@ -344,7 +357,7 @@ export class Scanner {
       this.at++;
     } else {
       do {
-        this.#codes.push(this.code());
+        this.#memberStack.push(this.code());
       } while (this.hasMore(close));
     }
     this.#depth--;
@@ -383,7 +396,9 @@ export class Scanner {
   string(): number {
     const { view, at, line } = this;
 
-    // Take the bytes up to the closing quote, if it is among the next eight.
+    // Take the bytes up to the closing quote, if it is among the next eight, as the two words
+    // `first` and `second`. `quote` is the top bit of the quote's byte, so `(quote << 1) - 1` masks
+    // out the bytes after it, and its leading zeros count those bytes.
     let first = view.getInt32(at + 1, true);
     let second = 0;
     let end = at + 5;
@@ -401,7 +416,7 @@ export class Scanner {
 
     const slot =
       3 * (Math.imul(first ^ Math.imul(second, 0x85ebca6b), 0x9e3779b1) >>> (32 - SHORT_BITS));
-    const short = this.#short;
+    const short = this.#shortStrings;
     if (short[slot] === first && short[slot + 1] === second) {
       this.at = end;
       return short[slot + 2]!;
@@ -417,6 +432,7 @@ export class Scanner {
     return code;
   }
 
+  /** Reads a string without the cache. Plain ASCII is looked up without decoding it. */
   #longString(): number {
     const bytes = this.bytes;
     const start = this.at;
@@ -433,6 +449,7 @@ export class Scanner {
       return this.values.ofHashedText(bytes, start, at + 1, hash);
     }
 
+    // The string has escapes or other special bytes. Find its end, and then decode it.
     while (at < this.end && bytes[at] !== QUOTE) {
       if (!this.isEdn && bytes[at]! < 0x20) {
         this.at = at;
@@ -470,7 +487,7 @@ export class Scanner {
     return value === "false" ? FALSE : code;
   }
 
-  /** Reads a token as a string. */
+  /** Reads a token as a string. `prefix` is ":" for a keyword, and only selects the message. */
   #named(prefix: string): number {
     const bytes = this.bytes;
     const start = this.at;
@@ -507,10 +524,10 @@ export class Scanner {
   #dispatch(): number {
     this.at++;
     if (this.bytes[this.at] === OPEN_MAP) {
-      const base = this.#codes.length;
+      const base = this.#memberStack.length;
       this.#members(CLOSE_MAP);
-      const members = this.#codes.buffer.slice(base, this.#codes.length).sort(byCode);
-      this.#codes.length = base;
+      const members = this.#memberStack.buffer.slice(base, this.#memberStack.length).sort(byCode);
+      this.#memberStack.length = base;
       return this.values.ofList(members, 0, members.length);
     }
     if (this.bytes[this.at] === HASH) return this.values.code(`#${this.#token()}`);
@@ -569,6 +586,7 @@ export interface Origin {
   readonly low: number;
 }
 
+/** The weight of `Origin.high`, which is 10 ** HIGH_DIGITS. */
 const HIGH = 1e9;
 const HIGH_DIGITS = 9;
 /** Numbers with at most this many digits are exact in a double. */
@@ -576,8 +594,13 @@ const EXACT_DIGITS = 15;
 /** The most digits that `toPrecision` accepts. */
 const PRECISION_MAX = 100;
 
-/** The highest bit of the first quote in four bytes; 0 if there is none. */
+/**
+ * Finds the first quote in four little-endian bytes. Returns a number in which only the top bit of
+ * that byte is set, or 0 if there is no quote.
+ */
 const firstQuote = (bytes: number): number => {
+  // XOR turns the quotes into zero bytes. Subtracting 1 from each byte turns on the top bit of a
+  // zero byte. The borrow may also mark later bytes, so `found & -found` keeps only the first mark.
   const zeros = bytes ^ 0x22222222;
   const found = (zeros - 0x01010101) & ~zeros & 0x80808080;
   return found & -found;
@@ -602,8 +625,8 @@ const IS_DELIMITER = Uint8Array.from({ length: 256 }, (_, byte) =>
 const isDelimiter = (byte: number): boolean => IS_DELIMITER[byte] !== 0;
 
 /**
- * Integers in ascending order, then the others in their original order, so that a set always gives
- * the same list.
+ * Orders the members of a set, so that equal sets give equal lists: first the small integers in
+ * ascending order, then the other values in the order in which they got their codes.
  */
 const byCode = (a: number, b: number): number =>
   (a < 0 ? 1 : 0) - (b < 0 ? 1 : 0) || Math.abs(a) - Math.abs(b);
@@ -614,8 +637,8 @@ const HEXADECIMAL = /^[+-]?0[xX][0-9a-fA-F]+N?$/;
 const RATIO = /^[+-]?\d+\/\d+$/;
 
 /**
- * The value of a numeric token, as a string if a JavaScript number would change it. Returns a
- * problem if it is invalid.
+ * Parses a numeric token. `parsed` is a string if a JavaScript number could not hold the value
+ * exactly. For an invalid token, returns a bare string that describes the problem.
  */
 function parseNumber(token: string, isEdn: boolean): { readonly parsed: number | string } | string {
   if (isEdn && HEXADECIMAL.test(token)) {
@@ -640,8 +663,8 @@ const ofInteger = (value: bigint): number | string =>
     : `${value}`;
 
 /**
- * Whether the decimal is the canonical one for this double, so that different decimals stay
- * different.
+ * Whether the double `value` prints as the decimal `text` again. If not, the decimal is kept as a
+ * string, so that different decimals stay different.
  */
 function isExact(text: string, value: number): boolean {
   const digits = decimalOf(text).replace(/e.*$/, "").length;

@@ -1,4 +1,7 @@
-/** Searches for assumptions under which a history of transactions has no violation. */
+/**
+ * Searches for assumptions under which a history of transactions has no violation. The history
+ * under a set of assumptions is a *reading* (see `doubts.ts`).
+ */
 
 import type { IsolationDetails } from "../isolation/details.js";
 import type { Verdict } from "../verdict.js";
@@ -11,7 +14,9 @@ const CHECKED_MAX = 200_000;
 const CHECK_MIN = 1000;
 
 interface Search<Assumption> {
+  /** Builds the reading for a set of assumptions. */
   readonly read: (assumed: readonly Assumption[]) => History;
+  /** Checks a reading. Only the verdict of the isolation checker is used. */
   readonly judge: (reading: History) => readonly Verdict<unknown>[];
   /** The further assumptions that might remove the anomaly with these events. */
   readonly listSuspects: (
@@ -22,10 +27,14 @@ interface Search<Assumption> {
 }
 
 /**
- * An anomaly can only disappear through an assumption about its own transactions. So the search
- * takes the anomaly with the fewest of them, tries each, and continues with the anomalies that are
- * left. Returns null if a violation always remains. `isOpen` in the result says that the search
- * gave up at that reading.
+ * Searches breadth-first for a reading without a violation, beginning with no assumptions.
+ *
+ * An anomaly can only disappear through an assumption about its own transactions, a *suspect*. So
+ * the search takes the anomaly with the fewest suspects, and tries each of them as one further
+ * assumption.
+ *
+ * Returns null if every reading has a violation. `isOpen` in the result says that the search used
+ * up its budget before it could check the returned reading.
  */
 export function searchReadings<Assumption extends string | number>({
   read,
@@ -36,20 +45,22 @@ export function searchReadings<Assumption extends string | number>({
   history: History;
   isOpen: boolean;
 } | null {
-  // The loop also visits the candidates that are added meanwhile.
+  // The sets of assumptions, keyed by their sorted members so that each set is tried once. The loop
+  // also visits the sets that are added while it runs.
   const candidates = new Map<string, readonly Assumption[]>([["", []]]);
-  let left = CHECKED_MAX;
+  let budget = CHECKED_MAX;
   for (const assumed of candidates.values()) {
     const history = read(assumed);
-    if (left <= 0) return { assumed, history, isOpen: true };
-    left -= Math.max(CHECK_MIN, columnsOf(history).count);
+    if (budget <= 0) return { assumed, history, isOpen: true };
+    budget -= Math.max(CHECK_MIN, columnsOf(history).count);
 
     const verdict = judge(history).find(({ checker }) => checker === "isolation");
     if (verdict?.status !== "invalid") return { assumed, history, isOpen: false };
 
     // Created by this process, so the details need no validation.
     const details = verdict.details as IsolationDetails;
-    // The witness has the events of all anomalies, also of transactions that they omit.
+    // If an anomaly omits some of its transactions, the witness is used instead, which has the
+    // events of all anomalies.
     const proofs = details.anomalies.map(({ transactions, omitted }) =>
       omitted > 0
         ? verdict.witness

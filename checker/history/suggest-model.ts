@@ -11,7 +11,7 @@ import { transactionsOf } from "./transactions.js";
 import { FALSE, TRUE } from "./values.js";
 
 /**
- * Of the models that support all operations, the one with the fewest others; null if there is none.
+ * Returns the smallest model that supports all operations of the history; null if there is none.
  */
 export function suggestModel(history: History): ModelName | null {
   const columns = columnsOf(history);
@@ -39,7 +39,11 @@ export function suggestModel(history: History): ModelName | null {
 
 const isFlag = (code: number): boolean => code === TRUE || code === FALSE;
 
-/** If no answer decides it, a number that is added again is an amount, not an element. */
+/**
+ * Distinguishes a counter from a set. If a read succeeded or an add returned a flag, the history is
+ * of a counter only if some read returned a number. Otherwise the arguments decide: a number that
+ * is added twice is an amount, not an element.
+ */
 function isCounter(columns: OperationColumns): boolean {
   if (someAnswer(columns, "read", () => true) || someAnswer(columns, "add", isFlag)) {
     return someAnswer(columns, "read", (code) => isNumber(columns, code));
@@ -48,6 +52,7 @@ function isCounter(columns: OperationColumns): boolean {
   return new Set(numbers).size < numbers.length;
 }
 
+/** Whether some read returned a list that nobody wrote, but whose first member was written. */
 function listsWritten(columns: OperationColumns): boolean {
   const { values, value } = columns;
   const isList = (code: number): boolean => values.lengthOf(code) > 0;
@@ -63,6 +68,7 @@ function listsWritten(columns: OperationColumns): boolean {
 const isNumber = ({ values }: OperationColumns, code: number): boolean =>
   typeof values.value(code) === "number";
 
+/** Whether a successful operation with this name has a result whose code `kind` accepts. */
 function someAnswer(
   { names, f, type, result }: OperationColumns,
   name: string,

@@ -15,6 +15,7 @@ import { decodeUtf8 } from "./utf8.js";
 import { NULL } from "./values.js";
 
 const SEPARATORS = ["\t", ",", ";"];
+/** The cells that stand for null. */
 const NOTHING = /^(?:|nil|null|none|None|NULL)$/;
 /** The most cells whose codes are remembered. */
 const KNOWN_MAX = 10_000;
@@ -23,10 +24,12 @@ export class TableFormat implements FormatReader {
   readonly notes: string[] = [];
   readonly isCut = false;
   readonly #input: Input;
-  /** The codes of the first cells. Names of operations and keys are among them, and repeat. */
-  readonly #known = new Map<string, number>();
+  /**
+   * The codes of the first distinct cells. This cache catches operations and keys, which repeat.
+   */
+  readonly #cellCodes = new Map<string, number>();
   /** The lines of a record that is not complete yet. */
-  readonly #open: string[] = [];
+  readonly #pendingLines: string[] = [];
   #separator = ",";
   #header: readonly string[] | null = null;
   #columns: readonly Column[] | null = null;
@@ -39,27 +42,29 @@ export class TableFormat implements FormatReader {
     const { scanner, operations } = this.#input;
     eachLine(scanner, isLast, (start, end) => {
       try {
-        this.#line(decodeUtf8(scanner.bytes, start, end));
+        this.#takeLine(decodeUtf8(scanner.bytes, start, end));
       } catch (error) {
         if (!(error instanceof SyntaxError || error instanceof Malformed)) throw error;
         operations.lose(scanner.line, error instanceof Malformed ? error.message : "is not UTF-8");
       }
     });
 
-    if (isLast && this.#open.length > 0) {
-      operations.lose(scanner.line - this.#open.length, "a quoted cell does not end");
+    if (isLast && this.#pendingLines.length > 0) {
+      operations.lose(scanner.line - this.#pendingLines.length, "a quoted cell does not end");
     }
   }
 
-  /** A quoted cell may have several lines. */
-  #line(text: string): void {
-    const open = this.#open;
+  /** Takes one line. A quoted cell may span several lines, which are collected into one record. */
+  #takeLine(text: string): void {
+    const open = this.#pendingLines;
     const line = this.#input.scanner.line - open.length;
-    if (endsInQuotes(open.length === 0 ? text : `"${text}`, this.#separator)) open.push(text);
-    else this.#record(open.length === 0 ? text : [...open.splice(0), text].join("\n"), line);
+    // A continued line begins inside a quoted cell, so it is examined with an opening quote.
+    const isContinued = endsInQuotes(open.length === 0 ? text : `"${text}`, this.#separator);
+    if (isContinued) open.push(text);
+    else this.#takeRecord(open.length === 0 ? text : [...open.splice(0), text].join("\n"), line);
   }
 
-  #record(text: string, line: number): void {
+  #takeRecord(text: string, line: number): void {
     if (text.trim() === "") return;
     const { operations, records, scanner, mapper, calls, convert } = this.#input;
 
@@ -98,6 +103,7 @@ export class TableFormat implements FormatReader {
     else operations.take(record);
   }
 
+  /** Fills the record from the cells. The mapping is proposed from the first record. */
   #assign(header: readonly string[], cells: readonly string[]): void {
     const { records, mapper } = this.#input;
     if (this.#columns === null) {
@@ -119,17 +125,19 @@ export class TableFormat implements FormatReader {
   }
 
   #code(cell: string): number {
+    // A short integer is its own code.
     if (/^[1-9]\d{0,8}$/.test(cell)) return Number(cell);
-    const known = this.#known.get(cell);
+    const known = this.#cellCodes.get(cell);
     if (known !== undefined) return known;
     const code = this.#parse(cell);
-    if (this.#known.size < KNOWN_MAX) this.#known.set(cell, code);
+    if (this.#cellCodes.size < KNOWN_MAX) this.#cellCodes.set(cell, code);
     return code;
   }
 
   /**
-   * Lists, maps and quoted strings are parsed as JSON. A number is one only in its shortest
-   * notation: 1.10 is not 1.1.
+   * Returns the code of a cell. Lists, maps and quoted strings are parsed as JSON. A cell counts as
+   * a number only in the shortest notation of that number, so 1.10 stays a text and differs from
+   * 1.1.
    */
   #parse(cell: string): number {
     const { scanner } = this.#input;
@@ -153,8 +161,8 @@ export class TableFormat implements FormatReader {
 }
 
 /**
- * Whether a line is a header: it has a few columns, and two usual names unless the user has said
- * what they mean.
+ * Whether a line is a header. A header has at least three columns. Unless the user gave a mapping,
+ * at least two of them must have the usual name of a field.
  */
 export function isHeader(line: string, hasMapping: boolean): boolean {
   const names = cellsOf(line, separatorOf(line));

@@ -1,10 +1,12 @@
 /**
  * A history of transactions in a few typed arrays instead of millions of objects.
  *
- * Transactions, keys and elements have consecutive numbers. An *element* is one value of one key
- * (the 7 of key "x"), so that the writer of a value is found by one array access. Almost all lists
- * that reads returned are prefixes of the longest list of their key, so a read is stored as (list,
- * length). For a million transactions, this takes 0.2 GB instead of 10 GB.
+ * Transactions, keys and elements have consecutive numbers. A *micro-operation* (`mop`) is one read
+ * or write of a transaction. An *element* is one value of one key (the 7 of key "x"), so that the
+ * writer of a value is found by one array access.
+ *
+ * Almost all lists that reads returned are prefixes of the longest list of their key, so a read is
+ * stored as (list, length). For a million transactions, this takes 0.2 GB instead of 10 GB.
  */
 
 import { isArray } from "../base/json.js";
@@ -98,29 +100,33 @@ export interface TxnHistory {
   readonly mopLength: Int32Array;
 
   /**
-   * A read by predicate is a read of a key of its own, [name, argument], which nobody writes. The
-   * reads of its rows follow it. These are the predicates by those keys. `Predicate.returned`, if
-   * there is any, is a third member of the key.
+   * The predicates, by the numbers of their keys. A read by predicate is stored as a read of an
+   * artificial key, [name, argument], which nobody writes. One read for each returned row follows
+   * that read. If the predicate has `returned`, that is a third member of the key.
    */
   readonly predicates: ReadonlyMap<number, Predicate>;
 
+  /** The number of keys. */
   readonly keys: number;
   keyName(key: number): Json;
+  /** The number of elements. */
   readonly elements: number;
+  /** The key of each element. */
   readonly elementKey: Int32Array;
   elementValue(element: number): Json;
   /** What a read of NOTHING returned. Default: null. */
   initialValue?(key: number): Json;
   /** The elements of list l, the oldest first. */
   readonly lists: readonly (readonly number[])[];
+  /** The key of each list. */
   readonly listKey: readonly number[];
   /** Transactions in order of their completions. Those that never completed are missing. */
   byCompletion(): Int32Array;
 }
 
 /**
- * Without invocations and times, the order of a file says nothing about real time: it may list
- * session after session.
+ * Whether the transactions have neither invocations nor distinct times. The order of such a file
+ * says nothing about real time, because it may list one session after another.
  */
 export const isUntimed = ({ txns, txnInvoked, txnCompletedTime }: TxnHistory): boolean =>
   txns > 0 &&
@@ -179,6 +185,7 @@ export const findStep = (history: TxnHistory, txn: number, mop: number): number 
 
 /** Formats a micro-operation like Jepsen, as [f, key, value]. */
 export const mopValue = (history: TxnHistory, mop: number): readonly [string, Json, Json] => {
+  // A read by predicate has the key [name, argument], and the reads of its rows follow it.
   const key = history.keyName(history.mopKey[mop]!);
   if (history.predicates.has(history.mopKey[mop]!) && isArray(key)) {
     const rows = Array.from({ length: history.mopLength[mop]! }, (_, i) => mop + 1 + i)
@@ -213,8 +220,8 @@ export function repeatsSteps(request: Json, answer: Json): boolean {
     if (!isArray(done)) return false;
 
     const [f = null, key = null, value = null] = isArray(step) ? step : [];
-    const isOpen = value === null || isReadStep(f);
-    const expected = isOpen ? [f, key] : [f, key, value];
+    const isValueOpen = value === null || isReadStep(f);
+    const expected = isValueOpen ? [f, key] : [f, key, value];
     return expected.every(
       (member, at) =>
         member === done[at] || (at < done.length && canonical(member) === canonical(done[at]!)),

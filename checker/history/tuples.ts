@@ -1,9 +1,9 @@
 /**
  * Splits Jepsen's independent keys: values `[key value]` for operations on one of many objects.
  *
- * A history has such tuples if no event has a key and some pair can be nothing else: reads are
- * invoked as `[key nil]`, compare-and-set as `[key [from to]]` or `[key from to]`. Then every
- * operation that matters must have one.
+ * A history has such tuples if no event has a key, and if some value can be nothing but a tuple: a
+ * read that is invoked as `[key nil]`, or a compare-and-set as `[key [from to]]` or `[key from
+ * to]`. In that case, every operation that succeeded or may have written must have a tuple.
  */
 
 import { returnsValue, signatureOf } from "../model/signatures.js";
@@ -29,17 +29,17 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
       : length === 2;
   };
 
-  // Find a value that can only be a tuple. A cas from one list to another looks like one with a
+  // Find a value that can only be a tuple. A cas from one list to another looks like a tuple with a
   // list as its key, so it does not count.
-  const shown = value.subarray(0, count).findIndex((code, row) => {
+  const evidenceRow = value.subarray(0, count).findIndex((code, row) => {
     if (takesRange[f[row]!] === true || !isTuple(code, row)) return false;
-    // Scans need keys.
+    // A history with scans must have keys, so there any pair counts as a tuple.
     if (takesRange.includes(true)) return true;
     return takesPair[f[row]!] === true
       ? values.lengthOf(values.member(code, 0)) === -1
       : isRead[f[row]!]! && values.member(code, 1) === NULL;
   });
-  if (shown === -1) return;
+  if (evidenceRow === -1) return;
 
   const lineOf = (row: number): number => lines.buffer[invoked[row]!] ?? 0;
   const firstRow = findInitialRows(table.columns()) === null ? 0 : 1;
@@ -54,14 +54,15 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
       if (matters) {
         problems.add(
           lineOf(row),
-          `this ${names.names[f[row]!]} has no key, but line ${lineOf(shown)} has [key value]`,
+          `this ${names.names[f[row]!]} has no key, but line ${lineOf(evidenceRow)} has [key value]`,
         );
       }
       continue;
     }
 
-    const on = values.member(tuple, 0);
-    key[row] = table.keys.number(values.text(on));
+    // Split the argument. `[key from to]` leaves the pair `[from to]`.
+    const keyCode = values.member(tuple, 0);
+    key[row] = table.keys.number(values.text(keyCode));
     if (tuple === argument) {
       value[row] =
         values.lengthOf(tuple) === 3
@@ -69,8 +70,8 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
           : values.member(tuple, 1);
     }
 
-    // An error may not repeat the key. Other results stay as they are.
-    if (values.lengthOf(answer) !== 2 || values.member(answer, 0) !== on) continue;
+    // Split the result only if it repeats the key. An error may leave the key out.
+    if (values.lengthOf(answer) !== 2 || values.member(answer, 0) !== keyCode) continue;
     result[row] = values.member(answer, 1);
     if (type[row] === OK) takeChosenValue(table, row, result[row]!);
   }

@@ -1,10 +1,11 @@
 /**
- * Encodes values as integers, so that columns can store them. Two values are equal exactly if their
- * codes are.
+ * Encodes values as integers, called *codes*, so that columns can store them. Two values are equal
+ * exactly if their codes are.
  *
- * Integers from 0 to 2^30 are their own codes. Everything else has a negative code and is stored
- * once: scalars as JSON text, lists and maps as codes of their members. Integers beyond 2^53, which
- * a JavaScript number would round, are stored as strings.
+ * Integers from 0 to 2^30 - 1 are their own codes. Every other value is stored once, as an *entry*,
+ * and entry e has the code -1 - e. A scalar is stored as JSON text, and a list or map as the codes
+ * of its members. Integers beyond 2^53, which a JavaScript number would round, are stored as
+ * strings.
  */
 
 import type { Json } from "./event.js";
@@ -66,9 +67,10 @@ export const isNumberText = (value: Json): boolean =>
 /** Initial value of the hash (FNV-1a). */
 export const TEXT_HASH = 0x811c9dc5 | 0;
 
+// The kinds of entries.
 const TEXT = 0;
 const LIST = 1;
-/** Names and values alternate, sorted by name. */
+/** The members of a map are its names and values in turn, sorted by name. */
 const MAP = 2;
 
 export class Values {
@@ -78,16 +80,22 @@ export class Values {
   readonly #start = new Ints();
   /** For each entry, the number of its bytes or members. */
   readonly #length = new Ints();
+  /** For each entry, the hash of its bytes or members. */
   readonly #hash = new Ints();
+  /** The JSON texts of all scalars, one after another. */
   readonly #text = new Bytes();
+  /** The codes of the members of all lists and maps, one after another. */
   readonly #members = new Ints();
   /**
-   * Texts have a table of their own. There are few of them and they are looked up often, so it
+   * The hash table of the scalars. They are few and are looked up often, so a table of their own
    * stays in the CPU cache.
    */
   readonly #texts = new Slots(this.#hash);
+  /** The hash table of the lists and maps. */
   readonly #structures = new Slots(this.#hash);
+  /** A reusable buffer for `#ofJson`. */
   readonly #encoded = new Bytes();
+  /** The cache of `value`, by entry. */
   readonly #decoded: (Json | undefined)[] = [];
 
   constructor() {
@@ -123,8 +131,8 @@ export class Values {
   }
 
   /**
-   * Like `ofText`, with a known hash. It covers all bytes except the first and the last, which are
-   * the quotes of a string.
+   * Like `ofText`, for a caller that has already computed the hash. The hash covers all bytes
+   * except the first and the last, which are the quotes of a string.
    */
   ofHashedText(bytes: Uint8Array, start: number, end: number, hash: number): number {
     const length = end - start;
@@ -132,13 +140,14 @@ export class Values {
     const mask = slots.length - 1;
     let slot = (hash ^ (hash >>> 15)) & mask;
 
+    // Probe the slots until one is empty, or holds an entry with the same bytes.
     for (;;) {
       const entry = slots[slot]! - 1;
       if (entry === -1) break;
       if (this.#hash.buffer[entry] === hash && this.#length.buffer[entry] === length) {
-        const from = this.#start.buffer[entry]! - start;
+        const shift = this.#start.buffer[entry]! - start;
         let at = start;
-        while (at < end && this.#text.buffer[from + at] === bytes[at]) at++;
+        while (at < end && this.#text.buffer[shift + at] === bytes[at]) at++;
         if (at === end) return -1 - entry;
       }
       slot = (slot + 1) & mask;
@@ -198,6 +207,7 @@ export class Values {
     return code >= 0 || this.#kind.buffer[-1 - code] === TEXT;
   }
 
+  /** Decodes a code. Lists and maps are shared between callers, so they must not be changed. */
   value(code: number): Json {
     if (code >= 0) return code;
     const entry = -1 - code;
@@ -261,6 +271,7 @@ export class Values {
     const mask = slots.length - 1;
     let slot = (hash ^ (hash >>> 15)) & mask;
 
+    // Probe the slots until one is empty, or holds an entry with the same members.
     for (;;) {
       const entry = slots[slot]! - 1;
       if (entry === -1) break;
@@ -269,9 +280,9 @@ export class Values {
         this.#kind.buffer[entry] === kind &&
         this.#length.buffer[entry] === length
       ) {
-        const from = this.#start.buffer[entry]! - start;
+        const shift = this.#start.buffer[entry]! - start;
         let at = start;
-        while (at < end && this.#members.buffer[from + at] === codes[at]) at++;
+        while (at < end && this.#members.buffer[shift + at] === codes[at]) at++;
         if (at === end) return -1 - entry;
       }
       slot = (slot + 1) & mask;
@@ -294,7 +305,10 @@ export class Values {
   }
 }
 
-/** An open-addressing hash table. Contains entry + 1, or 0. */
+/**
+ * A hash table with linear probing, which is at most half full. A slot holds the number of an entry
+ * plus one, or 0 if it is empty. The caller does the probing.
+ */
 class Slots {
   slots = new Int32Array(64);
   readonly #hash: Ints;

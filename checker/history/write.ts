@@ -16,7 +16,8 @@ export function lineOf(event: HistoryEvent): string {
   const head = `{"index":${event.index},"time":${event.time},"process":`;
   if (!isOpEvent(event)) {
     const fault = event.phase === "run" ? "" : `"fault":${JSON.stringify(event.fault)},`;
-    // Without a phase, the reader takes it for the operation of another tool again.
+    // An uninterpreted event is written without a phase, so that the reader again takes it for the
+    // operation of another tool.
     const meaning = "isUninterpreted" in event ? "" : `"phase":"${event.phase}",${fault}`;
     return `${head}"nemesis","type":"info","f":${JSON.stringify(event.f)},${meaning}"value":${JSON.stringify(event.value)}}`;
   }
