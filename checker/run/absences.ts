@@ -1,4 +1,9 @@
-/** What the clients did while faults kept nodes away. The situations are predicates over this. */
+/**
+ * What the clients did while faults kept nodes away. `situations.ts` examines these timelines.
+ *
+ * An *absence* is a period in which a fault kept some nodes away from the others (see
+ * `run-record.ts`). A *scene* is an absence together with the requests around it.
+ */
 
 import { countWhile } from "../base/lists.js";
 import type { History, Operation } from "../history/operation.js";
@@ -7,14 +12,16 @@ import type { Absence, RunRecord } from "./run-record.js";
 import { listKinds } from "./services.js";
 import { effectsOf } from "./vacuity.js";
 
-/** An operation, as far as situations need it. `sent` and `ended` are event indexes. */
+/** The parts of an operation that situations need. */
 export interface Request {
   readonly node: string | null;
   readonly key: string | null;
   readonly isWrite: boolean;
   readonly isDelete: boolean;
   readonly type: Operation["type"];
+  /** The event index of the invocation. */
   readonly sent: number;
+  /** The event index of the completion; infinity if there is none. */
   readonly ended: number;
 }
 
@@ -26,9 +33,12 @@ export interface Scene extends Absence {
   readonly during: readonly Request[];
   /** The writes that the other nodes acknowledged during the absence. */
   readonly missed: readonly Request[];
-  /** The writes that the absent nodes themselves acknowledged during it. */
+  /** The writes that the absent nodes themselves acknowledged during the absence. */
   readonly own: readonly Request[];
-  /** The requests that were open at its nodes between its end and their first success. */
+  /**
+   * The requests that were open at the returning nodes between the end of the absence and the first
+   * success at one of these nodes.
+   */
   readonly atReturn: readonly Request[];
 }
 
@@ -50,19 +60,22 @@ export function createTimeline(history: History, record: RunRecord): Timeline {
     if (!isWrite && type === "ok") lastReads.set(key, sent);
   }
 
-  const countSent = (index: number) =>
+  const countSentBefore = (index: number) =>
     countWhile(requests.length, (i) => requests[i]!.sent < index);
   const scenes = record.absences.map((absence): Scene => {
     const { from, index: to } = absence;
     const trial = record.trials.findLast((one) => one.from < from);
-    const around = requests.slice(countSent(trial?.from ?? 0), countSent(trial?.to ?? Infinity));
+    const ofTrial = requests.slice(
+      countSentBefore(trial?.from ?? 0),
+      countSentBefore(trial?.to ?? Infinity),
+    );
 
-    const during = around.filter(({ sent, ended }) => sent < to && ended >= from);
+    const during = ofTrial.filter(({ sent, ended }) => sent < to && ended >= from);
     const acknowledged = during.filter(
       ({ isWrite, type, sent, ended }) => isWrite && type === "ok" && sent >= from && ended < to,
     );
 
-    const later = around.filter((one) => one.ended > to && isAt(absence, one));
+    const later = ofTrial.filter((one) => one.ended > to && isAt(absence, one));
     const servedAgain = later.reduce(
       (first, { type, ended }) => (type === "ok" ? Math.min(first, ended) : first),
       Infinity,

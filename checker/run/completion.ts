@@ -1,6 +1,8 @@
 /**
- * Checks that a database was tested to the end, and says what the run covered: a database that
- * stops answering contradicts nothing.
+ * Checks that a database was tested to the end, and says what the run covered. This check is needed
+ * because a database that stops answering violates no consistency model.
+ *
+ * The *baseline* is what the database served before the first fault (see `run-record.ts`).
  */
 
 import { addTo, countEach } from "../base/lists.js";
@@ -28,7 +30,7 @@ import {
 } from "./vacuity.js";
 
 /**
- * What a run left out for the same reason, such as `deletes`, because
+ * The things that a run left out for one reason. For example, `what` is `["deletes"]` and `why` is
  * `the definition has no request for them`.
  */
 export interface Untested {
@@ -38,14 +40,17 @@ export interface Untested {
 
 /** What a run covered, in words. Each field is empty if there is nothing to say. */
 interface Coverage {
-  /** Such as `leader isolated, all nodes killed (3 times)`. */
+  /** The trials that were tested, such as `leader isolated, all nodes killed (3 times)`. */
   readonly trials: string;
   /**
    * The nodes at which operations of clients succeeded, such as
    * `n1 (reads and writes); n2, n3 (reads)`.
    */
   readonly served: string;
-  /** Such as `the last write to each of 312 keys, of 1,618 acknowledged writes in all`. */
+  /**
+   * What the final reads verified, such as
+   * `the last write to each of 312 keys, of 1,618 acknowledged writes in all`.
+   */
   readonly readBack: string;
   readonly untested: readonly Untested[];
 }
@@ -53,7 +58,7 @@ interface Coverage {
 const NO_COVERAGE: Coverage = { trials: "", served: "", readBack: "", untested: [] };
 
 export interface CompletionDetails extends Coverage {
-  /** The situations that the database went through. Null: the run had no faults. */
+  /** The situations that the database went through; null if the run had no faults. */
   readonly reached: Reached | null;
   readonly interrupted: boolean;
   /** Whether the run was interrupted, or ended after its baseline. */
@@ -121,13 +126,17 @@ export function checkCompletion(
 }
 
 /**
- * `invalid` if the database no longer served what it had served before the first fault. `unknown`
- * if the machine explains that, or the history has no baseline to compare with. Null: it recovered.
+ * Judges a run in which kvtest gave up waiting for the database to recover.
+ *
+ * The verdict is `invalid` if the database no longer served what it had served before the first
+ * fault. It is `unknown` if the machine explains the failure, or if the history has no baseline to
+ * compare with. Returns null if the database recovered.
  */
 export function checkRecovery(history: History, record: RunRecord): Verdict<null> | null {
   const { unrecovered, trials, baseline } = record;
   if (unrecovered === null) return null;
 
+  // A service that returned after kvtest gave up is not lost, unless the user set the time limit.
   const { index, waitedMs, isUserLimit } = unrecovered;
   const lost = unrecovered.lost.filter(
     (service) => isUserLimit === true || !isServedAfter(index, service, history),
@@ -159,6 +168,7 @@ function isServedAfter(index: number, service: FailedService, history: History):
   return history.operations.some((op) => {
     if (op.type !== "ok" || op.completed! < index || isMismatchError(op.error)) return false;
 
+    // A service without a node or a key is shown by an operation on any node or key.
     const isSamePlace = (service.node ?? op.node) === op.node && (service.key ?? op.key) === op.key;
     const { writes } = effectsOf(op.f, op.value, declared);
     return isSamePlace && listServiceKinds(op, writes).includes(service.kind);
@@ -199,6 +209,7 @@ interface MissingEvidence {
   readonly before: readonly string[];
 }
 
+/** Lists what a run that reached its end lacks for a pass. */
 function listMissing(history: History, record: RunRecord): MissingEvidence {
   const { servedEver, servedAtEnd, failedAtEnd, hasLateWrite, hasEarlierWrite, load } =
     surveyOperations(history, record);
@@ -259,7 +270,7 @@ function listMissing(history: History, record: RunRecord): MissingEvidence {
   return { atEnd, before };
 }
 
-/** So many failures are enough to name each node at which the final reads were repeated. */
+/** This many failures are enough to name each node at which the final reads were repeated. */
 const LAST_FAILURES = 20;
 
 /** What the nodes served. "At the end" and "late" mean after the last fault was reverted. */
@@ -314,22 +325,23 @@ function quoteError(failed: readonly Operation[]): string {
 function describeCoverage(history: History, record: RunRecord): Coverage {
   const facts = summarizeFaults(history, []);
   const tested: string[] = [];
-  const idle: Remark[] = [];
+  const ineffective: Remark[] = [];
 
   for (const { name, from, to, cast } of record.trials) {
     if (cast?.isConfirmed === false) {
-      idle.push({ what: name, why: "no leader was found, so it may have hit other nodes" });
+      ineffective.push({ what: name, why: "no leader was found, so it may have hit other nodes" });
       continue;
     }
 
-    const own = facts.filter(({ index }) => index > from && index < to);
+    const trialFaults = facts.filter(({ index }) => index > from && index < to);
     const isEffective = (kind: string | null) =>
-      own.some(({ f, effective }) => f === kind && effective !== false);
-    const kinds = [...new Set(own.map(({ f }) => f))];
+      trialFaults.some(({ f, effective }) => f === kind && effective !== false);
+    const kinds = [...new Set(trialFaults.map(({ f }) => f))];
     const missed = kinds.filter((kind) => !isEffective(kind));
+    // A trial without faults counts as tested too.
     if (missed.length === 0 || missed.length < kinds.length) tested.push(name);
     if (missed.length > 0) {
-      idle.push({
+      ineffective.push({
         what: kinds.length > 1 || name === "" ? missed.join(", ") : name,
         why: "no effect",
       });
@@ -338,14 +350,15 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
 
   const failAbsent = record.baseline?.failAbsent ?? [];
   if (failAbsent.length > 0) {
-    idle.push({
+    ineffective.push({
       what: "the read-back of absent keys",
       why: `${failAbsent.join(", ") || "the database"} fails to read them even without faults`,
     });
   }
 
+  // A trial that had no effect once is not reported if it was effective another time.
   const remarks = [
-    ...idle.filter(({ what }) => !tested.includes(what)),
+    ...ineffective.filter(({ what }) => !tested.includes(what)),
     ...(record.untested ?? []),
   ];
   const byReason = new Map<string, string[]>();
@@ -361,6 +374,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
   };
 }
 
+/** Groups the nodes by what they served. See `Coverage.served`. */
 function describeServed(history: History, { operations }: RunRecord): string {
   const columns = columnsOf(history);
   const { count, type, node, nodes } = columns;
@@ -388,7 +402,10 @@ function describeServed(history: History, { operations }: RunRecord): string {
   return [...byService].map(([what, all]) => `${all.join(", ")} (${what})`).join("; ");
 }
 
-/** Of a register only the last write can be read back. Other objects are read as a whole. */
+/**
+ * Says what the final reads verified. A register shows only its last write, whereas other objects
+ * show the result of all writes.
+ */
 function describeReadBack(history: History, { finalFrom, operations }: RunRecord): string {
   const columns = columnsOf(history);
   const { count, type, f, names, key, invoked } = columns;

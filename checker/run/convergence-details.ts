@@ -26,12 +26,13 @@ export interface LostWrite {
 
 /** What one read-back of a run found. */
 export interface ComparisonResult {
-  /** The index of the event that ended it. */
+  /** The index of the event that ended the read-back. */
   readonly at: number;
+  /** Whether the replicas agreed. */
   readonly agreement: Validity;
   /**
-   * The number of acknowledged writes that it was the first to miss on every replica. Null: not
-   * measured.
+   * The number of acknowledged writes that this read-back was the first to miss on every replica;
+   * null if that was not measured.
    */
   readonly lost: number | null;
   /**
@@ -75,8 +76,8 @@ export interface ConvergenceDetails {
   readonly lostCount?: number | null;
   /**
    * Number of other acknowledged writes that disappeared: a later read returned an older value, and
-   * nobody read them again. They were overwritten since, so they were lost or only hidden by stale
-   * reads. `lostCount` is a lower bound if there are any.
+   * nobody read them again. Their keys were overwritten since, so it is unknown whether these
+   * writes were lost or only hidden by stale reads. If there are any, `lostCount` is a lower bound.
    */
   readonly disappearedCount?: number;
   /**

@@ -1,6 +1,10 @@
 /**
  * Checks whether replicas converge after the last fault and write, and finds lost writes and
  * phantom values.
+ *
+ * A *dump* is the state of one replica (`rounds.ts`). A *wait* is the record of one comparison of
+ * the replicas in a run of kvtest, which dumps them until they agree or it gives up. A *phantom* is
+ * a value that a replica holds although no write can have stored it.
  */
 
 import { formatValue } from "../history/canonical.js";
@@ -24,11 +28,11 @@ import { nameFaults } from "./fault-names.js";
 import { blameMachine } from "./machine.js";
 import { readRunRecord, type RecordedWait, type ReplicaWait } from "./run-record.js";
 
-/** Histories of kvtest record how the run waited for the replicas, and need only `isWeak`. */
+/** A history of kvtest records how the run waited for the replicas, so it needs only `isWeak`. */
 export interface ConvergenceOptions {
   /**
-   * The database may order concurrent writes as it likes, so only a write whose node knew the
-   * remaining value is lost. Default: no.
+   * Whether the database may order concurrent writes as it likes. A write then counts as lost only
+   * if its node had already seen the value that remained. Default: false.
    */
   readonly isWeak?: boolean;
   /**
@@ -63,52 +67,56 @@ const LOST_LISTED_MAX = 100_000;
  * write and cas are compared between replicas, but not searched for lost writes and phantom values.
  *
  * A run of kvtest compares the replicas after each trial, and each comparison is judged by itself.
- * The first one that is invalid decides, so a later trial cannot erase it. Otherwise the last one
- * does. Lost writes are counted over all of them.
+ * The first invalid comparison decides the verdict, so that a later trial cannot erase it. If none
+ * is invalid, the last comparison decides. Lost writes are counted over all comparisons.
  */
 export function checkConvergence(
   history: History,
   options: ConvergenceOptions = {},
 ): Verdict<ConvergenceDetails> {
   const { waits = [], finalFrom = null } = readRunRecord(history) ?? {};
+  // The last wait is the final one if it belongs to the final phase of the run.
   const lastWait = waits.at(-1);
-  const final =
+  const finalWait =
     lastWait !== undefined && lastWait.index > (finalFrom ?? Infinity) ? lastWait : null;
+
+  // Judges the history up to the end of a wait, restricted to the keys that the wait compared.
   const compare = (wait: RecordedWait): Verdict<ConvergenceDetails> => {
     const keys = wait.keys && new Set(wait.keys);
     const isCompared = ({ key }: Operation): boolean => key === null || keys?.has(key) !== false;
     return compareStates(cutHistory(history, wait.index + 1, isCompared), wait, options, wait.from);
   };
 
-  // Where the run saw equal replicas with every acknowledged write, there is nothing to look for.
+  // An earlier wait needs no verdict if the run saw equal replicas with every acknowledged write.
   const earlier = waits
-    .filter((wait) => wait !== final)
+    .filter((wait) => wait !== finalWait)
     .map((wait) => ({ wait, verdict: wait.outcome === "agreed" ? null : compare(wait) }));
-  const last = final?.keys === undefined ? compareStates(history, final, options) : compare(final);
-  const all = [...earlier, ...(final === null ? [] : [{ wait: final, verdict: last }])];
+  const last =
+    finalWait?.keys === undefined ? compareStates(history, finalWait, options) : compare(finalWait);
+  const all = [...earlier, ...(finalWait === null ? [] : [{ wait: finalWait, verdict: last }])];
   const verdicts = [...earlier.flatMap(({ verdict }) => verdict ?? []), last];
   const shown = verdicts.find(({ status }) => status === "invalid") ?? last;
 
   // A lost write may be missing in several comparisons. It counts for the first one.
   const lostAt = new Set<number>();
   const comparisons = all.map(({ wait, verdict }): ComparisonResult => {
-    const { lostAt: own = [], lostCount = null } = verdict?.details ?? { lostCount: 0 };
-    const known = lostAt.size;
-    for (const invoked of own) lostAt.add(invoked);
+    const { lostAt: lostHere = [], lostCount = null } = verdict?.details ?? { lostCount: 0 };
+    const lostBefore = lostAt.size;
+    for (const invoked of lostHere) lostAt.add(invoked);
     return {
       at: wait.index,
       agreement: verdict?.status ?? (wait.skipped.length > 0 ? "unknown" : "valid"),
-      lost: wait.shortfall?.lost ?? (lostCount === null ? null : lostAt.size - known),
+      lost: wait.shortfall?.lost ?? (lostCount === null ? null : lostAt.size - lostBefore),
       older: wait.shortfall?.older ?? 0,
     };
   });
   for (const invoked of last.details.lostAt ?? []) lostAt.add(invoked);
 
-  // The lost writes of registers are found here. Those of other objects were recorded by the run.
+  // This file finds the lost writes of registers. For other objects, the run recorded a shortfall.
   const lostCount =
     lostAt.size + waits.reduce((sum, { shortfall }) => sum + (shortfall?.lost ?? 0), 0);
   const isMeasured =
-    lostCount > 0 || last.details.lostCount !== null || final?.shortfall !== undefined;
+    lostCount > 0 || last.details.lostCount !== null || finalWait?.shortfall !== undefined;
   const lost = new Map(
     verdicts.flatMap(({ details }) => details.lost).map((write) => [write.invoked, write]),
   );
@@ -138,16 +146,17 @@ const compareStates = (
 ): Verdict<ConvergenceDetails> => {
   const record = readRunRecord(history);
   const replicas = wait?.replicas ?? options.replicas;
-  const quiet = collectDumpRounds(history, wait);
+  const dumpRounds = collectDumpRounds(history, wait);
   const excuse = record === null || wait?.outcome !== "stalled" ? null : blameMachine(record, wait);
   // Without dumps there is nothing to compare the written values with.
-  const written = quiet.dumps.length === 0 ? null : collectWrittenValues(history);
-  const final = findFinalStates(quiet, replicas);
-  const waitedMs = quietTimeMs(final.states, quiet);
+  const written = dumpRounds.dumps.length === 0 ? null : collectWrittenValues(history);
+  const final = findFinalStates(dumpRounds, replicas);
+  const waitedMs = quietTimeMs(final.states, dumpRounds);
 
-  // Whether the replicas had enough time, so that a difference between them is a proof.
+  // Whether the replicas had enough time, so that a difference between them is a proof. In a run of
+  // kvtest, they must have stalled without an excuse. Otherwise `timeoutMs` must have passed.
   const settled =
-    quiet.disturbance.openFaults.length === 0 &&
+    dumpRounds.disturbance.openFaults.length === 0 &&
     (record === null
       ? waitedMs >= (options.timeoutMs ?? 0)
       : wait?.outcome === "stalled" && excuse === null);
@@ -158,38 +167,40 @@ const compareStates = (
     differing.length === 0
       ? record === null || (wait !== null && wait.outcome !== "changing")
       : settled;
-  const canLose = final.states.length > 0 && final.missing.length === 0 && isAtRest;
+  const canProveLoss = final.states.length > 0 && final.missing.length === 0 && isAtRest;
   const hasRegisters =
     written?.registers.some(({ key }) => key !== null && written.isKnown(key)) === true;
   const lost =
-    canLose && written !== null
+    canProveLoss && written !== null
       ? findLostWrites(final.states, written, { replicas, isWeak: options.isWeak })
       : [];
 
   const comparison: Comparison = {
-    quiet,
+    dumpRounds,
     final,
     waitedMs,
     settled,
     wait,
     excuse,
-    openFaults: quiet.disturbance.openFaults.map(({ fault }) => nameFaults(history).get(fault)!),
+    openFaults: dumpRounds.disturbance.openFaults.map(
+      ({ fault }) => nameFaults(history).get(fault)!,
+    ),
     lost,
-    isLossMeasured: canLose && hasRegisters,
+    isLossMeasured: canProveLoss && hasRegisters,
     disappeared: written === null ? 0 : countDisappeared(written, lost),
     phantoms:
       written === null
         ? []
         : findPhantomValues(
-            quiet.dumps.filter(({ op }) => op.invoked > from),
+            dumpRounds.dumps.filter(({ op }) => op.invoked > from),
             written,
           ),
-    agreement: findAgreement(quiet, replicas),
+    agreement: findAgreement(dumpRounds, replicas),
   };
 
   const status = toValidity({
     isViolated: (differing.length > 0 && settled) || comparison.phantoms.length > 0,
-    isUndecided: !canLose || differing.length > 0 || (wait?.skipped.length ?? 0) > 0,
+    isUndecided: !canProveLoss || differing.length > 0 || (wait?.skipped.length ?? 0) > 0,
   });
   const describe = {
     valid: describeAgreement,
@@ -211,7 +222,7 @@ const compareStates = (
  * @param convergence the verdict of `checkConvergence`, which has looked for such writes
  */
 export function checkDurability(convergence: Verdict<unknown> | null): Verdict<null> {
-  // If that checker has thrown, its details have none of these fields.
+  // If `checkConvergence` has thrown, the details of its verdict have none of these fields.
   const {
     lost = [],
     lostCount = null,
@@ -246,14 +257,16 @@ interface Final {
   readonly states: readonly Dump[];
   /** The nodes whose final state is not known. */
   readonly missing: readonly string[];
+  /** The keys that any of the states has, sorted. */
   readonly keys: readonly string[];
   readonly disagreements: readonly Disagreement[];
 }
 
 /** Everything that one comparison of the replicas has found. */
 interface Comparison {
-  readonly quiet: DumpRounds;
+  readonly dumpRounds: DumpRounds;
   readonly final: Final;
+  /** The time from the last fault or write to the latest dump. */
   readonly waitedMs: number;
   /** Whether the replicas had enough time to agree. */
   readonly settled: boolean;
@@ -283,17 +296,17 @@ const findFinalStates = ({ nodes, rounds }: DumpRounds, replicas: number | undef
   for (const dump of rounds.flat()) latest.set(dump.node, dump);
 
   const last = rounds.findLast((dumps) => dumps.length > 0) ?? [];
-  const current = new Set(last.map(({ fingerprint }) => fingerprint));
+  const lastFingerprints = new Set(last.map(({ fingerprint }) => fingerprint));
   const readInLast = new Set(last.map(({ node }) => node));
+  const agreesWithLast = (fingerprint: string): boolean =>
+    lastFingerprints.size === 1 && lastFingerprints.has(fingerprint);
   const states = [...latest.values()]
-    .filter(
-      ({ node, fingerprint }) =>
-        readInLast.has(node) || (current.size === 1 && current.has(fingerprint)),
-    )
+    .filter(({ node, fingerprint }) => readInLast.has(node) || agreesWithLast(fingerprint))
     .sort((a, b) => (a.node < b.node ? -1 : 1));
 
   const known = new Set(states.map(({ node }) => node));
   const keys = [...new Set(states.flatMap(({ state }) => [...state.keys()]))].sort();
+  // With partial replication, each node that was not read may be one of the holders of a key.
   const unread = nodes.length - states.length;
   const differ = (key: string): boolean =>
     differsIn(key, states, replicas === undefined ? states.length : replicas - unread);
@@ -301,7 +314,8 @@ const findFinalStates = ({ nodes, rounds }: DumpRounds, replicas: number | undef
     states,
     missing: nodes.filter((node) => !known.has(node)),
     keys,
-    disagreements: current.size < 2 ? [] : keys.filter(differ).map((key) => tableRow(key, states)),
+    disagreements:
+      lastFingerprints.size < 2 ? [] : keys.filter(differ).map((key) => tableRow(key, states)),
   };
 };
 
@@ -325,7 +339,8 @@ const findAgreement = (
   replicas = nodes.length,
 ): Comparison["agreement"] => {
   const latest = new Map<string, Dump>();
-  let since: number | null = null;
+  /** The end of the round since which the replicas have agreed; null while they differ. */
+  let agreedSince: number | null = null;
   let differedForMs = 0;
 
   for (const dumps of rounds) {
@@ -341,10 +356,11 @@ const findAgreement = (
       nodes.length > 0 &&
       nodes.every((node) => latest.has(node)) &&
       ![...keys].some((key) => differsIn(key, states, replicas));
-    if (!agreed) since = null;
-    else since ??= end;
+    if (!agreed) agreedSince = null;
+    else agreedSince ??= end;
 
-    // Only the dumps of this round show that the replicas still differed at its time.
+    // Only the dumps of this round can show that the replicas still differed at its time. Each node
+    // that is missing from the round may be one of the holders of a key.
     const holdersMin = replicas - nodes.length + dumps.length;
     const hasDifference = dumps.some(({ state }) =>
       [...state.keys()].some((key) => differsIn(key, dumps, holdersMin)),
@@ -354,9 +370,13 @@ const findAgreement = (
     }
   }
 
-  return since === null
+  return agreedSince === null
     ? { agreed: false, afterMs: null, differedForMs }
-    : { agreed: true, differedForMs, afterMs: Math.max(0, (since - disturbance.mainTime) / 1e6) };
+    : {
+        agreed: true,
+        differedForMs,
+        afterMs: Math.max(0, (agreedSince - disturbance.mainTime) / 1e6),
+      };
 };
 
 const countDisappeared = (
@@ -375,7 +395,7 @@ const quietTimeMs = (states: readonly Dump[], { disturbance }: DumpRounds): numb
   Math.max(0, ...states.map(({ op }) => (op.invokedTime - disturbance.time) / 1e6));
 
 const detailsOf = ({
-  quiet,
+  dumpRounds,
   final,
   lost,
   isLossMeasured,
@@ -388,7 +408,7 @@ const detailsOf = ({
   agreed: agreement.agreed,
   timeToAgreeMs: agreement.afterMs,
   differedForMs: agreement.differedForMs,
-  rounds: quiet.rounds.length,
+  rounds: dumpRounds.rounds.length,
   keys: final.keys.length,
   replicas: final.states.map(({ node, op, state }) => ({
     node,
@@ -425,11 +445,11 @@ const describeAgreement = ({ final, agreement, wait }: Comparison): string => {
 };
 
 const describeUnknown = (comparison: Comparison): string => {
-  const { quiet, final, waitedMs, wait, excuse, openFaults } = comparison;
-  if (quiet.dumps.length === 0) {
+  const { dumpRounds, final, waitedMs, wait, excuse, openFaults } = comparison;
+  if (dumpRounds.dumps.length === 0) {
     return "The state of no replica could be read, so convergence cannot be checked.";
   }
-  if (quiet.rounds.length === 0) {
+  if (dumpRounds.rounds.length === 0) {
     return "No replica state was recorded after the last fault and write.";
   }
 

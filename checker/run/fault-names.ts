@@ -19,8 +19,9 @@ export const nameFaultByTime = (kind: string, ms: number): string =>
   `${nameKind(kind)} at ${(ms / 1000).toFixed(3)} s`;
 
 /**
- * The name of each fault that began, by its id. It has the name of its trial if that is the only
- * such fault there, as in `the partition "leader isolated"`, and otherwise its time.
+ * The name of each fault that began, by its id. A fault is named after its trial if it is the only
+ * fault of its kind there, as in `the partition "leader isolated"`. Otherwise it is named by its
+ * time.
  */
 export const nameFaults = memoize((history: History): ReadonlyMap<string, string> => {
   const trials = listTrials(history);
@@ -42,10 +43,10 @@ export const nameFaults = memoize((history: History): ReadonlyMap<string, string
       if (from < begin.index && begin.index < to) addTo(byKind, begin.f, begin);
     }
 
-    for (const [kind, own] of byKind) {
-      // A drawn trial has only the name of its kind.
-      const isNamedByTrial = own.length === 1 && name !== "" && name !== kind;
-      if (isNamedByTrial) names.set(own[0]!.fault, `${nameKind(kind)} "${name}"`);
+    for (const [kind, ofKind] of byKind) {
+      // A randomly drawn trial is named after its kind of fault, which would add nothing.
+      const isNamedByTrial = ofKind.length === 1 && name !== "" && name !== kind;
+      if (isNamedByTrial) names.set(ofKind[0]!.fault, `${nameKind(kind)} "${name}"`);
     }
   }
   return names;

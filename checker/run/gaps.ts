@@ -1,6 +1,6 @@
 /**
- * Finds the times in which operations waited and none succeeded, and those of them in which the
- * database was unavailable.
+ * Finds gaps and outages. A *gap* is a time in which operations waited and none succeeded. An
+ * *outage* is a gap in which the database was unavailable, because no node served.
  */
 
 import { addTo, countAtMost } from "../base/lists.js";
@@ -13,7 +13,7 @@ import type { Samples } from "./samples.js";
 export interface Gap extends TimeRange {
   /** Whether an operation failed during the gap. */
   readonly hasFailure: boolean;
-  /** Whether the operations end before a success closes the gap. */
+  /** Whether the gap lasts until the last operation ends, so that no success closes it. */
   readonly isOpen: boolean;
 }
 
@@ -22,8 +22,8 @@ export interface Gap extends TimeRange {
  * or, if all clients were idle then, with the next operation. A compare-and-set that finds another
  * value is neither a success nor a wait.
  *
- * `rows` must be in order of invocation. `isOwn` is false for an operation that is among them only
- * because it kept others from being sent.
+ * `rows` must be in order of invocation. `isOwn` is false for an operation that is not measured
+ * itself, and is among the rows only because it kept measured operations from being sent.
  */
 export function findGaps(
   samples: Samples,
@@ -42,15 +42,17 @@ export function findGaps(
   const failures = listEnds(false);
   const lastMs = waiting.reduce((ms, row) => Math.max(ms, endMs[row]!), 0);
 
-  // Gap i ends with success i, and the last one with the last operation. `first` is the earliest
-  // operation that had not ended by the previous success.
+  // Gap i ends with success i, and the last gap ends with the last operation. `first` is the
+  // position in `waiting` of the earliest operation that had not ended by the previous success.
   const gaps: Gap[] = [];
   let first = 0;
   for (let i = 0; i <= successes.length; i++) {
+    // Before the first success, -1 precedes all times.
     const previous = successes[i - 1] ?? -1;
     const toMs = successes[i] ?? lastMs;
     while (first < waiting.length && endMs[waiting[first]!]! <= previous) first++;
 
+    // If no operation is left, the gap is empty.
     const fromMs = Math.max(previous, startMs[waiting[first] ?? -1] ?? toMs);
     const hasFailure = countAtMost(failures, toMs) > countAtMost(failures, previous);
     if (toMs > fromMs) gaps.push({ fromMs, toMs, hasFailure, isOpen: i === successes.length });
@@ -59,13 +61,16 @@ export function findGaps(
 }
 
 /**
- * The gaps in which no node served. Clients that wait at a dead node leave gaps too, while the
- * other nodes would answer.
+ * Returns the gaps in which no node served. Not every gap is an outage: clients that wait at a dead
+ * node leave a gap too, although the other nodes would answer.
  *
- * A node serves from a success until one of its operations fails. A gap is an outage if the last
- * serving node fails in it. A database may also hold operations without failing them, for example
- * during an election. So a gap of `stallMs` is an outage too, unless a serving node ends it, and
- * has kept nobody waiting for that long. Nor is a gap in which the serving nodes were not asked.
+ * A node counts as *serving* from a success until one of its operations fails. A gap is an outage
+ * in two cases:
+ *
+ * 1. An operation fails in the gap, and no serving node is left.
+ * 2. The gap lasts at least `stallMs`. A database may hold operations without failing them, for
+ *    example during an election. This case does not apply if the gap is ended by a serving node
+ *    that has kept nobody waiting for that long, or if no client asked the serving nodes.
  *
  * `rows` must be in order of invocation.
  */
@@ -79,20 +84,24 @@ export function findOutages(
   }: {
     /** The node of each row. */
     readonly node: ArrayLike<number>;
-    /** No request follows a leader to another node, so the history shows which nodes were asked. */
+    /**
+     * Whether no request follows a leader to another node, so that the history shows which nodes
+     * were asked.
+     */
     readonly hasFixedNodes: boolean;
     readonly stallMs: number;
   },
 ): Gap[] {
   const { startMs, endMs, outcome } = samples;
 
-  // To lose a conflict is an answer of a working database.
+  // A rejection or a lost conflict is an answer of a working database, so it is left out.
   const asked = rows.filter((row) => outcome[row] !== REJECTED && outcome[row] !== ABORTED);
   const byNode = groupRows(asked, (row) => node[row] ?? null);
 
+  // Find the times at which a single node answered after a long gap of its own.
   const isLong = (gap: Gap): boolean => lengthOf(gap) >= stallMs && !gap.isOpen;
-  const stalls = [...byNode.values()].flatMap((own) =>
-    findGaps(samples, own, () => true).filter(isLong),
+  const stalls = [...byNode.values()].flatMap((nodeRows) =>
+    findGaps(samples, nodeRows, () => true).filter(isLong),
   );
   const stallEnds = new Set(stalls.map(({ toMs }) => toMs));
 
@@ -106,7 +115,7 @@ export function findOutages(
 
   return findGaps(samples, asked, () => true).filter((gap) => {
     let hasLostNode = false;
-    // This stops at the success that ends the gap.
+    // Advance to the success that ends the gap. Afterwards, `byEnd[next]` is that success.
     for (; next < byEnd.length; next++) {
       const row = byEnd[next]!;
       if (!isServed(row)) hasLostNode = serving.delete(node[row]!) || hasLostNode;
@@ -114,14 +123,16 @@ export function findOutages(
       else break;
     }
 
+    // Whether the gap says anything about the serving nodes. It does not if nobody asked them.
     const isWaiting = (row: number) => startMs[row]! < gap.toMs && endMs[row]! > gap.fromMs;
     const wasTested = (): boolean =>
       !hasFixedNodes ||
       hasLostNode ||
       serving.size === 0 ||
       [...serving].some((one) => byNode.get(one)?.some(isWaiting) ?? true);
-    const hasStalled =
-      isLong(gap) && (stallEnds.has(gap.toMs) || !serving.has(node[byEnd[next]!]!)) && wasTested();
+    const isEndedByPromptNode = (): boolean =>
+      !stallEnds.has(gap.toMs) && serving.has(node[byEnd[next]!]!);
+    const hasStalled = isLong(gap) && !isEndedByPromptNode() && wasTested();
     if (hasStalled) serving.clear();
     return hasStalled || (gap.hasFailure && serving.size === 0);
   });

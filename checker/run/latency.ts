@@ -26,10 +26,11 @@ export const UNMEASURED = 5;
 export interface LatencyColumns {
   readonly startMs: Float64Array;
   readonly endMs: Float64Array;
-  /** One of the constants above. */
+  /** How each operation ended: `SERVED`, `TIMED_OUT` and so on. */
   readonly result: ArrayLike<number>;
   /**
-   * Operations of the same kind that were due and not sent, because this one occupied the client.
+   * For each operation, the number of others of its kind that were due but not sent, because it
+   * occupied the client.
    */
   readonly blocked: ArrayLike<number>;
 }
@@ -48,14 +49,15 @@ export function measureLatency(columns: LatencyColumns, rows: Iterable<number>):
   let shortestTimeout = Number.POSITIVE_INFINITY;
 
   for (const row of rows) {
-    const ended = result[row]!;
-    if (ended > TIMED_OUT) continue;
+    const outcome = result[row]!;
+    const hasLatency = outcome <= TIMED_OUT;
+    if (!hasLatency) continue;
 
     const ms = endMs[row]! - startMs[row]!;
     samples++;
     values.push(ms);
 
-    if (ended !== TIMED_OUT) continue;
+    if (outcome !== TIMED_OUT) continue;
     shortestTimeout = Math.min(shortestTimeout, ms);
     for (let i = 0; i < blocked[row]!; i++) values.push(ms);
   }

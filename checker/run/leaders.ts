@@ -7,8 +7,8 @@ import { readRunRecord } from "./run-record.js";
 import { classifyOperations } from "./samples.js";
 
 /**
- * A period in which a node led: event indexes, and ns since the start of the run. The end may be
- * infinite.
+ * A period in which a node led. `from` and `to` are event indexes, and the times are in ns since
+ * the start of the run. The end is infinite if no later report ended the period.
  */
 export interface Leadership {
   readonly node: string;
@@ -23,8 +23,8 @@ export interface Leadership {
  * show who led.
  *
  * The database's own reports are up to half a second late. Without reports, a period lasts from the
- * first write that a node accepted to the last one before it failed one. Such periods overlap if
- * two nodes led.
+ * first write that a node accepted to the last write that it accepted before a write failed there.
+ * Such periods overlap if two nodes led at once.
  */
 export const listLeaderships = memoize((history: History): readonly Leadership[] => {
   const reports = (history.run ?? []).filter(({ f }) => f === "leader");
@@ -43,7 +43,7 @@ function inferFromWrites(history: History): readonly Leadership[] {
   const { isWrite, isRejected } = classifyOperations(history);
   const periods: Leadership[] = [];
 
-  // The position in `periods` of the one that each node is still in.
+  // For each node whose latest write succeeded, the position of its current period in `periods`.
   const current = new Map<string, number>();
   for (let row = 0; row < columns.count; row++) {
     if (isWrite[row] === 0 || isRejected[row] === 1) continue;

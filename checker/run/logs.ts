@@ -7,7 +7,7 @@ import type { RunRecord } from "./run-record.js";
 
 /**
  * `invalid` if a line matches a pattern that the definition forbids. Other lines are only reported,
- * because a correct database may recover from a panic. Null: no node logged a failure.
+ * because a correct database may recover from a panic. Returns null if no node logged a failure.
  */
 export function checkLogs(
   record: RunRecord,

@@ -1,12 +1,13 @@
-/** The one count of lost writes, from whichever checker can measure it for the workload. */
+/** Determines the number of lost writes of a run, from whichever checker can measure it. */
 
 import { formatCount, formatNumber } from "../base/text.js";
 import type { LostWrites, Verdict } from "../verdict.js";
 
 /**
- * Takes the count of one checker. That of the workload is preferred, because it knows each write by
- * name, and a run ends with reads of every key. The comparison of the replicas counts where the
- * workload has no such checker, as for registers and counters. Null: neither has measured it.
+ * Takes the count from a single checker. The checker of the workload is preferred, because it knows
+ * each write individually, and a run ends with reads of every key. If the workload has no such
+ * checker, as for registers and counters, the comparison of the replicas gives the count. Returns
+ * null if neither has measured it.
  */
 export function countLostWrites(
   verdicts: readonly Verdict<unknown>[],

@@ -7,9 +7,9 @@ import type { TimeRange } from "./performance-details.js";
 import type { RunRecord } from "./run-record.js";
 
 /**
- * Why the event that ended a wait of `waitedMs` proves nothing against the database: nodes could
- * not write, or kvtest's timers were overdue for more than half of that time. Null: neither is the
- * case. A contradiction between operations never has such an excuse.
+ * Explains why the event that ended a wait of `waitedMs` proves nothing against the database.
+ * Either the nodes could not write, or kvtest's timers were overdue for more than half of the wait.
+ * Returns null if neither is the case. A contradiction between operations never has such an excuse.
  */
 export function blameMachine(
   { unwritable, late }: RunRecord,
@@ -29,6 +29,7 @@ export function blameMachine(
 /** For how many milliseconds of this time kvtest's timers were overdue. */
 export const measureLateness = (late: RunRecord["late"], { fromMs, toMs }: TimeRange): number =>
   late.reduce((sum, { time, ms }) => {
+    // A timer was overdue from `firedMs - ms` until it fired. Add the overlap with the range.
     const firedMs = time / 1e6;
     return sum + Math.max(0, Math.min(firedMs, toMs) - Math.max(firedMs - ms, fromMs));
   }, 0);

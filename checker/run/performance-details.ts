@@ -20,7 +20,8 @@ export interface LatencyValue {
   /** Whether the value falls among timeouts, so that the true one is higher. */
   readonly isLowerBound: boolean;
   /**
-   * Too few operations were sent for this statistic: p99 needs 100, p95 needs 20, the others 10.
+   * Whether too few operations were sent for this statistic: p99 needs 100, p95 needs 20, and the
+   * others need 10.
    */
   readonly hasFewSamples: boolean;
 }
@@ -33,7 +34,7 @@ export type Latency = {
 
 /**
  * Whether the database served one kind of operation. An outage is a time in which no node did.
- * Null: nobody asked.
+ * The figures are null if no client sent such an operation.
  */
 export interface Service {
   /** The share of the time outside outages, 0..1. */
@@ -54,7 +55,7 @@ export interface Figures extends Service {
   readonly ok: number;
   readonly fail: number;
   readonly info: number;
-  /** Those failures that are a plain no: to a compare-and-set, or because of a conflict. */
+  /** The failures that are a definite refusal: of a compare-and-set, or because of a conflict. */
   readonly rejected: number;
   /** Operations that were due but had no free client. Null: the history has no due times. */
   readonly unsent: number | null;
@@ -86,8 +87,9 @@ export interface LatencyWindow extends TimeRange {
 
 /** The figures of the reads, or of the writes, in all trials. */
 export interface KindFigures extends Figures {
-  /** Each of these two is null if the run had no such time. */
+  /** The figures while a fault was active; null if the run had no such time. */
   readonly duringFaults: Figures | null;
+  /** The figures between the faults; null if the run had no faults, or no time without one. */
   readonly outsideFaults: Figures | null;
   /** The length of all outages together, each until it ended. */
   readonly totalOutageMs: number;
@@ -107,7 +109,9 @@ export interface FaultImpact {
    * begins.
    */
   readonly outageMs: number;
-  /** From the end of the fault until every client was served again. Null: some never was. */
+  /**
+   * From the end of the fault until every client was served again; null if some client never was.
+   */
   readonly recoveryMs: number | null;
   /**
    * Another fault began before the recovery. `recoveryMs` is then only the time until that fault.
@@ -123,8 +127,9 @@ export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
 }
 
 /**
- * A service that stayed away after a fault: from the end of the fault until the last of the
- * requests that all failed. `node` is null if any node would have done.
+ * A service that stayed away after a fault. The range lasts from the end of the fault until the
+ * last request was sent that failed before the service returned. `node` is null if an answer from
+ * any node would have been enough.
  */
 export interface SlowService extends TimeRange {
   readonly node: string | null;
@@ -138,7 +143,10 @@ export interface PerformanceDetails extends ByKind<KindFigures> {
   readonly span: TimeRange | null;
   /** The faults, in the order of their beginnings. */
   readonly faults: readonly FaultFigures[];
-  /** The service that was the last to return after a fault. Absent: none failed after one. */
+  /**
+   * The service that took longest to return after a fault. Absent if every service returned at
+   * once.
+   */
   readonly slowest?: SlowService;
   /** For how long during the trials the machine was too busy to run kvtest. */
   readonly lateMs: number;

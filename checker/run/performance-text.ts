@@ -111,7 +111,7 @@ export function describeUnsent({ read, write }: PerformanceDetails): string {
  */
 const LATE_SHARE_MIN = 0.01;
 
-/** A warning that the figures say more about the machine than they should. Empty: they do not. */
+/** Warns if a busy machine has distorted the latencies. Returns an empty text otherwise. */
 export function describeLateness({ read, write, lateMs }: PerformanceDetails): string {
   const measuredMs = (read ?? write)?.durationMs ?? 0;
   if (lateMs <= LATE_SHARE_MIN * measuredMs) return "";

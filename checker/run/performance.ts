@@ -1,6 +1,7 @@
 /**
  * Measures latency, throughput and service in a history. Terminal, report, limits and sweeps all
- * use this.
+ * use these measurements. `gaps.ts` defines gaps and outages, and `samples.ts` classifies the
+ * operations.
  */
 
 import { countBelow, countWhile } from "../base/lists.js";
@@ -129,28 +130,34 @@ const listFaults = memoize((history: History): readonly FaultTime[] => {
 /** An outage is listed for the timeline if it lasts at least this share of the run. */
 const VISIBLE_SHARE = 0.01;
 /**
- * A database that is always slow is available. It has stalled if a wait is so many times its median
- * outside faults.
+ * A database that is always slow is still available. It has stalled only if a wait lasts this many
+ * times its median latency outside faults.
  */
 const STALL_FACTOR = 10;
 
 /** The periods that are measured, and whether an operation belongs to them. */
 type Scope = { readonly periods: readonly TimeRange[]; readonly counts: (row: number) => boolean };
 
-/** Some operations of one kind, and the gaps between their successes. */
+/**
+ * The operations of one kind, perhaps only those with one name, and the gaps between their
+ * successes. These are the *own* operations of the selection. Other operations matter only where
+ * they occupied a client, so that own operations could not be sent.
+ */
 class Selection {
   readonly #history: History;
   readonly #samples: Samples;
   readonly #kind: OperationKind;
+  /** The own operations within the time of the trials. */
   readonly #rows: readonly number[];
   readonly #isOwn: (row: number) => boolean;
   readonly isOwnService: (service: SlowService) => boolean;
   /**
-   * By trial, until its clients stopped: the operations of the selection, and others that kept them
-   * from being sent.
+   * For each trial, the rows until its clients stopped: the own operations, and the others that
+   * kept own operations from being sent.
    */
   readonly #trials: readonly { readonly trial: RecordedTrial; readonly rows: readonly number[] }[];
   readonly #gaps: readonly Gap[];
+  /** The length from which a gap without failures can be an outage. */
   readonly #stallMs: number;
   readonly #outages: readonly Gap[];
   /** The gaps as each single client saw them. They are computed when first needed. */
@@ -187,6 +194,7 @@ class Selection {
     });
     this.#gaps = this.#trials.flatMap((one) => this.#findGaps(one.rows));
 
+    // Derive the threshold for stalls from the usual latency.
     const faults = findPeriods(history, "faults");
     const { startMs, endMs } = samples;
     const served = rows.filter((row) => columns.type[row] === OK);
@@ -212,9 +220,13 @@ class Selection {
     if (during !== null && periods.length === 0) return null;
 
     // An operation that touches a fault at all counts for the fault, and not for the time outside.
-    const faults = during === "calm" ? findPeriods(this.#history, "faults") : periods;
-    const isIn = (row: number): boolean =>
-      during === null || this.#overlaps(row, faults) !== (during === "calm");
+    const isCalm = during === "calm";
+    const faults = isCalm ? findPeriods(this.#history, "faults") : periods;
+    const isIn = (row: number): boolean => {
+      if (during === null) return true;
+      const touchesFault = this.#overlaps(row, faults);
+      return isCalm ? !touchesFault : touchesFault;
+    };
     const rows = this.#rows.filter(isIn);
     const { type } = columnsOf(this.#history);
     const counts = { ok: 0, fail: 0, info: 0 };
@@ -270,6 +282,7 @@ class Selection {
     };
   }
 
+  /** Measures the outage and the recovery of one fault. Returns null if no gap overlaps it. */
   measureFault(fault: TimeRange): FaultImpact | null {
     const { span, client } = this.#samples;
     if (span === null) return null;
@@ -280,20 +293,23 @@ class Selection {
     const gaps = this.#gaps.filter(isOverlapping);
     if (gaps.length === 0) return null;
 
-    const nextMs =
+    const nextFaultMs =
       faults.find(({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs)?.fromMs ??
       Infinity;
     const outageMs = findLongest(
       intersectRanges(this.#outages.filter(isOverlapping), [
-        { fromMs: fault.fromMs, toMs: nextMs },
+        { fromMs: fault.fromMs, toMs: nextFaultMs },
       ]),
     );
 
     this.#clientGaps ??= this.#trials.flatMap(({ rows }) =>
-      [...groupRows(rows, (row) => client[row]).values()].flatMap((own) => this.#findGaps(own)),
+      [...groupRows(rows, (row) => client[row]).values()].flatMap((clientRows) =>
+        this.#findGaps(clientRows),
+      ),
     );
-    // A client that is not asked again before the clients stop shows no recovery, but the others
-    // do.
+    // The recovery is complete when the last wait that overlaps the fault has ended. The open gap
+    // of a single client is ignored: that client may just have sent nothing more before the clients
+    // stopped.
     const waiting = [
       ...gaps,
       ...this.#clientGaps.filter((gap) => !gap.isOpen && isOverlapping(gap)),
@@ -326,11 +342,13 @@ class Selection {
     const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
     const outages = this.#findOutages(rows);
 
-    // The end of a fault is recorded once it has been reverted, so service may return a moment
-    // earlier.
-    const lastsThrough = (outage: TimeRange, fault: TimeRange): boolean =>
-      outage.fromMs < (fault.fromMs + fault.toMs) / 2 &&
-      outage.toMs > Math.max(fault.toMs - TIMEOUT_MIN_MS, (fault.fromMs + fault.toMs) / 2);
+    // An outage lasts through a fault if it covers the second half of the fault. The end of a fault
+    // is recorded only after it has been reverted, so service may return a moment earlier.
+    const lastsThrough = (outage: TimeRange, fault: TimeRange): boolean => {
+      const middleMs = (fault.fromMs + fault.toMs) / 2;
+      const almostEndMs = Math.max(fault.toMs - TIMEOUT_MIN_MS, middleMs);
+      return outage.fromMs < middleMs && outage.toMs > almostEndMs;
+    };
     return {
       name: trial.name,
       ...this.#measureService(rows.filter(counts), outages, periods),
@@ -347,6 +365,7 @@ class Selection {
     return nodes[node[row] ?? -1];
   };
 
+  /** Measures each place separately. A place is a node or a data centre, as `placeOf` names it. */
   #measurePlaces(
     byTrial: readonly (readonly number[])[],
     placeOf: (row: number) => string | undefined,
@@ -359,9 +378,9 @@ class Selection {
     return names
       .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))
       .map((name) => {
-        const own = groups.map((group) => group.get(name) ?? []);
-        const rows = own.flat().filter(counts);
-        const outages = own.flatMap((some) => this.#findOutages(some));
+        const rowsByTrial = groups.map((group) => group.get(name) ?? []);
+        const rows = rowsByTrial.flat().filter(counts);
+        const outages = rowsByTrial.flatMap((trialRows) => this.#findOutages(trialRows));
         const latency = measureLatency(this.#samples, rows.filter(this.#isOwn));
         return { name, ...this.#measureService(rows, outages, periods), latency };
       });
@@ -399,7 +418,7 @@ class Selection {
     return outages.filter((outage) => 2 * measureLateness(late, outage) <= lengthOf(outage));
   }
 
-  /** No gap reaches across a time in which kvtest itself sent nothing. */
+  /** Splits the rows where kvtest sent nothing on purpose, so that no gap includes such a time. */
   #splitAtQuiet(rows: readonly number[]): readonly (readonly number[])[] {
     const { invoked } = columnsOf(this.#history);
     const quietAt =
@@ -407,6 +426,7 @@ class Selection {
     return [...groupRows(rows, (row) => countBelow(quietAt, invoked[row]!)).values()];
   }
 
+  /** Cuts off the parts of gaps that precede the measured span. */
   #dropStartUp(gaps: readonly Gap[]): readonly Gap[] {
     const beginMs = this.#samples.span?.fromMs ?? Infinity;
     return gaps.flatMap((gap) => {
@@ -426,9 +446,11 @@ const sumLengths = (ranges: readonly TimeRange[]): number =>
 const findLongest = (ranges: readonly TimeRange[]): number =>
   ranges.reduce((ms, one) => Math.max(ms, lengthOf(one)), 0);
 
-const overlapsAny = (periods: readonly TimeRange[], fromMs: number, toMs: number): boolean =>
-  (periods[countWhile(periods.length, (i) => periods[i]!.toMs < fromMs)]?.fromMs ??
-    Number.POSITIVE_INFINITY) <= toMs;
+/** Whether the range touches one of the periods, which must be ascending and disjoint. */
+const overlapsAny = (periods: readonly TimeRange[], fromMs: number, toMs: number): boolean => {
+  const endedBefore = countWhile(periods.length, (i) => periods[i]!.toMs < fromMs);
+  return (periods[endedBefore]?.fromMs ?? Number.POSITIVE_INFINITY) <= toMs;
+};
 
 /** Error names come from the database and are unbounded, so further names are counted together. */
 const ERROR_NAMES_MAX = 100;
@@ -443,6 +465,10 @@ function countErrors(history: History, rows: readonly number[]): PerformanceDeta
     counts.set(known, (counts.get(known) ?? 0) + 1);
   }
 
-  // fromEntries defines own properties, so an error named __proto__ is safe.
-  return Object.fromEntries([...counts].sort(([a, m], [b, n]) => n - m || (a < b ? -1 : 1)));
+  // The most frequent errors come first. fromEntries defines own properties, so an error named
+  // __proto__ is safe.
+  const sorted = [...counts].sort(
+    ([nameA, countA], [nameB, countB]) => countB - countA || (nameA < nameB ? -1 : 1),
+  );
+  return Object.fromEntries(sorted);
 }

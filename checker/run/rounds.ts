@@ -1,4 +1,7 @@
-/** Groups the dumps of a history into rounds, each with at most one dump per replica. */
+/**
+ * Groups the dumps of a history into rounds. A *dump* is the state that one replica reported, and a
+ * *round* has at most one dump of each replica.
+ */
 
 import { canonical } from "../history/canonical.js";
 import type { FaultEvent, Json } from "../history/event.js";
@@ -23,7 +26,7 @@ export interface Dump {
   readonly node: string;
   readonly op: Operation;
   readonly state: ReadonlyMap<string, KeyState>;
-  /** Identifies the state. */
+  /** The whole state as a text. Two dumps have the same state if their fingerprints are equal. */
   readonly fingerprint: string;
 }
 
@@ -106,6 +109,7 @@ const nodesOf = (history: History): string[] => {
   return [...new Set([...asked, ...dumped])].sort();
 };
 
+/** Finds the latest fault event or operation that may have changed the state of a replica. */
 const findLastDisturbance = (history: History): Disturbance => {
   const columns = columnsOf(history);
   const { count, f, names, type, invoked, completed, invokedTime, completedTime } = columns;
@@ -115,27 +119,27 @@ const findLastDisturbance = (history: History): Disturbance => {
   let index = -1;
   let time = 0;
   let mainTime = 0;
-  const note = (otherIndex: number, otherTime: number): void => {
-    if (otherIndex < finalFrom) mainTime = Math.max(mainTime, otherTime);
-    if (otherIndex <= index) return;
-    index = otherIndex;
-    time = otherTime;
+  const noteDisturbance = (eventIndex: number, eventTime: number): void => {
+    if (eventIndex < finalFrom) mainTime = Math.max(mainTime, eventTime);
+    if (eventIndex <= index) return;
+    index = eventIndex;
+    time = eventTime;
   };
 
   const isPlainRead = names.map((name) => name === "read");
   for (let row = 0; row < count; row++) {
     if (isPlainRead[f[row]!] === true || type[row] === FAIL) continue;
 
-    // The final reads of other workloads have other names.
+    // After the last trial, only writes count, because a workload's final reads may have any name.
     if (invoked[row]! > finalFrom && !effectsOfRow(columns, row, declared).writes) continue;
 
-    if (completed[row] === NEVER) note(invoked[row]!, invokedTime[row]!);
-    else note(completed[row]!, completedTime[row]!);
+    if (completed[row] === NEVER) noteDisturbance(invoked[row]!, invokedTime[row]!);
+    else noteDisturbance(completed[row]!, completedTime[row]!);
   }
 
   const openFaults = new Map<string, FaultEvent>();
   for (const event of history.faults) {
-    note(event.index, event.time);
+    noteDisturbance(event.index, event.time);
     if (event.phase === "begin") openFaults.set(event.fault, event);
     else openFaults.delete(event.fault);
   }
@@ -154,7 +158,8 @@ const parseDump = (op: Operation): Dump | null => {
       (isArray(siblings) ? siblings : [siblings]).map((value) => [canonical(value), value]),
     );
     const ids = [...byId.keys()].sort();
-    if (ids.length === 0 || (ids.length === 1 && ids[0] === "null")) continue;
+    const isAbsent = ids.length === 0 || (ids.length === 1 && ids[0] === "null");
+    if (isAbsent) continue;
     state.set(key, { ids, values: ids.map((id) => byId.get(id) ?? null) });
     fingerprint.push(`${JSON.stringify(key)}:${ids.join(",")}`);
   }

@@ -1,6 +1,10 @@
 /**
  * What kvtest records in a history about the run itself: the evidence that a pass needs besides the
  * operations.
+ *
+ * A run consists of *trials*. In each trial, clients work while faults are injected; then the
+ * faults are reverted, the clients stop, and keys are read back. The *final phase* follows the last
+ * trial. A *probe* is a request with which kvtest tests whether a node gives a service.
  */
 
 import { isArray, isCount, isObject, type Json } from "../base/json.js";
@@ -13,7 +17,7 @@ import { faultIntervals } from "./fault-times.js";
 
 /** Something that a cluster does for its clients: one kind of operation, at one node or at any. */
 export type Service = {
-  /** Null: any node. */
+  /** The node that gives the service; null if any node will do. */
   readonly node: string | null;
   /** A kind of operation, such as "read" or "cas"; see `listServiceKinds`. */
   readonly kind: string;
@@ -52,11 +56,11 @@ export type RunEventValues = {
    */
   readonly reverted: null;
   readonly unrecovered: LostService;
-  /** During the wait for recovery, a probe has asked for a service. `error` is "" if it got it. */
+  /** During the wait for recovery, a probe has asked for a service. `error` is "" on success. */
   readonly probe: FailedService;
   /** The clients have stopped, and keys are read back. */
   readonly "read-back": null;
-  /** The database reports another leader. Null: none. */
+  /** The database reports another leader, or null if it now has none. */
   readonly leader: string | null;
   /** A timer of kvtest has fired so many milliseconds late. */
   readonly late: { readonly ms: number };
@@ -80,9 +84,9 @@ export type RunEventValues = {
 
 /** Whether a cluster goes on without its leader, or without any one node if it has no leader. */
 export type Failover = {
-  /** How long that takes. Null: it does not. */
+  /** How long the cluster takes to go on; null if it does not go on. */
   readonly ms: number | null;
-  /** How long kvtest waited in vain. Absent: it did not. */
+  /** How long kvtest waited in vain for the cluster to go on. Absent if kvtest did not wait. */
   readonly waitedMs?: number;
 };
 
@@ -95,7 +99,7 @@ export type Absence = {
   readonly how: (typeof ABSENCE_KINDS)[number];
   /** The first event for which the fault was fully in effect. */
   readonly from: number;
-  /** For how long it was in effect. */
+  /** For how long the fault was in effect. */
   readonly ms: number;
   /** Whether one of the nodes is known to have led. */
   readonly isLeader: boolean;
@@ -120,30 +124,37 @@ export type Baseline = {
   /** The nodes that answer the read of a key that does not exist with an error. */
   readonly failAbsent: readonly string[];
   /**
-   * Operations per second that the database sustained; it may be capable of more. Null: no limit
+   * Operations per second that the database sustained; it may be capable of more. Null if no limit
    * was found.
    */
   readonly rate: number | null;
-  /** The node that leads. Null: none does, or kvtest cannot find out which. */
+  /** The node that leads; null if none does, or if kvtest cannot find out which. */
   readonly leader: string | null;
-  /** As the database states it, or as an earlier cluster has shown it. Absent: not known yet. */
+  /**
+   * The failover as the database states it, or as an earlier cluster has shown it. Absent if it is
+   * not known yet.
+   */
   readonly failover?: Failover;
 };
 
 /** What the history records when a trial begins. */
 export type TrialStart = {
   readonly name: string;
-  /** The name of all trials that differ from it only in the node that they hit. Absent: its own. */
+  /**
+   * The common name of the trials that differ only in the node that they hit. Absent if that is the
+   * name of the trial itself.
+   */
   readonly family?: string;
   /** The ids of the faults that must begin for the run to pass. */
   readonly faults: readonly string[];
-  /** The situations that it is to bring about. */
+  /** The ids of the situations that the trial is meant to bring about (see `situations.ts`). */
   readonly aims?: readonly string[];
   /** The clients do not wait between operations, so none is ever due. */
   readonly isFullSpeed?: true;
   /**
-   * For a trial with roles: the node of the role that its name has, or else of `role`.
-   * `isConfirmed` is false if no leader was found, so that the node is a guess.
+   * For a trial that assigns roles, such as "leader", to nodes: the node that plays the role in the
+   * name of the trial, or else the node that plays `role`. `isConfirmed` is false if no leader was
+   * found, so that the node is a guess.
    */
   readonly cast?: { readonly node: string; readonly role?: string; readonly isConfirmed: boolean };
 };
@@ -165,8 +176,8 @@ export type RunPlan = {
    */
   readonly optional: readonly string[];
   /**
-   * For a workload of the user: which operations are reads and which are writes. Absent: that
-   * follows from their names.
+   * For a workload of the user: which operations are reads and which are writes. If absent, the
+   * names of the operations decide.
    */
   readonly operations?: { readonly [f: string]: Json };
   /** Whether the reads after each trial are all that the checker of the workload needs. */
@@ -216,15 +227,17 @@ export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "fau
   /** The event with which the trial began. */
   readonly from: number;
   /**
-   * When its faults had been reverted. This and the later ones are infinite if the history stops.
+   * The event at which its faults had been reverted. `reverted`, `stopped` and `to` are infinite if
+   * the history ends before them.
    */
   readonly reverted: number;
-  /** When its clients had stopped. */
+  /** The event at which its clients had stopped. */
   readonly stopped: number;
-  /** The end of its read-back. */
+  /** The event with which the next trial began. */
   readonly to: number;
-  /** The times of `from` and `reverted`. */
+  /** The time of `from`. */
   readonly fromMs: number;
+  /** The time of `reverted`, which ends the measured part of the trial. */
   readonly toMs: number;
 }
 
@@ -234,9 +247,9 @@ export type Load = {
   /** The clients and their stand-ins, which send while a client waits. Absent: there are none. */
   readonly threads?: number;
   readonly timeLimitMs: number;
-  /** Operations per second. Null: as many as possible, so none is ever due. */
+  /** Operations per second; null for as many as possible, in which case none is ever due. */
   readonly rate: number | null;
-  /** The data centre of each client. Empty: there is only one. */
+  /** The data centre of each client; empty if there is only one data centre. */
   readonly datacenters: readonly string[];
 };
 
@@ -260,8 +273,8 @@ export type NodeExit = {
   /** The last lines of its log. */
   readonly log: readonly string[];
   /**
-   * Why this is correct behaviour, or not the fault of the database; null: no fault or definition
-   * allows it.
+   * Why this exit is correct behaviour, or not the fault of the database. Null if neither a fault
+   * nor the definition allows the exit.
    */
   readonly allowed: string | null;
 };
@@ -302,16 +315,15 @@ export type ReplicaWait = {
    * less.
    */
   readonly source: "dump" | "reads";
-  /** The keys that were compared. Absent: all. */
+  /** The keys that were compared. Absent if all were. */
   readonly keys?: readonly string[];
-  /**
-   * For workloads other than registers: the least number of acknowledged writes that no replica
-   * had, the number of keys with the value of an earlier write, and some of the keys. Absent: not
-   * measured.
-   */
+  /** What the replicas lacked, for workloads other than registers. Absent if not measured. */
   readonly shortfall?: {
+    /** The least number of acknowledged writes that no replica had. */
     readonly lost: number;
+    /** The number of keys that had the value of an earlier write. */
     readonly older: number;
+    /** Some of the affected keys. */
     readonly keys: readonly string[];
   };
 };
@@ -326,20 +338,22 @@ export type RecordedWait = Recorded<ReplicaWait> & { readonly from: number };
 export interface RunRecord extends RunPlan {
   /** The ids of the planned faults. */
   readonly faults: readonly string[];
-  /** Null: the history records none. */
+  /** Null if the history records no baseline. */
   readonly baseline: Baseline | null;
-  /** Undefined: it was neither stated nor measured. */
+  /** Undefined if the failover was neither stated nor measured. */
   readonly failover: Failover | undefined;
   /** The absences whose faults took effect, in the order of their ends. */
   readonly absences: readonly Recorded<Absence>[];
   readonly exits: readonly Recorded<NodeExit>[];
   readonly logged: readonly Recorded<LoggedFailure>[];
-  /** At least one: a history that records none is one trial. */
+  /** Never empty: a history that records no trials counts as one trial. */
   readonly trials: readonly RecordedTrial[];
+  /** What had not returned when kvtest gave up waiting for a recovery; null if it never gave up. */
   readonly unrecovered: Recorded<LostService> | null;
   readonly probes: readonly Recorded<FailedService>[];
+  /** The timers of kvtest that fired late, each with its delay. */
   readonly late: readonly Recorded<{ readonly ms: number }>[];
-  /** When and why the machine first kept something from writing. Null: it never did. */
+  /** When and why the machine first kept something from writing; null if it never did. */
   readonly unwritable: Recorded<{ readonly why: string }> | null;
   /** Index of the event that begins the final phase; null: the run did not get there. */
   readonly finalFrom: number | null;
@@ -494,6 +508,8 @@ const parseServices = (value: Json = null): readonly FailedService[] =>
   );
 
 function parseWaits(run: readonly RunEvent[]): readonly RecordedWait[] {
+  // The dumps of a wait follow the previous wait, or the start of a read-back or of the final
+  // phase.
   let from = -1;
   return run.flatMap(({ f, index, time, value }): RecordedWait | [] => {
     const before = from;
@@ -534,9 +550,9 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
   return (starts.length === 0 ? [-1] : starts).map((start, i) => {
     const begin = run[start];
     const next = run[starts[i + 1] ?? run.length];
-    const own = run.slice(start + 1, starts[i + 1]);
-    const stop = own.find(({ f }) => f === "read-back" || f === "final") ?? next;
-    const end = own.find(({ f }) => f === "reverted") ?? stop;
+    const trialEvents = run.slice(start + 1, starts[i + 1]);
+    const stop = trialEvents.find(({ f }) => f === "read-back" || f === "final") ?? next;
+    const end = trialEvents.find(({ f }) => f === "reverted") ?? stop;
 
     const { name, family, faults, aims, isFullSpeed, cast } = fieldsOf(begin?.value);
     const { role, node, isConfirmed } = fieldsOf(cast);
@@ -553,7 +569,9 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
       }),
       aims: textsOf(aims),
       isFullSpeed: isFullSpeed === true,
-      hasFailedOver: own.some(({ f, value }) => f === "failover" && fieldsOf(value)["ms"] !== null),
+      hasFailedOver: trialEvents.some(
+        ({ f, value }) => f === "failover" && fieldsOf(value)["ms"] !== null,
+      ),
       from: begin?.index ?? -1,
       reverted: end?.index ?? Infinity,
       stopped: stop?.index ?? Infinity,
@@ -564,7 +582,7 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
   });
 }
 
-/** A history of another tool is one trial. */
+/** The trials of a history. A history of another tool counts as one trial. */
 export const listTrials = (history: History): readonly RecordedTrial[] =>
   readRunRecord(history)?.trials ?? parseTrials([]);
 
@@ -628,9 +646,10 @@ const textsOf = (value: Json | undefined): readonly string[] =>
   value !== undefined && isArray(value) ? value.filter((one) => typeof one === "string") : [];
 
 /**
- * Marks with 1 each operation that was invoked within the time of a trial. With the others, kvtest
- * inspects the database. An operation also gets 0 if a fault hit its own client meanwhile, because
- * its waiting says nothing about the database.
+ * Marks the operations that belong to the load with 1, and all others with 0. The load is what was
+ * invoked within the time of a trial; with the other operations, kvtest inspects the database. An
+ * operation is also excluded if a fault hit its own client meanwhile, because its waiting says
+ * nothing about the database.
  */
 export const markLoad = memoize((history: History): Uint8Array => {
   const { count, invoked, completed, process } = columnsOf(history);
@@ -639,6 +658,7 @@ export const markLoad = memoize((history: History): Uint8Array => {
     isLoad.fill(1, countBelow(invoked, from), countBelow(invoked, reverted));
   }
 
+  // Exclude the operations that were open during a fault of their client.
   const threads = readRunRecord(history)?.load?.clients ?? Infinity;
   const ofClients = history.faults.filter(
     ({ phase, value }) => phase === "end" || "clients" in fieldsOf(value),

@@ -34,8 +34,7 @@ import { effectsOfRow } from "./vacuity.js";
  */
 export interface Samples extends LatencyColumns {
   /**
-   * The time of each trial, without start-up. Empty: the history has no operations, or they have no
-   * times.
+   * The time of each trial, without start-up. Empty if the history has no operations or no times.
    */
   readonly periods: readonly TimeRange[];
   /** From the beginning of the first period to the end of the last. */
@@ -46,11 +45,11 @@ export interface Samples extends LatencyColumns {
   readonly outcome: Uint8Array;
   readonly isWrite: Uint8Array;
   readonly isRejected: Uint8Array;
-  /** The client of each operation. Processes that replaced each other are one client. */
+  /** The client of each operation. A process and its replacements count as one client. */
   readonly client: Int32Array;
   /**
-   * Operations that were due and not sent while this one was in progress. Null: the history has no
-   * due times.
+   * For each operation, the numbers of reads and writes that were due but not sent while it was in
+   * progress. Null if the history has no due times.
    */
   readonly unsent: { readonly [kind in OperationKind]: Uint32Array } | null;
 }
@@ -83,7 +82,8 @@ export const classifyOperations = memoize((history: History): Samples => {
     classifyResult(columns, row, endMs[row]! - startMs[row]!),
   );
 
-  // A run begins as soon as the nodes answer, which may be before their first election.
+  // A run begins as soon as the nodes answer, which may be before their first election. So the time
+  // until the first successful write is start-up, unless a fault came first.
   const readyMs = rows.write.reduce(
     (ms, row) => (outcome[row] === SERVED ? Math.min(ms, endMs[row]!) : ms),
     Infinity,
@@ -143,6 +143,7 @@ const PAUSE_MS = 200;
 export const TIMEOUT_MIN_MS = 200;
 const CONNECTION_REFUSED = /^unreachable:.*refused/i;
 
+/** Returns how an operation ended, as a constant of `latency.ts`. `ms` is its duration. */
 function classifyResult(columns: OperationColumns, row: number, ms: number): number {
   const { type, completed, errors } = columns;
   if (type[row] === OK) return SERVED;
@@ -158,25 +159,27 @@ function classifyResult(columns: OperationColumns, row: number, ms: number): num
 }
 
 /**
- * Without a known number of clients, a new process replaces the first one that has ended with an
- * unknown outcome.
+ * Assigns a client to each operation of a history that does not record its number of clients. A new
+ * process is taken to replace the first process that has ended with an unknown outcome, and that
+ * has not been replaced yet.
  */
 function identifyClients({ count, process, type, invoked, completed }: OperationColumns) {
   const client = new Int32Array(count);
-  const known = new Map<number, number>();
-  const ended = new Set<number>();
+  const clientOfProcess = new Map<number, number>();
+  /** The rows with an unknown outcome whose processes have not been replaced yet. */
+  const retiredRows = new Set<number>();
   for (let row = 0; row < count; row++) {
-    let own = known.get(process[row]!);
-    if (own === undefined) {
-      const [replaced] = ended;
+    let rowClient = clientOfProcess.get(process[row]!);
+    if (rowClient === undefined) {
+      const [replaced] = retiredRows;
       const isReplacement = replaced !== undefined && completed[replaced]! < invoked[row]!;
-      own = isReplacement ? client[replaced]! : process[row]!;
-      if (isReplacement) ended.delete(replaced);
-      known.set(process[row]!, own);
+      rowClient = isReplacement ? client[replaced]! : process[row]!;
+      if (isReplacement) retiredRows.delete(replaced);
+      clientOfProcess.set(process[row]!, rowClient);
     }
 
-    client[row] = own;
-    if (type[row] === INFO && completed[row] !== NEVER) ended.add(row);
+    client[row] = rowClient;
+    if (type[row] === INFO && completed[row] !== NEVER) retiredRows.add(row);
   }
   return client;
 }

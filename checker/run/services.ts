@@ -1,6 +1,6 @@
 /**
- * A service is a kind of request that a node answers. The baseline lists them, and a recovery must
- * bring them back.
+ * A *service* is a kind of request that a node answers. The baseline lists the services before the
+ * first fault, and a recovery must bring them back.
  */
 
 import { isArray } from "../base/json.js";
@@ -9,8 +9,9 @@ import type { Operation } from "../history/operation.js";
 import { NULL } from "../history/values.js";
 import type { Baseline, FailedService, Service } from "./run-record.js";
 
-/** The kinds that stand for every operation, and for every one that changes data. */
+/** The kind of service that every successful operation shows. */
 export const ANY_OPERATION = "operation";
+/** The kind of service that every successful operation shows if it changes data. */
 export const ANY_UPDATE = "update";
 
 const STEP_KINDS = new Map([
@@ -56,15 +57,17 @@ export function listServiceKinds(
 }
 
 /**
- * The kinds of service that an operation shows if its condition did not hold. That a lock is taken
- * is an answer to `acquire`, but no refusal shows that data can be changed.
+ * The kinds of service that an operation shows if its condition did not hold. "The lock is taken"
+ * is a proper answer to `acquire`, for example. A refused update shows no service, because it does
+ * not prove that data can be changed.
  */
 export const listRefusalKinds = (f: string): readonly string[] =>
   isConditional(f) || f === "write" || f === "txn" ? [] : [f];
 
 /**
- * The services that must return after a fault, if these nodes served a kind before the first one.
- * To be the only such node is a role, which another node may have taken over.
+ * The services that must return after a fault, given the `nodes` that served this kind before the
+ * first fault. If only one node served it, that node had a role which another may have taken over,
+ * so any node will do.
  */
 export const listDueServices = (kind: string, nodes: readonly string[]): readonly Service[] =>
   (nodes.length > 1 ? nodes : [null]).map((node) => ({ node, kind }));

@@ -2,6 +2,9 @@
  * The catalogue of situations. A fault is what kvtest does, and a situation is what the database
  * goes through. Defects need situations, so a pass counts them, whichever trial brought them about.
  * They are like the "sometimes" assertions of Antithesis, but seen from the outside.
+ *
+ * Each situation is a predicate over a scene (`absences.ts`): an absence of some nodes, and the
+ * requests around it. An *obstacle* is a reason why a database cannot get into a situation.
  */
 
 import { addTo, countEach } from "../base/lists.js";
@@ -30,6 +33,7 @@ const needsPeers: Obstacle = ({ record }) => record.nodes.length < 2 && "there i
 const needsElections: Obstacle = ({ record: { baseline, failover, trials }, scenes }) => {
   const hasLeader = Boolean(baseline?.leader) || trials.some(({ cast }) => cast !== undefined);
   if (!hasLeader) return "no leader was found";
+  // `failover.ms` is null only if the leader is known not to be replaced.
   if (failover?.ms !== null || scenes.some(hasFailedOver)) return false;
   return failover.waitedMs === undefined
     ? "the database states that its leader is never replaced"
@@ -58,15 +62,16 @@ const needsDeletes: Obstacle = ({ record }) =>
   record.baseline?.services.some(({ kind }) => kind === "delete") !== true &&
   "the test has no deletes";
 
-/** What the situations about elections need, and what those about single reads need. */
+/** The obstacles that all situations about elections share. */
 const OF_ELECTIONS = [needsPeers, needsElections, needsWritesWithoutNode];
+/** The obstacles that all situations about the reads of single keys share. */
 const OF_READS = [needsPeers, needsKeys, needsClientsEverywhere];
 
 const shareKey = (a: Request, b: Request): boolean => a.key !== null && a.key === b.key;
 
 const hasFailedOver = ({ isLeader, missed }: Scene): boolean => isLeader && missed.length > 0;
 
-/** The event at which the other nodes first acknowledged a write. Infinite: they did not. */
+/** The event at which the other nodes first acknowledged a write; infinity if they did not. */
 const findFirstWrite = ({ missed }: Scene): number =>
   missed.reduce((first, { ended }) => Math.min(first, ended), Infinity);
 
@@ -222,9 +227,9 @@ export interface SituationCount {
   readonly id: string;
   readonly name: string;
   readonly count: number;
-  /** Why the database cannot get there. Null: it can, as far as the runs show. */
+  /** Why the database cannot get into the situation; null if it can, as far as the runs show. */
   readonly obstacle: string | null;
-  /** The names of the trials that ran in order to bring it about. */
+  /** The names of the trials that ran in order to bring the situation about. */
   readonly trials: readonly string[];
 }
 
@@ -232,8 +237,8 @@ export interface SituationCount {
 export interface Reached {
   readonly situations: readonly SituationCount[];
   /**
-   * How often the leader changed. One that came and went unseen is not counted. Null: no leader is
-   * known.
+   * How often the leader changed; null if no leader is known. A leader that came and went unseen is
+   * not counted.
    */
   readonly leaderChanges: number | null;
 }
@@ -252,7 +257,7 @@ export function countSituations(history: History): Reached | null {
       const found = timeline.scenes.filter((scene) => occursIn(scene, timeline));
       const trials = record.trials.flatMap((trial) => (trial.aims.includes(id) ? trial.name : []));
 
-      // The database may have been too slow for the trial, which the plan has recorded then.
+      // The database may have been too slow for a trial. The plan then records it as untested.
       const remark = record.untested?.find(({ what }) => trials.includes(what));
       const obstacle =
         obstacles.map((find) => find(timeline)).find((why) => why !== false) ?? remark?.why ?? null;
@@ -289,7 +294,8 @@ function countLeaderChanges(history: History, { scenes, record }: Timeline): num
       nodes: record.nodes.filter((node) => !scene.nodes.includes(node)),
     }));
 
-  // Count the fewest changes that explain all this. `possible` are the nodes that may lead by then.
+  // Count the fewest changes that explain these observations. `possible` holds the nodes that may
+  // have led since the last change. A change is needed when an observation rules out all of them.
   let changes = 0;
   let possible = record.nodes;
   for (const { nodes } of [...seen, ...implied].sort((a, b) => a.at - b.at)) {
@@ -300,7 +306,7 @@ function countLeaderChanges(history: History, { scenes, record }: Timeline): num
   return changes;
 }
 
-/** The sums for runs of the same database. Null: none of them has counts. */
+/** Adds up the counts of several runs of the same database. Null if none of the runs has counts. */
 export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
   const all = runs.filter((run) => run !== null);
   if (all.length === 0) return null;
@@ -308,7 +314,7 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
   const situations = all[0]!.situations.map(({ id, name }) => {
     const counts = all.flatMap((run) => run.situations.filter((one) => one.id === id));
 
-    // A run that has tried to reach it knows best whether that is possible.
+    // A run that has tried to reach the situation knows best whether that is possible.
     const tried = counts.filter(({ trials }) => trials.length > 0);
     const witnesses = tried.length > 0 ? tried : counts;
     const decisive = witnesses.find((one) => one.obstacle === null) ?? witnesses[0];
@@ -342,7 +348,7 @@ export const describeMissed = (missed: readonly SituationCount[]): string =>
     .map(({ name, trials }) => `It never happened that ${name} (tried by: ${trials.join(", ")}).`)
     .join(" ");
 
-/** Why a situation did not happen. Empty: it did. */
+/** Why a situation did not happen. Empty if it did happen. */
 export function explainZero({ count, obstacle, trials }: SituationCount): string {
   if (count > 0) return "";
   if (obstacle !== null) return obstacle;

@@ -22,7 +22,7 @@ interface Request extends Service {
 
 /**
  * Lists each service that still failed after a fault, the slowest first. Conflicts count neither as
- * successes nor as failures. A history that kvtest did not record has none.
+ * successes nor as failures. The list is empty for a history that kvtest did not record.
  */
 export const listSlowServices = memoize((history: History) => findSlowServices(history, false));
 
@@ -41,6 +41,7 @@ function findSlowServices(history: History, countsConflicts: boolean): readonly 
 
   const slow: SlowService[] = [];
   for (const [kind, all] of groupRequests(history, countsConflicts)) {
+    // Only the nodes that served this kind before the first fault must serve it again.
     const nodes = serving.filter((node) =>
       all.some((one) => one.node === node && one.isServed && one.sentMs < faults[0]!.from),
     );
@@ -52,9 +53,13 @@ function findSlowServices(history: History, countsConflicts: boolean): readonly 
       for (const [i, { to: fromMs }] of faults.entries()) {
         const nextFaultMs = faults[i + 1]?.from ?? Infinity;
         const after = requests.slice(countBelow(times, fromMs), countBelow(times, nextFaultMs));
+        // The service was away until the last request that failed before the first success.
         const firstServed = after.findIndex(({ isServed }) => isServed);
-        const failed = after[(firstServed < 0 ? after.length : firstServed) - 1];
-        if (failed) slow.push({ node, kind, isWrite: failed.isWrite, fromMs, toMs: failed.sentMs });
+        const failedCount = firstServed < 0 ? after.length : firstServed;
+        const lastFailed = after[failedCount - 1];
+        if (lastFailed) {
+          slow.push({ node, kind, isWrite: lastFailed.isWrite, fromMs, toMs: lastFailed.sentMs });
+        }
       }
     }
   }

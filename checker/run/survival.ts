@@ -12,7 +12,9 @@ type RecordedExit = RunRecord["exits"][number];
 export interface SurvivalDetails {
   /** The first twenty exits that fail the run. */
   readonly crashes: readonly RecordedExit[];
-  /** The first twenty exits that do not, each with the reason in its field `allowed`. */
+  /**
+   * The first twenty exits that do not fail the run, each with the reason in its field `allowed`.
+   */
   readonly allowed: readonly RecordedExit[];
   readonly crashCount: number;
   readonly allowedCount: number;
@@ -86,8 +88,8 @@ function describeAllowed([first, ...others]: readonly RecordedExit[]): string {
 }
 
 /**
- * Why this exit proves nothing against the database, or null if it does. A node that stays down
- * still keeps the run from passing.
+ * Explains why this exit proves nothing against the database, or returns null if there is no
+ * excuse. A node that stays down still keeps the run from passing.
  */
 function findExcuse(
   { state, status, index, time, log }: RecordedExit,
@@ -98,8 +100,8 @@ function findExcuse(
     return "the signal that ended the run may have reached it too";
   }
 
-  // Only a node that was not ready in time has missed a deadline. It had that time since the faults
-  // were reverted.
+  // Only a node that was not ready in time has missed a deadline. Its wait is counted from the time
+  // at which the faults were last reverted.
   const revertedMs = record.trials.findLast(({ reverted }) => reverted < index)?.toMs ?? 0;
   const machine = blameMachine(record, {
     index,
@@ -118,15 +120,15 @@ function findExcuse(
   if (isAfterFaults) return null;
   if (state === "not-ready") return "it gets another try after the faults";
 
-  // One of the active faults is the one that stopped the node.
+  // One of the active faults is the fault that stopped the node, so an excuse needs a second one.
   const faults = faultIntervals(history.faults, Number.POSITIVE_INFINITY, (event) => event.index);
   const active = faults.filter(({ from, to }) => from < index && index < to);
   return active.length > 1 ? "another fault was active while it started" : null;
 }
 
 /**
- * `invalid` if a key or value made a node exit, or made the database stop accepting writes. Null:
- * none did.
+ * `invalid` if a key or value made a node exit, or made the database stop accepting writes. Returns
+ * null if no key or value did.
  */
 export function checkRobustness({ harmful = [] }: RunRecord): Verdict<null> | null {
   if (harmful.length === 0) return null;

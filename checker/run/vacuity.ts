@@ -35,12 +35,17 @@ export interface VacuityOptions {
 }
 
 /**
- * `valid` if the run had ok reads and ok writes, every kind of operation got an answer, not almost
- * everything failed, every planned fault began and ended, operations overlapped the faults, and for
- * each kind of fault at least one took effect, and a write succeeded before the last crash.
- * Otherwise `unknown`, with all reasons. Never `invalid`.
+ * The verdict is `valid` if all of these hold:
  *
- * A kind that never took effect proves nothing about that kind, whatever the others did: a database
+ * - The run had ok reads and ok writes.
+ * - Every kind of operation got an answer, and not almost everything failed.
+ * - Every planned fault began and ended, and operations overlapped the faults.
+ * - For each kind of fault, at least one took effect.
+ * - A write succeeded before the last crash.
+ *
+ * Otherwise the verdict is `unknown`, with all reasons. It is never `invalid`.
+ *
+ * A kind of fault that never took effect was not tested, whatever the other kinds did: a database
  * that does not use the links between its nodes is not tested by partitions. Single faults without
  * effect are only counted.
  *
@@ -79,7 +84,7 @@ export const checkVacuity = (
   }
   if (options !== undefined) {
     reasons.push(
-      ...collectReasons(counts, judged, history),
+      ...explainFaultProblems(counts, judged, history),
       ...explainEarlyCrashes(history, options),
     );
   }
@@ -102,6 +107,7 @@ type Counts = Omit<VacuityDetails, "faults" | "reasons" | "outcomes">;
 /** Which operations of a user's workload are reads, and which are writes. */
 type Declared = RunPlan["operations"];
 
+/** What an operation contributes to a test: a read can show an error, and a write changes data. */
 interface Effects {
   readonly reads: boolean;
   readonly writes: boolean;
@@ -109,7 +115,8 @@ interface Effects {
 
 /** Whether a successful operation showed or changed something. `value` is its argument. */
 export function effectsOf(f: string, value: Json, declared?: Declared): Effects {
-  // Without any read, the results of the writes are all that is checked.
+  // If a workload declares no reads, only the results of its writes are checked, so every operation
+  // counts as a read.
   if (declared !== undefined) {
     return {
       reads: declared[f] === "read" || !Object.values(declared).includes("read"),
@@ -157,6 +164,7 @@ export function effectsOfRow(columns: OperationColumns, row: number, declared?: 
   return { reads: writes < count, writes: writes > 0 };
 }
 
+/** Counts the successful operations that showed something, and those that changed something. */
 const countEffects = (
   history: History,
   declared: Declared,
@@ -168,10 +176,10 @@ const countEffects = (
   // For most operations the name decides, so that is looked up once for each name.
   const byName = names.map((name) => {
     if (name === "txn" || declared !== undefined) return null;
-    const own = model !== undefined && declares(model, name) ? model.operations![name]! : null;
-    const signature = own ?? signatureOf(name);
-    // A user's model may check the answer of any operation.
-    const mayAnswer = signature?.answer !== "none" || (own === null && model !== undefined);
+    const ofModel = model !== undefined && declares(model, name) ? model.operations![name]! : null;
+    const signature = ofModel ?? signatureOf(name);
+    // A user's model may check the answer of any operation that it does not declare.
+    const mayAnswer = signature?.answer !== "none" || (ofModel === null && model !== undefined);
     return { ...effectsOfSignature(signature), mayAnswer };
   });
 
@@ -198,8 +206,8 @@ const countEffects = (
 const ERROR_LENGTH_MAX = 200;
 
 /**
- * Without any success, the most frequent error usually shows what is wrong with the client or its
- * configuration.
+ * Gives the reasons if no read or no write succeeded. The most frequent error is quoted, because it
+ * usually shows what is wrong with the client or its configuration.
  */
 const explainMissingEffects = (
   history: History,
@@ -226,7 +234,10 @@ const explainMissingEffects = (
 /** Numbers of operations by outcome. A rejected one got the answer that its condition was unmet. */
 export type Outcomes = Record<"ok" | "rejected" | "fail" | "info", number>;
 
-/** A failure without a reason is an answer only if the operation can be answered with a no. */
+/**
+ * Whether the database answered that the condition of the operation did not hold. A failure without
+ * an error counts only for an operation that can have a negative answer.
+ */
 function isRejection(columns: OperationColumns, row: number): boolean {
   const answer = answerOf(columns.names[columns.f[row]!]!);
   const hasReason = columns.errors.has(row) || ["condition", "element", "flag"].includes(answer);
@@ -262,6 +273,7 @@ function explainUnansweredKinds(history: History): readonly string[] {
   const listKindsOf = (row: number): readonly string[] =>
     history.run === undefined ? [names[f[row]!]!] : listKinds(columns.operation(row));
 
+  // Collect the kinds with unanswered operations, and then remove each kind that has an answer.
   const unanswered = new Map<string, number[]>();
   for (let row = 0; row < count; row++) {
     if (isAnswered(row)) continue;
@@ -286,7 +298,9 @@ export const SUCCESS_SHARE_MIN = 0.05;
  */
 export const FEW_SUCCESSES = 50;
 
+/** Gives a reason if almost all operations failed, unless long faults explain that. */
 function explainFewAnswers(history: History, outcomes: Outcomes): readonly string[] {
+  // Rejections are answers, so a run in which they outweigh the failures has not mostly failed.
   const hasMostlyFailed = ({ ok, rejected, fail, info }: Outcomes): boolean =>
     ok < SUCCESS_SHARE_MIN * (ok + fail + info) && rejected < fail + info;
   if (!hasMostlyFailed(outcomes)) return [];
@@ -304,8 +318,9 @@ function explainFewAnswers(history: History, outcomes: Outcomes): readonly strin
 const CRASHES: ReadonlySet<string> = new Set(["kill", "damage"]);
 
 /**
- * A crash can lose only what was acknowledged. One that precedes all writes is taken as intended,
- * for example at 0 s.
+ * Gives a reason if writes were tried before the last crash and none succeeded, because a crash can
+ * lose only what was acknowledged. A crash that precedes all writes, for example at 0 s, is taken
+ * as intended.
  */
 function explainEarlyCrashes(history: History, { operations }: VacuityOptions): readonly string[] {
   const last = history.faults.findLast(({ f, phase }) => phase === "begin" && CRASHES.has(f));
@@ -330,7 +345,10 @@ function explainEarlyCrashes(history: History, { operations }: VacuityOptions): 
 /** Maximum number of faults that are named per reason; further ones are counted. */
 const NAMED_MAX = 5;
 
-const collectReasons = (
+/**
+ * Lists what is wrong with the faults: they never began, had no effect, never ended or hit nothing.
+ */
+const explainFaultProblems = (
   counts: Counts,
   faults: readonly FaultFacts[],
   history: History,
@@ -348,12 +366,14 @@ const collectReasons = (
 
   const isKindEffective = (kind: string | null): boolean =>
     faults.some(({ f, effective }) => f === kind && effective === true);
-  const idle = faults.filter(
+  const ineffective = faults.filter(
     ({ f, effective, bypassed }) =>
       effective === false && (bypassed === true || !isKindEffective(f)),
   );
   addReasons(
-    idle.map((one) => `${nameOf(one)} had no effect (${one.evidence ?? "no evidence recorded"})`),
+    ineffective.map(
+      (one) => `${nameOf(one)} had no effect (${one.evidence ?? "no evidence recorded"})`,
+    ),
     "had no effect",
   );
 
@@ -475,10 +495,13 @@ export interface VacuityDetails {
   readonly outcomes: Outcomes;
   readonly okReads: number;
   readonly okWrites: number;
-  /** The numbers of faults that were planned, that began, that ended and that took effect. */
+  /** The number of faults that were planned. */
   readonly planned: number;
+  /** The number of faults that began. */
   readonly began: number;
+  /** The number of faults that ended. */
   readonly ended: number;
+  /** The number of faults that took effect. */
   readonly effective: number;
   /** Number of operations that overlap any fault. */
   readonly overlapped: number;
