@@ -12,34 +12,34 @@ import { formatKey, formatElement } from "./transaction-names.js";
  * @param width The number of columns at which lines are wrapped.
  */
 export const drawAnomalyText = (anomaly: ExplainedAnomaly, width = 100): string => {
-  const lines = [anomaly.type, ...ring(anomaly, width), ""];
+  const lines = [anomaly.type, ...drawEdges(anomaly, width), ""];
   for (const txn of anomaly.transactions) {
-    lines.push(...wrapped(`${txn.name}  `, describeTransaction(txn), width));
+    lines.push(...wrapText(`${txn.name}  `, describeTransaction(txn), width));
   }
   if (anomaly.omitted > 0) lines.push(`  (${anomaly.omitted} more transactions)`);
   lines.push("");
 
-  if (!isCycle(anomaly.type)) lines.push(...wrapped("", anomaly.because, width));
+  if (!isCycle(anomaly.type)) lines.push(...wrapText("", anomaly.because, width));
   if (!hasExtraSteps(anomaly)) return lines.join("\n");
 
   if (!isCycle(anomaly.type)) lines.push("");
-  const closed = isClosedCycle(anomaly);
+  const isClosed = isClosedCycle(anomaly);
   for (const [i, { from, to, kind, because }] of anomaly.edges.entries()) {
-    const ending = closed && i === anomaly.edges.length - 1 ? ": a contradiction" : "";
+    const ending = isClosed && i === anomaly.edges.length - 1 ? ": a contradiction" : "";
     const relation = kind === "differs" ? "≠" : "<";
     const joined = from === to ? `in ${from}` : `${from} ${relation} ${to}`;
-    lines.push(...wrapped(`${joined}  `, `${because}${ending}`, width));
+    lines.push(...wrapText(`${joined}  `, `${because}${ending}`, width));
   }
   return lines.join("\n");
 };
 
 /**
- * Whether the anomaly is a cycle of dependencies, which is explained by its edges instead of its
- * sentence.
+ * Whether the anomaly is a cycle of dependencies. A cycle is explained by its edges, and any other
+ * anomaly by its sentence.
  */
 const isCycle = (type: string): boolean => /^(G0|G1c|G-single|G-nonadjacent|G2)/.test(type);
 
-/** Whether the edges form a closed cycle. */
+/** Whether each edge starts where the previous edge ends, and the first where the last ends. */
 const isClosedCycle = ({ edges }: ExplainedAnomaly): boolean =>
   edges.length > 1 &&
   edges.every(
@@ -53,7 +53,7 @@ const hasExtraSteps = (anomaly: ExplainedAnomaly): boolean =>
 /** Whether edges of this kind have a direction. Contradicting reads have none. */
 const isArrow = (kind: ShownEdge["kind"]): boolean => kind !== "differs" && kind !== "own";
 
-/** "client 3, ok, events 4 to 9: r x [1, 2] · append y 3" */
+/** Describes a transaction, as in "client 3, ok, events 4 to 9: r x [1, 2] · append y 3". */
 const describeTransaction = (txn: ShownTransaction): string => {
   const events =
     txn.invoked === null || txn.completed === null
@@ -68,10 +68,10 @@ const formatMicroOp = ([f, key, value]: ShownTransaction["value"][number]): stri
 };
 
 /**
- * "T1 ─rw→ T2 ─wr→ T1", wrapped to the width. An edge that does not continue the previous one
- * starts a new line.
+ * Draws the edges as in "T1 ─rw→ T2 ─wr→ T1", wrapped to the width. An edge that does not continue
+ * the previous edge starts a new line.
  */
-const ring = ({ edges }: ExplainedAnomaly, width: number): readonly string[] => {
+const drawEdges = ({ edges }: ExplainedAnomaly, width: number): readonly string[] => {
   const [first] = edges;
   if (first === undefined) return [];
 
@@ -90,19 +90,20 @@ const ring = ({ edges }: ExplainedAnomaly, width: number): readonly string[] => 
   return ["", ...lines, line];
 };
 
-const wrapped = (label: string, text: string, width: number): readonly string[] => {
+/** Wraps a text after a label. Further lines are indented to where the text begins. */
+const wrapText = (label: string, text: string, width: number): readonly string[] => {
   const indent = " ".repeat(label.length + 2);
   const lines: string[] = [];
   let line = `  ${label}`;
-  let empty = true;
+  let isLineEmpty = true;
   for (const word of text.split(" ")) {
-    if (!empty && line.length + 1 + word.length > width) {
+    if (!isLineEmpty && line.length + 1 + word.length > width) {
       lines.push(line);
       line = indent;
-      empty = true;
+      isLineEmpty = true;
     }
-    line += empty ? word : ` ${word}`;
-    empty = false;
+    line += isLineEmpty ? word : ` ${word}`;
+    isLineEmpty = false;
   }
   return [...lines, line];
 };

@@ -37,7 +37,7 @@ export const explainAnomaly = (
   if (finding.kind === "bad-read") {
     edges = evidence.badRead(finding, because);
   } else if (finding.kind === "lost-update") {
-    edges = evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_MAX));
+    edges = evidence.lostUpdate(finding, finding.txns.slice(0, TXNS_SHOWN_MAX));
   }
 
   const transactions = names.shown();
@@ -60,19 +60,20 @@ const edgesBeforeSentence = (
 };
 
 /** Maximum number of transactions in the details; further ones are counted. */
-const TXNS_MAX = 6;
+const TXNS_SHOWN_MAX = 6;
 
+/** Writes the sentence for each kind of finding. A `mop` is the number of a micro-operation. */
 class Sentences {
   readonly #history: TxnHistory;
   readonly #writers: Writers;
   readonly #names: TransactionNames;
-  readonly #list: boolean;
+  readonly #isList: boolean;
 
   constructor(history: TxnHistory, writers: Writers, names: TransactionNames) {
     this.#history = history;
     this.#writers = writers;
     this.#names = names;
-    this.#list = history.workload === "list-append";
+    this.#isList = history.workload === "list-append";
   }
 
   of(type: string, finding: InferredAnomaly): string {
@@ -84,38 +85,39 @@ class Sentences {
     return this.#lostUpdate(finding);
   }
 
-  #element(element: number | undefined): string {
+  #formatElement(element: number | undefined): string {
     return formatElement(this.#history.elementValue(element ?? 0));
   }
 
-  #key(key: number): string {
+  #formatKey(key: number): string {
     return formatKey(this.#history.keyName(key));
   }
 
-  #keyOf(mop: number): string {
-    return this.#key(this.#history.mopKey[mop]!);
+  #formatKeyOf(mop: number): string {
+    return this.#formatKey(this.#history.mopKey[mop]!);
   }
 
-  #read(txn: number, mop: number): string {
+  #describeRead(txn: number, mop: number): string {
     const reader = this.#names.name(txn);
     if (this.#history.mopLength[mop] === MISSED) {
       const predicate = formatPredicate(this.#history, txn, mop);
-      return `${reader}'s ${predicate} did not return ${this.#keyOf(mop)}`;
+      return `${reader}'s ${predicate} did not return ${this.#formatKeyOf(mop)}`;
     }
-    return `${reader} read ${this.#keyOf(mop)} = ${this.#returned(mop)}`;
+    return `${reader} read ${this.#formatKeyOf(mop)} = ${this.#formatReturned(mop)}`;
   }
 
-  #returned(mop: number): string {
-    return formatElement(mopValue(this.#history, mop)[2]);
+  #formatReturned(mop: number): string {
+    const [, , returned] = mopValue(this.#history, mop);
+    return formatElement(returned);
   }
 
   #badRead(type: string, { txn, mop, writer, element }: Case<"bad-read">): string {
     const readerName = this.#names.name(txn);
     const writerName = this.#names.name(writer);
-    const read = `${readerName} read ${this.#element(element)} from ${this.#keyOf(mop)}, which ${writerName} wrote`;
+    const read = `${readerName} read ${this.#formatElement(element)} from ${this.#formatKeyOf(mop)}, which ${writerName} wrote`;
 
     if (type === "skipped-append") {
-      const skipped = this.#element(this.#writers.preceding[element]);
+      const skipped = this.#formatElement(this.#writers.preceding[element]);
       return `${read}, but not after ${skipped}, which ${writerName} had appended first`;
     }
     return type === "G1a"
@@ -126,9 +128,9 @@ class Sentences {
   #oddElement(type: string, { txn, mop, element }: Case<"odd-element">): string {
     if (type === "wrong-row") return this.#wrongRow(txn, mop);
 
-    const read = this.#read(txn, mop);
-    const value = this.#element(element);
-    if (type === "garbage-read" && !this.#list && this.#history.elementValue(element) === null) {
+    const read = this.#describeRead(txn, mop);
+    const value = this.#formatElement(element);
+    if (type === "garbage-read" && !this.#isList && this.#history.elementValue(element) === null) {
       return `${read}, but it had an initial value, and no transaction deleted it`;
     }
     if (type === "garbage-read") return `${read}, but no transaction ever wrote ${value} to it`;
@@ -143,47 +145,47 @@ class Sentences {
     const impossible = name === "scan" ? findImpossibleRows(argument, parseRows(answer)!) : null;
     if (impossible !== null) return `${read} ${impossible}`;
 
-    const key = this.#keyOf(mop);
+    const key = this.#formatKeyOf(mop);
     return this.#history.mopLength[mop] === MISSED
       ? `${read} did not return ${key}, although every version that it can have seen matches`
-      : `${read} returned ${key} = ${this.#returned(mop)}, which does not match or is there twice`;
+      : `${read} returned ${key} = ${this.#formatReturned(mop)}, which does not match or is there twice`;
   }
 
   #internal({ txn, mop, expected, prefix }: Case<"internal">): string {
     const elements = expected.map((element) => this.#history.elementValue(element));
-    const value: Json = this.#list ? elements : (elements[0] ?? null);
+    const value: Json = this.#isList ? elements : (elements[0] ?? null);
     const implied = prefix ? `a list that ends with ${formatElement(value)}` : formatElement(value);
-    return `${this.#read(txn, mop)}, but its own earlier operations imply ${implied}`;
+    return `${this.#describeRead(txn, mop)}, but its own earlier operations imply ${implied}`;
   }
 
   #dirtyUpdate({ key, txns, elements }: Case<"dirty-update">): string {
     const [first = 0] = txns;
-    const aborted = `${this.#names.name(first)} wrote ${this.#element(elements[0])} to ${this.#key(key)} and aborted`;
+    const aborted = `${this.#names.name(first)} wrote ${this.#formatElement(elements[0])} to ${this.#formatKey(key)} and aborted`;
     const committed = this.#names.name(txns[txns.length - 1] ?? first);
-    return `${aborted}, yet ${committed} committed ${this.#element(elements[elements.length - 1])} on top of it`;
+    return `${aborted}, yet ${committed} committed ${this.#formatElement(elements[elements.length - 1])} on top of it`;
   }
 
   #disagreement({ txns, mops }: Case<"disagreement">): string {
-    const a = this.#read(txns[0]!, mops[0]!);
-    const b = this.#read(txns[1]!, mops[1]!);
+    const a = this.#describeRead(txns[0]!, mops[0]!);
+    const b = this.#describeRead(txns[1]!, mops[1]!);
     return `${a} but ${b}, and neither is a prefix of the other`;
   }
 
   #lostUpdate({ key, version, txns }: Case<"lost-update">): string {
-    const relation = this.#list ? "as ending with" : "as";
+    const relation = this.#isList ? "as ending with" : "as";
     const state =
-      version === INITIAL ? "in its initial state" : `${relation} ${this.#element(version)}`;
-    const more = txns.length > TXNS_MAX ? ` and ${txns.length - TXNS_MAX} more` : "";
-    const who = this.#names.names(txns.slice(0, TXNS_MAX)) + more;
-    const read = `${who} ${txns.length > 2 ? "all" : "both"} read ${this.#key(key)} ${state}`;
-    return `${read}${this.#source(version)} and then each overwrote it without seeing the other's write`;
+      version === INITIAL ? "in its initial state" : `${relation} ${this.#formatElement(version)}`;
+    const more = txns.length > TXNS_SHOWN_MAX ? ` and ${txns.length - TXNS_SHOWN_MAX} more` : "";
+    const who = this.#names.names(txns.slice(0, TXNS_SHOWN_MAX)) + more;
+    const read = `${who} ${txns.length > 2 ? "all" : "both"} read ${this.#formatKey(key)} ${state}`;
+    return `${read}${this.#describeSource(version)} and then each overwrote it without seeing the other's write`;
   }
 
   /**
    * Names the writer of a version, as in " from T1", if its value was written more than once. The
    * value alone then does not identify the version.
    */
-  #source(version: number): string {
+  #describeSource(version: number): string {
     if (version === INITIAL) return "";
     const { elementKey } = this.#history;
     const value = canonical(this.#history.elementValue(version));

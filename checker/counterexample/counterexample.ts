@@ -31,10 +31,14 @@ function valueToShow(op: Operation): Json {
   return op.value === null || op.f === "txn" ? op.result : [op.value, op.result];
 }
 
+const SHORT_LENGTH_MAX = 40;
+const ELLIPSIS = "...";
+
 /** Formats a value for a sentence, as JSON of at most 40 characters. null becomes nil. */
 export function formatShort(value: Json): string {
   const text = value === null ? "nil" : JSON.stringify(value);
-  return text.length <= 40 ? text : `${text.slice(0, 37)}...`;
+  if (text.length <= SHORT_LENGTH_MAX) return text;
+  return text.slice(0, SHORT_LENGTH_MAX - ELLIPSIS.length) + ELLIPSIS;
 }
 
 /**

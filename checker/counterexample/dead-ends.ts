@@ -1,6 +1,7 @@
 /**
  * Describes how far the orders of a counterexample get, and why none of the remaining operations
- * can come next.
+ * can come next. A *dead end* is an order that cannot be continued. Operations are identified by
+ * their *position* in the input of the search.
  */
 
 import type { SearchInput } from "../linearizability/levels.js";
@@ -11,14 +12,15 @@ import { formatList } from "../base/text.js";
 /** Maximum number of dead ends in the details; further ones are counted. */
 const SHOWN_MAX = 4;
 
+/** The words by which a sentence refers to operations and states. */
 export interface PositionNames {
   /** Event index of the operation's invocation. */
   readonly indexOf: (position: number) => number;
-  /** "client 1's write of 7" */
+  /** The operation as a noun phrase, such as "client 1's write of 7". */
   readonly phraseOf: (position: number) => string;
-  /** "client 2 read 3": the operation with its result. */
+  /** The operation with its result, such as "client 2 read 3". */
   readonly sentenceOf: (position: number) => string;
-  /** "the register holds 7". */
+  /** A state of the object, such as "the register holds 7". */
   readonly stateOf: (state: number) => string;
 }
 
@@ -47,12 +49,12 @@ function toShownDeadEnd(
   { order, state, from }: DeadEnd,
   names: PositionNames,
 ): ShownDeadEnd {
-  const left = shown.filter((i) => !order.includes(i) && !from.done.includes(i));
+  const remaining = shown.filter((i) => !order.includes(i) && !from.done.includes(i));
   return {
     order: order.map(names.indexOf),
     holds: names.stateOf(state),
-    steps: left.map((i) => {
-      const blocker = findPredecessor(input, i, left);
+    steps: remaining.map((i) => {
+      const blocker = findPredecessor(input, i, remaining);
       return {
         operation: names.indexOf(i),
         because:
@@ -73,9 +75,10 @@ export function describeFurthestOrder(
   if (end === undefined) return "";
 
   const { order, state, from } = end;
-  const left = shown.filter((i) => !order.includes(i) && !from.done.includes(i));
-  const waiting = left.filter((i) => findPredecessor(input, i, left) !== undefined);
-  const unfit = left.filter((i) => !waiting.includes(i));
+  const remaining = shown.filter((i) => !order.includes(i) && !from.done.includes(i));
+  // Each remaining operation either waits for another remaining one, or does not fit the state.
+  const waiting = remaining.filter((i) => findPredecessor(input, i, remaining) !== undefined);
+  const unfit = remaining.filter((i) => !waiting.includes(i));
 
   const after = order.length === 0 ? "" : `after ${formatList(order.map(names.phraseOf))} `;
   const others = orders.deadEnds.length - 1;
@@ -88,7 +91,10 @@ export function describeFurthestOrder(
   return `${after}${names.stateOf(state)}, but ${formatList(unfit.map(names.sentenceOf))}${wait}${more}`;
 }
 
-/** "after client 0's increment of 1 the counter is 1, but client 1's read returned 2" */
+/**
+ * Describes an operation that no order can reach, as in "after client 0's increment of 1 the
+ * counter is 1, but client 1's read returned 2". `others` is the number of other operations.
+ */
 export function describeBlockedOperation(
   { position, states, order, never }: BlockedOperation,
   others: number,
@@ -100,18 +106,18 @@ export function describeBlockedOperation(
       order.length === 0 || order.length > ORDER_MAX
         ? ""
         : `after ${formatList(order.map(names.phraseOf))} `;
-    const idle =
+    const unreachable =
       never.length === 0
         ? ""
         : `, and ${formatList(never.map(names.phraseOf))} cannot come before it`;
-    return `${after}${names.stateOf(first)}, but ${names.sentenceOf(position)}${idle}`;
+    return `${after}${names.stateOf(first)}, but ${names.sentenceOf(position)}${unreachable}`;
   }
 
-  const come =
+  const whicheverOrder =
     others === 1
       ? "whether the other operation comes first or not"
       : `whichever of the other ${others} operations come first`;
-  return `${names.sentenceOf(position)}, but ${come}, ${anyOf(states.map(names.stateOf))}`;
+  return `${names.sentenceOf(position)}, but ${whicheverOrder}, ${joinAlternatives(states.map(names.stateOf))}`;
 }
 
 /** Longer orders are not described. */
@@ -120,17 +126,17 @@ export const ORDER_MAX = 4;
 /** Maximum number of states in a sentence; further ones are counted. */
 const STATES_MAX = 5;
 
-/** "the counter is -9, 3 or 15": joins descriptions with a common beginning. */
-function anyOf(states: readonly string[]): string {
+/** Joins descriptions and says their common beginning once, as in "the counter is -9, 3 or 15". */
+function joinAlternatives(states: readonly string[]): string {
   const [first = ""] = states;
-  const begins = first.slice(0, first.lastIndexOf(" ") + 1);
-  const common = states.every((state) => state.startsWith(begins)) ? begins : "";
-  const ends = states
-    .map((state) => state.slice(common.length))
+  const firstPrefix = first.slice(0, first.lastIndexOf(" ") + 1);
+  const commonPrefix = states.every((state) => state.startsWith(firstPrefix)) ? firstPrefix : "";
+  const suffixes = states
+    .map((state) => state.slice(commonPrefix.length))
     .sort((a, b) => Number(a) - Number(b) || (a < b ? -1 : 1));
 
-  if (ends.length <= STATES_MAX) {
-    return `${common}${ends.slice(0, -1).join(", ")} or ${ends.at(-1) ?? ""}`;
+  if (suffixes.length <= STATES_MAX) {
+    return `${commonPrefix}${suffixes.slice(0, -1).join(", ")} or ${suffixes.at(-1) ?? ""}`;
   }
-  return `${common}${ends.slice(0, STATES_MAX - 1).join(", ")} or one of ${ends.length - STATES_MAX + 1} others`;
+  return `${commonPrefix}${suffixes.slice(0, STATES_MAX - 1).join(", ")} or one of ${suffixes.length - STATES_MAX + 1} others`;
 }

@@ -1,6 +1,10 @@
 /**
  * Explains a contradiction between transactions: each dependency with the reads and writes that
  * show it.
+ *
+ * Transactions and keys have two numberings here. A `Dependency` uses the numbers of the *core*,
+ * the few transactions of the derivation. `id` and `keyId` translate them to the numbers of the
+ * history, which names and micro-operations (`mop`) use.
  */
 
 import { classify, CYCLE_KINDS, PROCESS, REALTIME, RW, type Step, WR, WW } from "../graph/cycle.js";
@@ -84,6 +88,9 @@ export const findWitnesses = (
   for (let version = versionKey.length - 1; version >= 0; version--) {
     const key = versionKey[version]!;
     const writer = versionWriter[version]!;
+
+    // A version needs a witness if the derivation uses its place in the list, or if the outcome of
+    // its writer is unknown.
     const isUsed = steps?.some((step) => step.kind === "ww" && step.version === version) ?? true;
     const isOrdered = version < versionStart[key]! + ordered[key]!;
     if (!isOrdered || (!isUsed && ended[writer] !== OPEN_END)) continue;
@@ -95,10 +102,11 @@ export const findWitnesses = (
       findMops(txn, READ, keyId[key]!).some((mop) => listRead(history, mop).includes(element));
     if (id.some(shows) || witnesses.some(shows)) continue;
 
-    // The first reader after the writer usually has the shortest list.
-    let after = 1;
-    while (after < txns && !shows((id[writer]! + after) % txns)) after++;
-    if (after < txns) witnesses.push((id[writer]! + after) % txns);
+    // Search from the writer onwards and wrap around, because the first reader after the writer
+    // usually has the shortest list.
+    let distance = 1;
+    while (distance < txns && !shows((id[writer]! + distance) % txns)) distance++;
+    if (distance < txns) witnesses.push((id[writer]! + distance) % txns);
   }
   return witnesses;
 };
@@ -110,10 +118,10 @@ const explainDerivation = (
   names: TransactionNames,
 ): Pick<ExplainedAnomaly, "type" | "because" | "edges"> => {
   const { cycles, either } = derivation;
-  const cut = cycles.map((cycle) => cycle.slice(0, EDGES_MAX));
-  for (const { from } of cut.flat()) names.name(committed.id[from]!);
+  const shortened = cycles.map((cycle) => cycle.slice(0, EDGES_MAX));
+  for (const { from } of shortened.flat()) names.name(committed.id[from]!);
   const text = new DependencyText(history, committed, derivation, names);
-  const shown = cut.map((cycle) => cycle.map((one) => text.edge(one)));
+  const shown = shortened.map((cycle) => cycle.map((dependency) => text.edge(dependency)));
 
   // The cycles that rule out other orders of versions are a part of the proof.
   const excluded = derivation.forced
@@ -146,7 +154,10 @@ const typeOf = (cycle: Cycle): string => {
   return classify(steps) ?? "G0";
 };
 
-/** Alternative cycles prove only the mildest of their kinds, and need the orders of all. */
+/**
+ * The type that several alternative cycles prove together. Only one of them need exist, so the type
+ * is the mildest of their kinds, with the suffix of the strongest order that any of them uses.
+ */
 const commonType = (types: readonly string[]): string => {
   const order =
     ["-realtime", "-process"].find((suffix) => types.some((type) => type.endsWith(suffix))) ?? "";
@@ -155,8 +166,8 @@ const commonType = (types: readonly string[]): string => {
 };
 
 /**
- * "T1 precedes T2, because ...; yet T2 precedes T1, because ...". `length` is that of the whole
- * cycle, which may have more edges than are shown.
+ * Describes a cycle as in "T1 precedes T2, because ...; yet T2 precedes T1, because ...". `length`
+ * is the length of the whole cycle, which may have more edges than are shown.
  */
 const describeCycle = (edges: readonly ShownEdge[], length: number): string => {
   const steps = edges.slice(0, STEPS_MAX).map(({ from, to, because }, i) => {
@@ -169,6 +180,7 @@ const describeCycle = (edges: readonly ShownEdge[], length: number): string => {
 /** Maximum number of edges in a sentence; further ones are counted. */
 const STEPS_MAX = 8;
 
+/** Describes dependencies. In the sentences, `a` and `b` are the names of `from` and `to`. */
 class DependencyText {
   readonly #history: TxnHistory;
   readonly #committed: Committed;
@@ -187,96 +199,106 @@ class DependencyText {
     this.#names = names;
   }
 
-  edge(one: Dependency): ShownEdge {
-    const from = this.#name(one.from);
-    const to = this.#name(one.to);
-    const { kind } = one;
+  edge(dependency: Dependency): ShownEdge {
+    const from = this.#nameOf(dependency.from);
+    const to = this.#nameOf(dependency.to);
+    const { kind } = dependency;
     if (kind === "process" || kind === "realtime") {
       const none = { key: null, value: null, nextValue: null, fromMop: null, toMop: null };
-      return { from, to, kind, because: this.#sentence(one), ...none };
+      return { from, to, kind, because: this.#sentence(dependency), ...none };
     }
 
-    const value = this.#value(one.version);
-    const nextValue = this.#value(one.next);
+    const value = this.#valueOf(dependency.version);
+    const nextValue = this.#valueOf(dependency.next);
     const place = (txn: number, mop: number): number =>
       findStep(this.#history, this.#committed.id[txn]!, mop);
     return {
       from,
       to,
-      kind: kind !== "ww" && isMissedRow(this.#committed, one.read) ? `${kind}p` : kind,
-      because: this.#sentence(one) + this.#reason(one),
-      key: this.#history.keyName(this.#committed.keyId[one.key]!),
+      kind: kind !== "ww" && isMissedRow(this.#committed, dependency.read) ? `${kind}p` : kind,
+      because: this.#sentence(dependency) + this.#reason(dependency),
+      key: this.#history.keyName(this.#committed.keyId[dependency.key]!),
       value,
       nextValue: kind === "wr" ? null : nextValue,
-      fromMop: place(one.from, kind === "rw" ? this.#readOf(one) : this.#writeOf(one.version)),
-      toMop: place(one.to, kind === "wr" ? this.#readOf(one) : this.#writeOf(one.next)),
+      fromMop: place(
+        dependency.from,
+        kind === "rw" ? this.#readOf(dependency) : this.#writeOf(dependency.version),
+      ),
+      toMop: place(
+        dependency.to,
+        kind === "wr" ? this.#readOf(dependency) : this.#writeOf(dependency.next),
+      ),
     };
   }
 
-  /** "either order of T1 and T2 leads to a contradiction. If T1 came first, ..." */
+  /** Joins the sentences of two alternative cycles, one for each order of two versions. */
   either([a, b]: readonly [number, number], [first, second]: readonly string[]): string {
-    const one = this.#writer(a);
-    const other = this.#writer(b);
-    return `either order of ${one} and ${other} leads to a contradiction. If ${one} came first, ${first}. If ${other} came first, ${second}`;
+    const writerA = this.#nameWriter(a);
+    const writerB = this.#nameWriter(b);
+    return `either order of ${writerA} and ${writerB} leads to a contradiction. If ${writerA} came first, ${first}. If ${writerB} came first, ${second}`;
   }
 
-  #sentence(one: Dependency): string {
-    const a = this.#name(one.from);
-    const b = this.#name(one.to);
-    if (one.kind === "process" || one.kind === "realtime") return this.#timeSentence(one, a, b);
+  #sentence(dependency: Dependency): string {
+    const a = this.#nameOf(dependency.from);
+    const b = this.#nameOf(dependency.to);
+    if (dependency.kind === "process" || dependency.kind === "realtime")
+      return this.#timeSentence(dependency, a, b);
 
-    const key = this.#key(one.key);
-    const value = formatElement(this.#value(one.version));
-    const next = formatElement(this.#value(one.next));
-    if (this.#committed.cumulative) return this.#listSentence(one, { a, b, key, value, next });
-    if (isMissedRow(this.#committed, one.read)) {
+    const key = this.#formatKey(dependency.key);
+    const value = formatElement(this.#valueOf(dependency.version));
+    const next = formatElement(this.#valueOf(dependency.next));
+    if (this.#committed.cumulative)
+      return this.#listSentence(dependency, { a, b, key, value, next });
+    if (isMissedRow(this.#committed, dependency.read)) {
       const predicate = formatPredicate(
         this.#history,
-        this.#committed.id[one.kind === "rw" ? one.from : one.to]!,
-        this.#readOf(one),
+        this.#committed.id[dependency.kind === "rw" ? dependency.from : dependency.to]!,
+        this.#readOf(dependency),
       );
       const change = (to: string): string =>
         to === "null" ? `deleted ${key}` : `wrote ${key} = ${to}`;
-      return one.kind === "rw"
+      return dependency.kind === "rw"
         ? `${a}'s ${predicate} did not return ${key}, so it ran before ${b} ${change(next)}`
         : `${b}'s ${predicate} did not return ${key}, so it ran after ${a} ${change(value)}`;
     }
 
-    if (one.kind === "wr") return `${a} wrote ${key} = ${value}, which ${b} read`;
-    if (one.kind === "ww") return `${a} wrote ${key} = ${value}, which ${b} overwrote with ${next}`;
-    const seen = one.version < 0 ? `the initial state of ${key}` : `${key} = ${value}`;
+    if (dependency.kind === "wr") return `${a} wrote ${key} = ${value}, which ${b} read`;
+    if (dependency.kind === "ww")
+      return `${a} wrote ${key} = ${value}, which ${b} overwrote with ${next}`;
+    const seen = dependency.version < 0 ? `the initial state of ${key}` : `${key} = ${value}`;
     // Where the order has to be explained, the explanation is about the writer.
-    const from = this.#isDerived(one) ? ` from ${this.#writer(one.version)}` : "";
+    const from = this.#isDerived(dependency) ? ` from ${this.#nameWriter(dependency.version)}` : "";
     return `${a} read ${seen}${from}, which ${b} overwrote with ${next}`;
   }
 
   #listSentence(
-    one: Dependency,
+    dependency: Dependency,
     { a, b, key, value, next }: { readonly [part in "a" | "b" | "key" | "value" | "next"]: string },
   ): string {
     const { versionStart, ordered } = this.#committed;
-    const late =
-      one.next < versionStart[one.key]! + ordered[one.key]!
-        ? ""
-        : " (no read shows it, so it came after all that were read)";
+    const isNextObserved =
+      dependency.next < versionStart[dependency.key]! + ordered[dependency.key]!;
+    const unobservedNote = isNextObserved
+      ? ""
+      : " (no read shows it, so it came after all that were read)";
 
-    if (one.kind === "ww") {
-      return `${a} appended ${value} to ${key}, and ${b} appended ${next} after it${late}`;
+    if (dependency.kind === "ww") {
+      return `${a} appended ${value} to ${key}, and ${b} appended ${next} after it${unobservedNote}`;
     }
 
-    const read = mopValue(this.#history, this.#readOf(one))[2];
+    const [, , read] = mopValue(this.#history, this.#readOf(dependency));
     const seen = Array.isArray(read) && read.length > 0 ? formatElement(read) : "empty";
-    if (one.kind === "rw") {
-      return `${a} read ${key} as ${seen}, without ${next}, which ${b} appended to it${late}`;
+    if (dependency.kind === "rw") {
+      return `${a} read ${key} as ${seen}, without ${next}, which ${b} appended to it${unobservedNote}`;
     }
-    const last =
+    const isLastElement =
       Array.isArray(read) && formatElement((read as readonly Json[]).at(-1) ?? null) === value;
-    return last
+    return isLastElement
       ? `${b} read ${key} with ${value} as its last element, which ${a} appended`
       : `${b} read ${key} as ${seen}, with ${value}, which ${a} appended`;
   }
 
-  #timeSentence(one: Dependency, a: string, b: string): string {
+  #timeSentence(dependency: Dependency, a: string, b: string): string {
     const {
       txnCompleted,
       txnInvoked,
@@ -286,12 +308,12 @@ class DependencyText {
       txnCompletedTime,
       txnInvokedTime,
     } = this.#history;
-    const from = this.#committed.id[one.from]!;
-    const to = this.#committed.id[one.to]!;
+    const from = this.#committed.id[dependency.from]!;
+    const to = this.#committed.id[dependency.to]!;
     const completed = txnCompleted[from]!;
 
     const isOfSameClient =
-      one.kind === "process" ||
+      dependency.kind === "process" ||
       (txnInvoked[to] === NOT_INVOKED && txnProcess[from] === txnProcess[to]);
     if (isOfSameClient) {
       return `client ${txnClient[to]} completed ${a} (event ${completed}) before ${b}`;
@@ -309,41 +331,42 @@ class DependencyText {
    * Explains why one version of a register is known to be later than the other, where nothing shows
    * it directly.
    */
-  #reason(one: Dependency): string {
-    const known = this.#orderBehind(one);
+  #reason(dependency: Dependency): string {
+    const known = this.#orderBehind(dependency);
     if (known === undefined) return "";
     const { earlier, later, because } = known;
-    const facts = because.filter((each) => !restsOn(this.#committed, each, later, earlier));
-    const text = facts.map((each) => this.#sentence(each)).join(", and ");
+    const facts = because.filter((fact) => !restsOn(this.#committed, fact, later, earlier));
+    const text = facts.map((fact) => this.#sentence(fact)).join(", and ");
     const [first] = facts;
-    // A single fact that puts the one transaction before the other needs no thought.
+    // A single fact that directly puts `earlier` before `later` needs no argument about a cycle.
     if (facts.length === 1 && first!.from === earlier && first!.to === later) return `: ${text}`;
     return `: the reverse order leads to a cycle, because ${text}`;
   }
 
-  #orderBehind(one: Dependency): Derivation["forced"][number] | undefined {
+  /** The derived order of two writers on which the dependency rests, if there is one. */
+  #orderBehind(dependency: Dependency): Derivation["forced"][number] | undefined {
     return this.#derivation.forced.find(({ earlier, later }) =>
-      restsOn(this.#committed, one, earlier, later),
+      restsOn(this.#committed, dependency, earlier, later),
     );
   }
 
-  #isDerived(one: Dependency): boolean {
-    return one.version >= 0 && this.#orderBehind(one) !== undefined;
+  #isDerived(dependency: Dependency): boolean {
+    return dependency.version >= 0 && this.#orderBehind(dependency) !== undefined;
   }
 
-  #name(txn: number): string {
+  #nameOf(txn: number): string {
     return this.#names.name(this.#committed.id[txn]!);
   }
 
-  #writer(version: number): string {
-    return this.#name(this.#committed.versionWriter[version]!);
+  #nameWriter(version: number): string {
+    return this.#nameOf(this.#committed.versionWriter[version]!);
   }
 
-  #key(key: number): string {
+  #formatKey(key: number): string {
     return formatKey(this.#history.keyName(this.#committed.keyId[key]!));
   }
 
-  #value(version: number): Json {
+  #valueOf(version: number): Json {
     return version < 0
       ? null
       : this.#history.elementValue(this.#history.mopTarget[this.#writeOf(version)]!);
@@ -352,7 +375,7 @@ class DependencyText {
   /** The last write of the version's writer to its key. */
   #writeOf(version: number): number {
     const { versionWriter, versionKey } = this.#committed;
-    return this.#mops(versionWriter[version]!, versionKey[version]!, WRITE).at(-1)!;
+    return this.#findMops(versionWriter[version]!, versionKey[version]!, WRITE).at(-1)!;
   }
 
   /**
@@ -361,11 +384,16 @@ class DependencyText {
    */
   #readOf({ kind, from, to, key, version, next, read }: Dependency): number {
     const step = this.#committed.readStep?.[read];
-    const reads = this.#mops(kind === "rw" ? from : to, key, READ);
-    if (step !== undefined) return reads.find((mop) => mop >= step >> 1)!;
+    const reads = this.#findMops(kind === "rw" ? from : to, key, READ);
+    if (step !== undefined) {
+      // The lowest bit of `readStep` marks a missed row, and the others hold the micro-operation.
+      const firstMopOfStep = step >> 1;
+      return reads.find((mop) => mop >= firstMopOfStep)!;
+    }
 
-    const element = (one: number): number =>
-      one < 0 ? -1 : this.#history.mopTarget[this.#writeOf(one)]!;
+    // An element of -1 sets no condition on a list, and stands for a register's initial state.
+    const element = (ofVersion: number): number =>
+      ofVersion < 0 ? -1 : this.#history.mopTarget[this.#writeOf(ofVersion)]!;
     const wanted = element(version);
     const missing = kind === "rw" ? element(next) : -1;
     const shows = (mop: number): boolean => {
@@ -378,7 +406,8 @@ class DependencyText {
     return reads.find(shows) ?? reads[0]!;
   }
 
-  #mops(txn: number, key: number, kind: number): readonly number[] {
+  /** The reads or the writes of one key by one transaction, in their order. */
+  #findMops(txn: number, key: number, kind: number): readonly number[] {
     const { mopStart, mopCount, mopKind, mopKey } = this.#history;
     const id = this.#committed.id[txn]!;
     const all = Array.from({ length: mopCount[id]! }, (_, i) => mopStart[id]! + i);

@@ -27,7 +27,8 @@ const ANOMALY_NAMES: { readonly [type: string]: string } = {
 const isOrder = ({ kind }: ShownEdge): boolean => kind === "realtime" || kind === "process";
 
 /**
- * The common names say more than Adya's types do, so each is used only if the transactions show it.
+ * Finds the common name of an anomaly. A common name says more than Adya's type does, so it is used
+ * only if the transactions show what it describes.
  */
 export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
   const { type, edges } = anomaly;
@@ -49,8 +50,8 @@ export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
 const nameDependencyCycle = ({ type, edges }: ExplainedAnomaly): string => {
   const base = type.replace(/-(item|process|realtime)/g, "");
 
-  // If each order of two writes has a cycle of its own, the type covers them all, and the shown
-  // ones may be simpler.
+  // If each order of two writes has a cycle of its own, the type covers all these cycles, and the
+  // cycles that are shown may be simpler than the type says. A missed write is an rw edge.
   const missed = edges.filter(({ kind }) => kind === "rw");
   const isShownByType: { readonly [type: string]: boolean } = {
     G2: missed.some(({ to }) => missed.some(({ from }) => from === to)),
@@ -61,7 +62,7 @@ const nameDependencyCycle = ({ type, edges }: ExplainedAnomaly): string => {
   return ANOMALY_NAMES[base] ?? type.replaceAll("-", " ");
 };
 
-/** A transaction missed a write that an earlier one had read. */
+/** Whether a transaction missed a write that an earlier transaction had read. */
 const isInversion = (edges: readonly ShownEdge[]): boolean => {
   const missed = edges.find(({ kind }) => kind === "rw");
   const seen = edges.find(({ kind }) => kind === "wr");
@@ -69,8 +70,8 @@ const isInversion = (edges: readonly ShownEdge[]): boolean => {
 };
 
 /**
- * The only missed write of a cycle, if it had been committed before the transaction that missed it
- * began.
+ * The rw edge of a stale read: the only missed write of the cycle, provided that its writer had
+ * committed before its reader began. Returns null if there is no such edge.
  */
 export const findStaleEdge = ({ transactions, edges }: ExplainedAnomaly): ShownEdge | null => {
   const [edge, ...others] = edges.filter(({ kind }) => kind === "rw");
@@ -80,22 +81,25 @@ export const findStaleEdge = ({ transactions, edges }: ExplainedAnomaly): ShownE
   );
   if (reader === undefined || writer?.type !== "ok") return null;
 
-  const isNext = edges.some(
-    (each) => isOrder(each) && each.from === edge.to && each.to === edge.from,
+  const isOrderedDirectly = edges.some(
+    (other) => isOrder(other) && other.from === edge.to && other.to === edge.from,
   );
   const endedBefore = (writer.completed ?? Number.POSITIVE_INFINITY) < (reader.invoked ?? -1);
-  return isNext || endedBefore ? edge : null;
+  return isOrderedDirectly || endedBefore ? edge : null;
 };
 
 /**
- * Two transactions wrote one key, and one that had read the key overwrote the other's write without
- * having seen it.
+ * Whether two transactions wrote one key, and one that had read the key overwrote the other's write
+ * without having seen it.
  */
-const isLostUpdate = ({ edges }: ExplainedAnomaly): boolean =>
-  new Set(edges.map(({ kind }) => kind)).size === 2 &&
-  new Set(edges.flatMap(({ from, to }) => [from, to])).size === 2 &&
-  new Set(edges.map(({ key }) => canonical(key))).size === 1 &&
-  edges.every(({ kind }) => kind === "rw" || kind === "ww");
+const isLostUpdate = ({ edges }: ExplainedAnomaly): boolean => {
+  const kinds = new Set(edges.map(({ kind }) => kind));
+  const hasOnlyRwAndWw = kinds.size === 2 && kinds.has("rw") && kinds.has("ww");
+  if (!hasOnlyRwAndWw) return false;
+
+  const txns = new Set(edges.flatMap(({ from, to }) => [from, to]));
+  return txns.size === 2 && new Set(edges.map(({ key }) => canonical(key))).size === 1;
+};
 
 const overlap = (a: ShownTransaction, b: ShownTransaction): boolean =>
   a.invoked !== null &&
@@ -106,7 +110,7 @@ const overlap = (a: ShownTransaction, b: ShownTransaction): boolean =>
 /** Longer cycles get the checker's own description. */
 const CLAUSES_MAX = 4;
 
-/** Says what happened and why, and returns the edges that this is about. */
+/** Says what happened and why. Also returns the edges that the two sentences describe. */
 export function describeAnomaly(anomaly: ExplainedAnomaly): {
   readonly what: Sentence;
   readonly why: Sentence;
@@ -117,11 +121,11 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
   // Which of two updates came first is unknown and does not matter: each missed the other.
   const edges = isLostUpdate(anomaly) && missedWrites.length === 2 ? missedWrites : anomaly.edges;
 
-  const named = (name: string): ShownTransaction | undefined =>
+  const findTransaction = (name: string): ShownTransaction | undefined =>
     transactions.find((txn) => txn.name === name);
   const clients = new Set(transactions.map(({ process }) => process));
   const nameOf = (name: string): Phrase => {
-    const process = named(name)?.process ?? 0;
+    const process = findTransaction(name)?.process ?? 0;
     const text =
       clients.size === transactions.length ? `client ${process}` : `client ${process}'s ${name}`;
     return { kind: "client", id: String(process), text };
@@ -130,7 +134,8 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
   const forgotten = findForgottenWrite(anomaly);
   if (forgotten !== null) return { what: finishSentence(forgotten), why: [], edges };
 
-  // Two cycles are alternatives: which of them exists depends on the order of two writes.
+  // The edges may form two alternative cycles, depending on the order of two writes. Only a single
+  // short cycle is retold here, edge by edge.
   const isOneCycle =
     new Set(edges.map(({ from }) => from)).size === edges.length &&
     edges.every(({ to }, i) => to === edges[(i + 1) % edges.length]!.from);
@@ -146,7 +151,7 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
     clauses.flatMap((clause, i) => (i === 0 ? clause! : ["; ", ...clause!])),
   );
   const [first, second] = edges
-    .flatMap(({ from }) => named(from) ?? [])
+    .flatMap(({ from }) => findTransaction(from) ?? [])
     .sort((a, b) => a.name.localeCompare(b.name));
   const missedEachOther = edges.length <= 2 && edges.every(({ kind }) => kind === "rw");
   if (!missedEachOther || first === undefined || second === undefined) {
@@ -186,15 +191,15 @@ const describeEdge = (
   { kind, from, to, key, value, nextValue }: ShownEdge,
   nameOf: (name: string) => Phrase,
 ): Sentence | null => {
-  const on = keyPhrase(key);
+  const keyName = keyPhrase(key);
   if (kind === "rw" && nextValue === null) {
-    return [nameOf(from), " read ", on, " without seeing that ", nameOf(to), " deleted it"];
+    return [nameOf(from), " read ", keyName, " without seeing that ", nameOf(to), " deleted it"];
   }
   if (kind === "rw") {
     return [
       nameOf(from),
       " read ",
-      on,
+      keyName,
       ` without ${formatShort(nextValue)}, which `,
       nameOf(to),
       " wrote",
@@ -204,7 +209,7 @@ const describeEdge = (
     return [
       nameOf(to),
       ` read ${formatShort(value)} from `,
-      on,
+      keyName,
       ", which ",
       nameOf(from),
       " wrote",
@@ -214,7 +219,7 @@ const describeEdge = (
     return [
       nameOf(to),
       ` wrote ${formatShort(nextValue)} to `,
-      on,
+      keyName,
       " after ",
       nameOf(from),
       `'s ${formatShort(value)}`,

@@ -34,7 +34,7 @@ const DESCRIPTIONS: { readonly [model: string]: (state: Json) => string } = {
   set: (state) =>
     `the set holds ${formatList((state as readonly string[]).map((text) => formatShort(JSON.parse(text))))}`,
   list: (state) => `the list is ${formatShort(state)}`,
-  "multi-register": (state) => registers(state),
+  "multi-register": (state) => describeRegisters(state),
 };
 
 /** Describes a state of any model. */
@@ -57,11 +57,14 @@ export function formatState(state: unknown, lengthMax: number): string {
   return formatValue(toJson(state, mark), lengthMax).replaceAll(BARE_TEXT, "$1");
 }
 
-/** A character that no text contains. It marks those that are printed without quotes. */
+/**
+ * A character that no text contains. It marks the strings that `formatState` prints without quotes.
+ * `BARE_TEXT` finds them, even if the closing quote was cut off.
+ */
 const BARE = "\uffff";
 const BARE_TEXT = /"\uffff([^"]*)"?/g;
 
-function registers(state: Json): string {
+function describeRegisters(state: Json): string {
   if (state === null || typeof state !== "object" || isArray(state)) {
     return `the registers hold ${formatShort(state)}`;
   }
@@ -79,6 +82,7 @@ export function toJson(state: unknown, replace = toPlain): Json {
   }
 }
 
+/** A replacer for `JSON.stringify` that converts bigints, maps and sets. */
 function toPlain(_: string, value: unknown): unknown {
   if (typeof value === "bigint") {
     return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`;

@@ -1,6 +1,9 @@
 /**
- * Edges for anomalies without a cycle of dependencies: the writes and reads that contradict each
- * other.
+ * Creates the edges for anomalies without a cycle of dependencies. These edges connect the writes
+ * and reads that contradict each other. A `mop` is the number of a micro-operation in the history.
+ *
+ * A transaction gets its name (T1, T2, ...) when it is first mentioned, so the order of the calls
+ * of `name` decides the order in the picture.
  */
 
 import type { Json } from "../history/event.js";
@@ -20,12 +23,13 @@ import { lastRead } from "../isolation/version-lists.js";
 import { type TransactionNames, formatKey, formatElement } from "./transaction-names.js";
 import { isArray } from "../base/json.js";
 
+/** The findings of one kind. */
 export type Case<Is extends InferredAnomaly["kind"]> = Extract<
   InferredAnomaly,
   { readonly kind: Is }
 >;
 
-/** The micro-operation that wrote a value; `mop` is -1 if the write is unknown. */
+/** A micro-operation and its transaction. `mop` is -1 for a write that is unknown. */
 interface Origin {
   readonly txn: number;
   readonly mop: number;
@@ -34,14 +38,14 @@ interface Origin {
 export class AnomalyEdges {
   readonly #history: TxnHistory;
   readonly #writers: Writers;
-  readonly #cast: TransactionNames;
-  readonly #list: boolean;
+  readonly #names: TransactionNames;
+  readonly #isList: boolean;
 
-  constructor(history: TxnHistory, writers: Writers, cast: TransactionNames) {
+  constructor(history: TxnHistory, writers: Writers, names: TransactionNames) {
     this.#history = history;
     this.#writers = writers;
-    this.#cast = cast;
-    this.#list = history.workload === "list-append";
+    this.#names = names;
+    this.#isList = history.workload === "list-append";
   }
 
   /**
@@ -49,7 +53,7 @@ export class AnomalyEdges {
    * sentence of the anomaly.
    */
   badRead({ txn, mop, writer, element }: Case<"bad-read">, because: string): readonly ShownEdge[] {
-    const origin = { txn: writer, mop: this.#origin(element).mop };
+    const origin = { txn: writer, mop: this.#findWrite(element).mop };
     return [this.#edge(origin, { txn, mop }, "wr", because, this.#history.elementValue(element))];
   }
 
@@ -69,16 +73,16 @@ export class AnomalyEdges {
 
     return updates.map(({ txn, read }, i) => {
       const other = updates[(i + 1) % updates.length]!;
-      const seen = this.#value(read);
-      const wrote = this.#value(other.write);
+      const seen = this.#valueOf(read);
+      const wrote = this.#valueOf(other.write);
       const because = this.#missedUpdate(
-        this.#cast.name(txn),
-        this.#cast.name(other.txn),
-        this.#key(read),
+        this.#names.name(txn),
+        this.#names.name(other.txn),
+        this.#formatKeyOf(read),
         seen,
         wrote,
       );
-      const value = this.#list && isArray(seen) ? (seen.at(-1) ?? null) : seen;
+      const value = this.#isList && isArray(seen) ? (seen.at(-1) ?? null) : seen;
       const edge = this.#edge(
         { txn, mop: read },
         { txn: other.txn, mop: other.write },
@@ -91,60 +95,63 @@ export class AnomalyEdges {
   }
 
   #missedUpdate(a: string, b: string, key: string, seen: Json, wrote: Json): string {
-    const had = formatElement(seen);
-    const has = formatElement(wrote);
-    if (this.#list) {
-      return `${a} read ${key} as ${seen === null ? "empty" : had}, without ${has}, which ${b} appended to the same version`;
+    const oldText = formatElement(seen);
+    const newText = formatElement(wrote);
+    if (this.#isList) {
+      return `${a} read ${key} as ${seen === null ? "empty" : oldText}, without ${newText}, which ${b} appended to the same version`;
     }
-    const state = seen === null ? `the initial state of ${key}` : `${key} = ${had}`;
-    return `${a} read ${state}, which ${b} had also read before it wrote ${key} = ${has}`;
+    const state = seen === null ? `the initial state of ${key}` : `${key} = ${oldText}`;
+    return `${a} read ${state}, which ${b} had also read before it wrote ${key} = ${newText}`;
   }
 
-  /** The transaction's previous operation on the key, and the write that it read instead. */
+  /**
+   * Up to two edges into a read that contradicts its own transaction: one from the transaction's
+   * previous operation on the key, and one from the write that the read returned instead.
+   */
   internal({ txn, mop }: Case<"internal">): readonly ShownEdge[] {
     const { mopStart, mopKey, mopKind } = this.#history;
-    const name = this.#cast.name(txn);
+    const name = this.#names.name(txn);
     let before = mop - 1;
     while (before >= mopStart[txn]! && mopKey[before] !== mopKey[mop]) before--;
 
     const edges: ShownEdge[] = [];
     if (before >= mopStart[txn]!) {
-      const did = this.#value(before);
-      const key = this.#key(mop);
-      const wrote = this.#list
-        ? `appended ${formatElement(did)} to ${key}`
-        : `wrote ${key} = ${formatElement(did)}`;
-      const first = mopKind[before] === READ ? `read ${key} = ${formatElement(did)}` : wrote;
-      const because = `${name} ${first}, and afterwards read ${key} = ${formatElement(this.#value(mop))}`;
-      edges.push(this.#edge({ txn, mop: before }, { txn, mop }, "own", because, did));
+      const action = this.#valueOf(before);
+      const key = this.#formatKeyOf(mop);
+      const wrote = this.#isList
+        ? `appended ${formatElement(action)} to ${key}`
+        : `wrote ${key} = ${formatElement(action)}`;
+      const first = mopKind[before] === READ ? `read ${key} = ${formatElement(action)}` : wrote;
+      const because = `${name} ${first}, and afterwards read ${key} = ${formatElement(this.#valueOf(mop))}`;
+      edges.push(this.#edge({ txn, mop: before }, { txn, mop }, "own", because, action));
     }
 
-    const element = this.#list
+    const element = this.#isList
       ? lastRead(this.#history, mop)
       : (this.#history.mopTarget[mop] ?? NOTHING);
-    const origin = this.#origin(element);
+    const origin = this.#findWrite(element);
     return origin.mop < 0 || origin.txn === txn
       ? edges
-      : [...edges, this.#wrote(origin, { txn, mop }, element)];
+      : [...edges, this.#writeReadEdge(origin, { txn, mop }, element)];
   }
 
   /** One edge for each occurrence of the repeated element. */
   repeated({ txn, mop, element }: Case<"odd-element">): readonly ShownEdge[] {
-    const origin = this.#origin(element);
+    const origin = this.#findWrite(element);
     if (origin.mop < 0) return [];
-    const writer = this.#cast.name(origin.txn);
-    const reader = this.#cast.name(txn);
+    const writer = this.#names.name(origin.txn);
+    const reader = this.#names.name(txn);
     const list = this.#history.lists[this.#history.mopTarget[mop] ?? NOTHING] ?? [];
     const places = list
       .slice(0, this.#history.mopLength[mop])
-      .flatMap((each, i) => (each === element ? [i + 1] : []))
+      .flatMap((listed, i) => (listed === element ? [i + 1] : []))
       .slice(0, REPEATS_MAX);
 
     const value = formatElement(this.#history.elementValue(element));
     return places.map((place, i) => {
       const because =
         i === 0
-          ? `${writer} appended ${value} to ${this.#key(mop)}, which ${reader} read as item ${place}`
+          ? `${writer} appended ${value} to ${this.#formatKeyOf(mop)}, which ${reader} read as item ${place}`
           : `${reader} read it again as item ${place}, though ${writer} appended it once`;
       return this.#edge(origin, { txn, mop }, "wr", because, this.#history.elementValue(element));
     });
@@ -152,8 +159,10 @@ export class AnomalyEdges {
 
   /** An edge from the write back to the earlier read. */
   future({ txn, mop, element }: Case<"odd-element">): readonly ShownEdge[] {
-    const origin = this.#origin(element);
-    return origin.mop < 0 || origin.txn !== txn ? [] : [this.#wrote(origin, { txn, mop }, element)];
+    const origin = this.#findWrite(element);
+    return origin.mop < 0 || origin.txn !== txn
+      ? []
+      : [this.#writeReadEdge(origin, { txn, mop }, element)];
   }
 
   /**
@@ -164,23 +173,23 @@ export class AnomalyEdges {
     const chain = elements.map((element, i) => ({
       element,
       txn: txns[i]!,
-      origin: this.#origin(element),
+      origin: this.#findWrite(element),
     }));
     const shown = isCut ? [...chain.slice(0, ENDS_SHOWN), ...chain.slice(-ENDS_SHOWN)] : chain;
-    for (const { txn } of shown) this.#cast.name(txn);
+    for (const { txn } of shown) this.#names.name(txn);
 
     const name = formatKey(this.#history.keyName(key));
     const edges = shown.flatMap((write, i): ShownEdge[] => {
       const next = shown[i + 1];
       if (next === undefined || next.txn === write.txn) return [];
-      const a = this.#cast.name(write.txn);
-      const b = this.#cast.name(next.txn);
-      const [had, has] = [write.element, next.element].map((element) =>
+      const a = this.#names.name(write.txn);
+      const b = this.#names.name(next.txn);
+      const [oldText, newText] = [write.element, next.element].map((element) =>
         formatElement(this.#history.elementValue(element)),
       );
       const aborted = this.#history.txnType[write.txn] === FAIL ? " and aborted" : "";
       const later = isCut && i === ENDS_SHOWN - 1 ? "later on" : "next";
-      const because = `${a} appended ${had} to ${name}${aborted}, and ${b} appended ${has} ${later}`;
+      const because = `${a} appended ${oldText} to ${name}${aborted}, and ${b} appended ${newText} ${later}`;
       const edge = this.#edge(
         write.origin,
         next.origin,
@@ -194,7 +203,7 @@ export class AnomalyEdges {
     const last = chain.at(-1);
     const read = last === undefined ? null : this.#readThatShows(elements);
     if (last === undefined || read === null || read.txn === last.txn) return edges;
-    const shows = `${this.#cast.name(read.txn)} read ${name} = ${formatElement(this.#value(read.mop))}, which shows that order`;
+    const shows = `${this.#names.name(read.txn)} read ${name} = ${formatElement(this.#valueOf(read.mop))}, which shows that order`;
     return [
       ...edges,
       this.#edge(last.origin, read, "wr", shows, this.#history.elementValue(last.element)),
@@ -213,45 +222,48 @@ export class AnomalyEdges {
     while (a[at] !== undefined && a[at] === b[at]) at++;
     const left = a[at]!;
     const right = b[at]!;
-    const wroteLeft = this.#origin(left);
-    const wroteRight = this.#origin(right);
+    const leftWrite = this.#findWrite(left);
+    const rightWrite = this.#findWrite(right);
 
     // Names the transactions in drawing order: writer and reader of one value, then reader and
     // writer of the other.
-    const side =
+    const drawingOrder =
       one.txn === other.txn
-        ? [one, other, wroteLeft, wroteRight]
-        : [wroteLeft, one, other, wroteRight];
-    for (const { txn, mop } of side) if (mop >= 0) this.#cast.name(txn);
+        ? [one, other, leftWrite, rightWrite]
+        : [leftWrite, one, other, rightWrite];
+    for (const { txn, mop } of drawingOrder) if (mop >= 0) this.#names.name(txn);
 
-    const [x, y] = [left, right].map((element) =>
+    const [leftText, rightText] = [left, right].map((element) =>
       formatElement(this.#history.elementValue(element)),
     );
-    const p = this.#cast.name(one.txn);
-    const q = this.#cast.name(other.txn);
-    const item = `item ${at + 1} of ${this.#key(one.mop)}`;
-    const who = p === q ? `${p} read ${x} and later ${y}` : `${p} read ${x}, and ${q} read ${y}`;
+    const leftReader = this.#names.name(one.txn);
+    const rightReader = this.#names.name(other.txn);
+    const item = `item ${at + 1} of ${this.#formatKeyOf(one.mop)}`;
+    const who =
+      leftReader === rightReader
+        ? `${leftReader} read ${leftText} and later ${rightText}`
+        : `${leftReader} read ${leftText}, and ${rightReader} read ${rightText}`;
     const differs = `${who} as ${item}, although lists grow only at their end`;
 
     const edges: ShownEdge[] = [];
-    if (wroteLeft.mop >= 0 && wroteLeft.txn !== one.txn) {
-      edges.push(this.#wrote(wroteLeft, one, left));
+    if (leftWrite.mop >= 0 && leftWrite.txn !== one.txn) {
+      edges.push(this.#writeReadEdge(leftWrite, one, left));
     }
     edges.push(this.#edge(one, other, "differs", differs, this.#history.elementValue(left)));
-    if (wroteRight.mop >= 0 && wroteRight.txn !== other.txn) {
-      edges.push(this.#wrote(wroteRight, other, right));
+    if (rightWrite.mop >= 0 && rightWrite.txn !== other.txn) {
+      edges.push(this.#writeReadEdge(rightWrite, other, right));
     }
     return edges;
   }
 
-  #wrote(from: Origin, to: Origin, element: number): ShownEdge {
-    const writer = this.#cast.name(from.txn);
-    const reader = this.#cast.name(to.txn);
-    const key = this.#key(to.mop);
+  #writeReadEdge(from: Origin, to: Origin, element: number): ShownEdge {
+    const writer = this.#names.name(from.txn);
+    const reader = this.#names.name(to.txn);
+    const key = this.#formatKeyOf(to.mop);
     const value = formatElement(this.#history.elementValue(element));
-    const did = this.#list ? `appended ${value} to ${key}` : `wrote ${key} = ${value}`;
+    const action = this.#isList ? `appended ${value} to ${key}` : `wrote ${key} = ${value}`;
     const ending = from.txn === to.txn ? " only afterwards" : `, which ${reader} read`;
-    const because = `${writer} ${did}${ending}`;
+    const because = `${writer} ${action}${ending}`;
     return this.#edge(from, to, "wr", because, this.#history.elementValue(element));
   }
 
@@ -265,8 +277,8 @@ export class AnomalyEdges {
     const place = ({ txn, mop }: Origin): number | null =>
       mop < 0 ? null : findStep(this.#history, txn, mop);
     return {
-      from: this.#cast.name(from.txn),
-      to: this.#cast.name(to.txn),
+      from: this.#names.name(from.txn),
+      to: this.#names.name(to.txn),
       kind,
       because,
       key: this.#history.keyName(this.#history.mopKey[to.mop]!),
@@ -277,19 +289,21 @@ export class AnomalyEdges {
     };
   }
 
-  #key(mop: number): string {
+  #formatKeyOf(mop: number): string {
     return formatKey(this.#history.keyName(this.#history.mopKey[mop]!));
   }
 
-  #value(mop: number): Json {
-    return mopValue(this.#history, mop)[2];
+  #valueOf(mop: number): Json {
+    const [, , value] = mopValue(this.#history, mop);
+    return value;
   }
 
-  #origin(element: number): Origin {
+  /** Finds the write of an element, even if its transaction failed. */
+  #findWrite(element: number): Origin {
     const { mopStart, mopCount, mopKind, mopTarget } = this.#history;
     const { writer, failed } = this.#writers;
-    const kept = writer[element] ?? -1;
-    const txn = kept < 0 ? (failed[element] ?? -1) : kept;
+    const unfailedWriter = writer[element] ?? -1;
+    const txn = unfailedWriter < 0 ? (failed[element] ?? -1) : unfailedWriter;
     if (element < 0 || txn < 0) return { txn: -1, mop: -1 };
     const start = mopStart[txn]!;
     for (let mop = start; mop < start + mopCount[txn]!; mop++) {

@@ -1,4 +1,10 @@
-/** Explains counterexamples of registers: finds their pattern and describes it in one sentence. */
+/**
+ * Explains counterexamples of registers: finds their pattern and describes it in one sentence.
+ *
+ * Operations are identified by their position in the `RegisterHistory`. `from[i]` is the value that
+ * operation i read and `to[i]` the value that it wrote, or `NONE`. The *setters* of a read are the
+ * writes of the value that it returned.
+ */
 
 import { sameJson } from "../base/json.js";
 import { clientOf, type Operation } from "../history/operation.js";
@@ -22,6 +28,7 @@ import { Sources } from "../linearizability/sources.js";
 const NAMED_MAX = 6;
 /** Larger parts have too many orders to explore. */
 const EXPLORED_MAX = 24;
+/** The most states that the exploration of orders may visit. */
 const NODES_MAX = 5000;
 
 interface Reason {
@@ -57,7 +64,7 @@ interface RegisterPart {
 
 function findReason(part: RegisterPart): Reason {
   for (const i of part.positions) {
-    const reason = impossibleValue(part, i) ?? overwritten(part, i);
+    const reason = impossibleValue(part, i) ?? overwrittenValue(part, i);
     if (reason !== null) return reason;
   }
   return lostUpdate(part) ?? newThenOld(part) ?? noOrder(part);
@@ -71,75 +78,78 @@ function impossibleValue({ history, sources }: RegisterPart, i: number): Reason 
 
   const setters = sources.settersOf(i).filter((at) => at !== i);
   const first = operations[setters[0] ?? NONE];
-  const saw = sentenceOf(op);
+  const observation = sentenceOf(op);
   if (first === undefined) {
     const failed = history.failed.find((other) => sameJson(valueWritten(other), valueRead(op)));
     if (failed !== undefined) {
       return {
         pattern: "read of a failed write",
-        because: `${saw}, but ${phraseOf(failed)} had failed`,
+        because: `${observation}, but ${phraseOf(failed)} had failed`,
       };
     }
     if (valueRead(op) === null) {
-      const because = `${saw}, but the initial value was ${formatShort(history.values[INIT]!)}, and nobody deleted it`;
+      const because = `${observation}, but the initial value was ${formatShort(history.values[INIT]!)}, and nobody deleted it`;
       return { pattern: "missing initial value", because };
     }
     return {
       pattern: "value never written",
-      because: `${saw}, but ${formatShort(valueRead(op))} was never written`,
+      because: `${observation}, but ${formatShort(valueRead(op))} was never written`,
     };
   }
 
   if (start[setters[0]!]! < end[i]!) return null;
   return {
     pattern: "read from the future",
-    because: `${saw} before ${phraseOf(first)} began`,
+    because: `${observation} before ${phraseOf(first)} began`,
   };
 }
 
 /** A value that was read although all its writes had been overwritten before. */
-function overwritten({ history, positions, sources }: RegisterPart, i: number): Reason | null {
+function overwrittenValue({ history, positions, sources }: RegisterPart, i: number): Reason | null {
   const { from, operations, start, end } = history;
   const op = operations[i];
   if (op === undefined || from[i] === NONE) return null;
   if (sources.candidates(i).length > 0 || sources.initialPossible(i)) return null;
 
+  // Find a write that began after all possible sources had ended, and ended before the read began.
   const sourcesEnd = Math.max(
     Number.NEGATIVE_INFINITY,
     ...sources
       .settersOf(i)
       .map((at) => (start[at]! < end[i]! ? end[at]! : Number.NEGATIVE_INFINITY)),
   );
-  const by = positions
+  const overwriter = positions
     .filter((at) => history.to[at] !== NONE && end[at]! < start[i]! && start[at]! > sourcesEnd)
     .map((at) => operations[at])
     .at(-1);
-  if (by === undefined) return null;
+  if (overwriter === undefined) return null;
 
   const pattern = op.f === "read" ? "stale read" : "stale cas";
   if (from[i] === INIT && sourcesEnd === Number.NEGATIVE_INFINITY) {
-    return { pattern, because: `${sentenceOf(op)} after ${phraseOf(by)} had completed` };
+    return { pattern, because: `${sentenceOf(op)} after ${phraseOf(overwriter)} had completed` };
   }
   return {
     pattern,
-    because: `${sentenceOf(op)} after ${phraseOf(by)} had overwritten ${formatShort(valueRead(op))}`,
+    because: `${sentenceOf(op)} after ${phraseOf(overwriter)} had overwritten ${formatShort(valueRead(op))}`,
   };
 }
 
 /** Two cas that replaced the same value, although it was written only once. */
 function lostUpdate({ history, positions, sources }: RegisterPart): Reason | null {
   const { from, to, operations, end } = history;
-  const sure = positions.filter(
+  const completedCas = positions.filter(
     (i) => from[i] !== NONE && to[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY,
   );
 
-  for (const [place, i] of sure.entries()) {
-    const other = sure.slice(place + 1).find((j) => from[j] === from[i]);
+  for (const [place, i] of completedCas.entries()) {
+    const other = completedCas.slice(place + 1).find((j) => from[j] === from[i]);
     const first = operations[i];
     const second = operations[other ?? NONE];
     if (first === undefined || second === undefined) continue;
-    const settersCount = sources.settersOf(i).length;
-    if (settersCount > (from[i] === INIT ? 0 : 1)) continue;
+
+    // The initial value is there once without any setter.
+    const timesWritten = sources.settersOf(i).length + (from[i] === INIT ? 1 : 0);
+    if (timesWritten > 1) continue;
 
     const source = operations[sources.settersOf(i)[0] ?? NONE];
     const value = formatShort(valueRead(first));
@@ -158,18 +168,24 @@ function lostUpdate({ history, positions, sources }: RegisterPart): Reason | nul
 /** A read of a new value, followed by a read of an older one. */
 function newThenOld({ history, positions, sources }: RegisterPart): Reason | null {
   const { from, to, operations, start, end } = history;
-  const seeing = positions.filter((i) => from[i] !== NONE);
-  const [i, j] = [...seeing].sort((a, b) => end[a]! - end[b]!);
+  const readers = positions.filter((i) => from[i] !== NONE);
+  const [i, j] = [...readers].sort((a, b) => end[a]! - end[b]!);
   const first = operations[i ?? NONE];
   const second = operations[j ?? NONE];
-  if (seeing.length !== 2 || i === undefined || j === undefined) return null;
+  if (readers.length !== 2 || i === undefined || j === undefined) return null;
   if (first === undefined || second === undefined) return null;
-  if (to[i] !== NONE || to[j] !== NONE || from[i] === from[j] || end[i]! > start[j]!) return null;
+
+  const areBothPlainReads = to[i] === NONE && to[j] === NONE;
+  const overlap = end[i]! > start[j]!;
+  if (!areBothPlainReads || from[i] === from[j] || overlap) return null;
 
   const writesOf = (read: number): readonly number[] =>
     positions.filter((at) => sources.settersOf(read).includes(at));
   const both = `${sentenceOf(first)}, and afterwards ${sentenceOf(second)}`;
-  if (writesOf(j).every((old) => writesOf(i).every((at) => end[old]! < start[at]!))) {
+  const isSecondOlder = writesOf(j).every((old) =>
+    writesOf(i).every((at) => end[old]! < start[at]!),
+  );
+  if (isSecondOlder) {
     return { pattern: "new-old inversion", because: `${both}, an older value` };
   }
 
@@ -180,6 +196,7 @@ function newThenOld({ history, positions, sources }: RegisterPart): Reason | nul
   return { pattern: "conflicting reads", because };
 }
 
+/** The explanation if no pattern fits: how far the orders get, or else a list of the operations. */
 function noOrder({ history, positions, part, until }: RegisterPart): Reason {
   const operations = positions.map((i) => history.operations[i]!);
   const input = createPartInput(history, part, until);
@@ -216,7 +233,7 @@ function noOrder({ history, positions, part, until }: RegisterPart): Reason {
   };
 }
 
-/** "client 1's write of 7", "client 2's read of 7", "client 3's cas from 7 to 8" */
+/** Names an operation, as in "client 1's write of 7" or "client 3's cas from 7 to 8". */
 function phraseOf(op: Operation): string {
   if (op.f === "write" && op.value === null) return `client ${clientOf(op)}'s delete`;
   const argument =
@@ -226,7 +243,7 @@ function phraseOf(op: Operation): string {
   return `client ${clientOf(op)}'s ${op.f} ${argument}`;
 }
 
-/** "client 2 read 7", "client 1's write of 7 succeeded" */
+/** States an operation's outcome, as in "client 2 read 7" or "client 1's write of 7 succeeded". */
 function sentenceOf(op: Operation): string {
   if (op.type !== "ok") return `${phraseOf(op)} (outcome unknown)`;
   return op.f === "read"

@@ -1,6 +1,6 @@
 /**
- * The end of a legal order that gets as far as any, with the state after each step. It explains
- * models that kvtest does not know.
+ * Finds a legal order that gets as far as any, and lists its last steps with the state after each.
+ * This explains violations of models for which kvtest knows no patterns.
  */
 
 import type { Operation } from "../history/operation.js";
@@ -16,8 +16,9 @@ const STEPS_SHOWN = 6;
 const STATE_LENGTH_MAX = 240;
 
 /**
- * `operations` had begun by the first completion that no order can pass. In `input` that operation
- * is still open. Returns null if no order is found in `stepsMax` steps.
+ * `operations` are those that had begun by the first completion that no order can pass. In `input`,
+ * the operation with that completion is still open, so a legal order exists. Returns null if no
+ * order is found in `stepsMax` steps.
  */
 export function findLongestOrder(
   operations: readonly Operation[],
@@ -29,6 +30,7 @@ export function findLongestOrder(
 
   const { automaton } = input;
   const order = [...search.order];
+  // `states[n]` is the state after n steps. The initial state has the number 0.
   const states = [0];
   const next = (i: number): number => automaton.next(states.at(-1)!, automaton.classOf[i]!);
   for (const i of order) states.push(next(i));
@@ -36,17 +38,17 @@ export function findLongestOrder(
   // Append the operations that still fit. All of them overlap, so only the model can object. An
   // operation with an unknown outcome needs no place.
   const placed = new Set(order);
-  const left = new Set(
+  const unplaced = new Set(
     operations.flatMap(({ type }, i) => (type === "ok" && !placed.has(i) ? i : [])),
   );
   for (;;) {
-    const fitting = [...left].find((i) => next(i) !== NO_STEP);
+    const fitting = [...unplaced].find((i) => next(i) !== NO_STEP);
     if (fitting === undefined) break;
     states.push(next(fitting));
     order.push(fitting);
-    left.delete(fitting);
+    unplaced.delete(fitting);
   }
-  if (left.size === 0) return null;
+  if (unplaced.size === 0) return null;
 
   const earlier = Math.max(0, order.length - STEPS_SHOWN);
   const stateAt = (step: number): string =>
@@ -61,6 +63,6 @@ export function findLongestOrder(
     steps: order
       .slice(earlier)
       .map((i, step) => ({ ...show(i), state: stateAt(earlier + step + 1) })),
-    rejected: [...left].map(show),
+    rejected: [...unplaced].map(show),
   };
 }

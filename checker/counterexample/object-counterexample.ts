@@ -1,4 +1,8 @@
-/** Creates the counterexample of a shrunk history. Long ones are shown only from some moment on. */
+/**
+ * Creates the counterexample of a shrunk history. A long history is shown only from some moment on,
+ * together with the states that the object can have at that moment. Such an end of a history is a
+ * *cut* (see object-cut.ts).
+ */
 
 import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
@@ -23,9 +27,9 @@ import { describeState, toJson } from "./describe-state.js";
 import { findLatestSources } from "./text-shrink.js";
 
 /** Longer counterexamples are cut if that makes them shorter. */
-const SHORT = 4;
+const UNCUT_MAX = 4;
 /** The limit for strings is higher, because a string needs the writes of all its pieces. */
-const SHORT_TEXT = 8;
+const UNCUT_TEXT_MAX = 8;
 /** Longer examples without a cut are shown only around the operation that no order can pass. */
 const LISTED_MAX = 40;
 /** Limit for the operations among which `findCauses` chooses the fewest. */
@@ -33,6 +37,7 @@ const MINIMIZED_MAX = 256;
 
 interface KeyViolation {
   readonly key: string | null;
+  /** The text with which the sentence of the counterexample begins. */
   readonly prefix: string;
   readonly model: Model<unknown>;
   /** All operations of the key. */
@@ -40,6 +45,7 @@ interface KeyViolation {
   /** The failed operations of the key, which a broken database may have applied. */
   readonly failed: readonly Operation[];
   readonly shrunk: ShrunkHistory;
+  /** The event index at which the counterexample ends. */
   readonly until: number;
   /**
    * The operation that no order can pass, and the state in which one of the longest orders ends;
@@ -54,7 +60,7 @@ interface KeyViolation {
 export function explainObject(finding: KeyViolation): Counterexample {
   const { key, prefix, model, shrunk, until, stuck } = finding;
   const { operations, withReads, isReduced } = shrunk;
-  const isShort = operations.length <= (isTextKey(finding) ? SHORT_TEXT : SHORT);
+  const isShort = operations.length <= (isTextKey(finding) ? UNCUT_TEXT_MAX : UNCUT_MAX);
   const cut = isShort ? null : findShortestCut(model, withReads, finding.budget);
   const chosen =
     cut !== null && cutWeight(cut) < operations.length ? cut : cutAtStart(model, operations, until);
@@ -63,19 +69,19 @@ export function explainObject(finding: KeyViolation): Counterexample {
   }
 
   const beginsLater = chosen !== null && chosen.at !== -1;
-  const shown = chosen === null ? operations : at(chosen, chosen.shown);
+  const shown = chosen === null ? operations : operationsAt(chosen, chosen.shown);
   const knownReason = beginsLater ? null : findKnownPattern(model, shown);
   const reason = knownReason ?? (chosen === null ? tooMany(shown) : explainCut(model, chosen));
   const isWhole = !beginsLater && shown.length === operations.length;
   const causes = isWhole ? [] : findCauses(finding, shown);
 
-  // Removing whole operations needs no mention. Reduced operations and states do, because they show
-  // only some elements.
+  // The sentence need not mention operations that were removed as a whole. It must mention reduced
+  // operations and states, because they show only some of the elements.
   const only = isReduced || beginsLater ? shrunk.only : null;
   const restriction = only === null ? "" : describeRestriction(model, only);
 
   const hasEnd = chosen !== null && chosen.until !== Number.POSITIVE_INFINITY;
-  const beside = chosen === null ? [] : at(chosen, chosen.beside);
+  const beside = chosen === null ? [] : operationsAt(chosen, chosen.beside);
   const example: Counterexample = {
     key,
     because: `${prefix}${restriction}${reason.because}`,
@@ -93,7 +99,7 @@ export function explainObject(finding: KeyViolation): Counterexample {
   return { ...example, ...describeDeadEnds(chosen.input, { ...chosen, names }) };
 }
 
-/** "considering only elements 3, 4: " */
+/** Says which elements are shown, as in "considering only elements 3, 4: ". */
 function describeRestriction(model: Model<unknown>, only: readonly string[]): string {
   const noun = builtInName(model) === "scanned kv" ? "key" : "element";
   return `considering only ${noun}${only.length === 1 ? "" : "s"} ${only.join(", ")}: `;
@@ -144,9 +150,9 @@ function explainStuck(
 }
 
 /**
- * Further operations that a reader needs beside the end of a history: the last write that set the
- * whole state, the writes of what was read, and as many as it takes to make the counterexample
- * illegal by itself.
+ * The earlier operations that a person needs to understand the end of a history. These are the last
+ * write that set the whole state, the writes of the texts that were read, and as many others as it
+ * takes to make the counterexample illegal by itself.
  */
 function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonly Operation[] {
   const { model, history, shrunk, isIllegal, budget } = finding;
@@ -154,9 +160,9 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
   const others = shrunk.withReads.filter((op) => !named.has(op.invoked));
 
   const first = Math.min(...named);
-  const written = others.findLast((op) => model.effect(op) === "blind" && endOf(op) < first);
+  const lastOverwrite = others.findLast((op) => model.effect(op) === "blind" && endOf(op) < first);
   const sources = isTextKey(finding) ? findLatestSources(history, shown) : [];
-  const needed = [...new Set([...sources, written ?? []].flat())].filter(
+  const needed = [...new Set([...sources, lastOverwrite ?? []].flat())].filter(
     (op) => !named.has(op.invoked),
   );
 
@@ -171,7 +177,7 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
     const fewest =
       latest.length > MINIMIZED_MAX
         ? latest
-        : minimize(latest, (some) => (suffices(some) ? some : null), budget);
+        : minimize(latest, (candidate) => (suffices(candidate) ? candidate : null), budget);
     return [...fewest, ...needed];
   }
 }
@@ -179,8 +185,10 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
 const inOrder = (operations: readonly Operation[]): Operation[] =>
   operations.toSorted((a, b) => a.invoked - b.invoked);
 
-const at = ({ operations }: ObjectCut, positions: readonly number[]): readonly Operation[] =>
-  positions.flatMap((i) => operations[i] ?? []);
+const operationsAt = (
+  { operations }: ObjectCut,
+  positions: readonly number[],
+): readonly Operation[] => positions.flatMap((i) => operations[i] ?? []);
 
 const tooMany = (operations: readonly Operation[]): { pattern: string; because: string } => ({
   pattern: "no order",

@@ -1,10 +1,13 @@
 /**
- * Finds the shortest end of a history that has no order: the object can only be in certain states
- * at some moment, and the operations after it cannot continue from any of them.
+ * Finds a *cut*: the shortest end of a history that has no order. The object can only be in certain
+ * states at some *moment*, and the operations after that moment (the *rest*) cannot continue from
+ * any of these states. The *core* is the part of the rest that is shown.
  *
- * Operations that are left out do not matter. Reads never help, and for other operations all orders
- * of the shown ones are explored, to verify that the hidden ones cannot come next or change
- * nothing.
+ * The operations of the rest that are not shown must not matter. Reads never make an order
+ * possible, so they can always be hidden. For other operations there are two kinds of core:
+ *
+ * - In a *strict* core, the hidden operations can never come next, or change nothing if they do.
+ * - A *loose* core has no order whichever of the hidden operations come in between.
  */
 
 import { endOf, type Operation } from "../history/operation.js";
@@ -55,8 +58,8 @@ const MOMENTS_MAX = 24;
 const GROWTH_MAX = 12;
 /** What one explored order costs, in steps of a register. */
 const NODE_STEPS = 8;
-/** For larger cuts, operations that may come in between are only counted. */
-const LONG = 6;
+/** A strict core with a larger `cutWeight` is used only if no loose core is found. */
+const STRICT_WEIGHT_MAX = 6;
 
 /**
  * Returns null if too many operations are open at once. Once the budget is used up, the best cut so
@@ -77,32 +80,34 @@ export function findShortestCut(
   if (frontier === null) return null;
 
   const until = input.end[frontier.stuckAt]!;
-  const late = {
+  // Operations that complete after the end of the counterexample count as never completed.
+  const truncated = {
     ...input,
     end: input.end.map((end) => (end > until ? Number.POSITIVE_INFINITY : end)),
   };
   const isFree = operations.map((op) => isRemovable(model, op));
   const { stuckAt } = frontier;
 
-  const explore: Rest["explore"] = (seen, query) => {
+  const explore: Rest["explore"] = (viewed, query) => {
     const nodesMax = Math.min(NODES_MAX, budget.left / NODE_STEPS);
-    const orders = exploreOrders(seen, { ...query, nodesMax });
+    const orders = exploreOrders(viewed, { ...query, nodesMax });
     const explored = orders.answer === "unknown" ? Math.max(0, nodesMax) : orders.nodes.length;
     budget.left -= NODE_STEPS * explored;
     return orders;
   };
 
+  // Tries the latest moments, from the last one backwards, and keeps the cut of the least weight.
   const bestOf = (find: (rest: Rest) => Core | null): ObjectCut | null => {
     let best: ObjectCut | null = null;
     for (const { at, starts } of frontier.moments.slice(-MOMENTS_MAX).reverse()) {
-      const rest = restOf(late, { at, until, starts });
+      const rest = restOf(truncated, { at, until, starts });
       if (rest.length > REST_MAX || budget.left <= 0) break;
       if (starts.length > STARTS_MAX || (best !== null && starts.length >= cutWeight(best))) {
         continue;
       }
 
       const core = find({
-        input: late,
+        input: truncated,
         view,
         rest,
         free: rest.filter((i) => isFree[i]),
@@ -117,15 +122,15 @@ export function findShortestCut(
     return best;
   };
 
-  const strict = bestOf(coreOf);
-  if (strict !== null && cutWeight(strict) <= LONG && isProven(strict)) return strict;
-  const loose = bestOf(looseCoreOf);
+  const strict = bestOf(findStrictCore);
+  if (strict !== null && cutWeight(strict) <= STRICT_WEIGHT_MAX && isProven(strict)) return strict;
+  const loose = bestOf(findLooseCore);
   return [loose, strict].find((cut) => cut !== null && isProven(cut)) ?? null;
 }
 
 /**
- * The automaton of all operations, reduced to the states that the operations at `shown`
- * distinguish.
+ * Returns the automaton of all operations, reduced to the states that the operations at `shown` can
+ * distinguish. Null stands for all operations.
  */
 type View = (shown: readonly number[] | null) => Automaton;
 
@@ -137,12 +142,14 @@ function viewsOf(model: Model<unknown>, operations: readonly Operation[]): View 
 }
 
 /**
- * Like `TextAutomaton`, but it keeps the numbers of the states, so that several views can share
+ * Merges all strings with which no get's result begins into the state `LOST`. `TextAutomaton` does
+ * the same, but this function keeps the numbers of the states, so that several views can share
  * them.
  */
 function mergeStrings(automaton: Automaton, operations: readonly Operation[]): Automaton {
   const goals = operations.filter(isGet).map(textOf).sort();
-  const leads = (text: unknown): boolean =>
+  // If any of the sorted goals begins with a text, the first goal that is not less than it does.
+  const beginsAGoal = (text: unknown): boolean =>
     typeof text !== "string" ||
     goals[countWhile(goals.length, (i) => goals[i]! < text)]?.startsWith(text) === true;
   const { classOf, effects } = automaton;
@@ -154,7 +161,7 @@ function mergeStrings(automaton: Automaton, operations: readonly Operation[]): A
         return effects[cls] === "read" ? NO_STEP : LOST;
       }
       const after = automaton.next(state === LOST ? 0 : state, cls);
-      return after === NO_STEP || leads(automaton.stateOf(after)) ? after : LOST;
+      return after === NO_STEP || beginsAGoal(automaton.stateOf(after)) ? after : LOST;
     },
     stateOf: (state) => automaton.stateOf(state),
     weight: 0,
@@ -224,20 +231,20 @@ interface Rest {
 
 type Core = Pick<ObjectCut, "input" | "shown" | "beside" | "orders">;
 
-/** The fewest operations that have no order and are not affected by the others. */
-function coreOf({ input, view, rest, free, starts, stuckAt, explore }: Rest): Core | null {
+/** Finds a strict core: the fewest operations that have no order and that no other one affects. */
+function findStrictCore({ input, view, rest, free, starts, stuckAt, explore }: Rest): Core | null {
   const findCore = (
     shown: readonly number[],
   ): { core: Core | null; missing: readonly number[] } => {
-    const seen = { ...input, automaton: view(shown) };
+    const viewed = { ...input, automaton: view(shown) };
     const asked = { shown, starts };
-    const orders = explore(seen, asked);
+    const orders = explore(viewed, asked);
     if (orders.answer !== "illegal") return { core: null, missing: [] };
 
     const hidden = rest.filter((i) => !shown.includes(i) && !free.includes(i));
-    const missing = findRelevantHidden(seen, orders, { ...asked, hidden });
+    const missing = findRelevantHidden(viewed, orders, { ...asked, hidden });
     return {
-      core: missing.length === 0 ? { input: seen, shown, beside: [], orders } : null,
+      core: missing.length === 0 ? { input: viewed, shown, beside: [], orders } : null,
       missing,
     };
   };
@@ -245,22 +252,24 @@ function coreOf({ input, view, rest, free, starts, stuckAt, explore }: Rest): Co
   return first === null ? null : shrinkCore(first, (shown) => findCore(shown).core);
 }
 
-/** The fewest operations that have no order, whichever of the others come in between. */
-function looseCoreOf({ input, view, rest, free, starts, explore }: Rest): Core | null {
+/** Finds a loose core: the fewest operations that have no order, whichever others come between. */
+function findLooseCore({ input, view, rest, free, starts, explore }: Rest): Core | null {
   const findCore = (shown: readonly number[]): Core | null => {
     const beside = rest.filter((i) => !shown.includes(i) && !free.includes(i));
     const all = [...shown, ...beside].sort((a, b) => a - b);
+    // An operation that never completes may take effect or not, which is what `beside` means.
     const end = Array.from(input.end, (one, i) =>
       beside.includes(i) ? Number.POSITIVE_INFINITY : one,
     );
-    const seen = { ...input, end, automaton: view(shown) };
-    const orders = explore(seen, { shown: all, starts });
-    return orders.answer === "illegal" ? { input: seen, shown, beside, orders } : null;
+    const viewed = { ...input, end, automaton: view(shown) };
+    const orders = explore(viewed, { shown: all, starts });
+    return orders.answer === "illegal" ? { input: viewed, shown, beside, orders } : null;
   };
   const first = findCore(rest);
   return first === null ? null : shrinkCore(first, findCore);
 }
 
+/** Removes single operations from a core for as long as the remaining ones are a core. */
 function shrinkCore(first: Core, findCore: (shown: readonly number[]) => Core | null): Core {
   let core = first;
   let hasShrunk = true;
@@ -311,15 +320,15 @@ const PROOF_STEPS_MAX = 100_000;
 
 /** Swaps `state` and 0, because searches start at state 0. */
 function beginningAt(automaton: Automaton, state: number, positions: readonly number[]): Automaton {
-  const renamed = (one: number): number => {
+  const swap = (one: number): number => {
     if (one === 0) return state;
     return one === state ? 0 : one;
   };
   return {
     classOf: Int32Array.from(positions, (i) => automaton.classOf[i]!),
     effects: automaton.effects,
-    next: (from, cls) => renamed(automaton.next(renamed(from), cls)),
-    stateOf: (one) => automaton.stateOf(renamed(one)),
+    next: (from, cls) => swap(automaton.next(swap(from), cls)),
+    stateOf: (one) => automaton.stateOf(swap(one)),
     weight: 0,
   };
 }

@@ -51,6 +51,7 @@ export function showsRepeatedAppend(read: Operation, history: readonly Operation
   if (!hasOnlyPieces) return false;
 
   const shown = countEach(pieces.map((piece) => canonical(piece)));
+  // A piece that nobody wrote is another kind of violation, so it does not count as repeated.
   return [...shown].some(([piece, count]) => count > (written.get(piece) ?? Infinity));
 }
 
@@ -74,8 +75,9 @@ export function explainCut(model: Model<unknown>, cut: ObjectCut): Reason {
   // A single known state after a short order needs no further explanation.
   const isPlain =
     blocked !== null && blocked.states.length === 1 && blocked.order.length <= ORDER_MAX;
-  if (at === -1 && isPlain) return { pattern: "no order", because: reason };
-  if (at === -1) {
+  const isFromStart = at === -1;
+  if (isFromStart && isPlain) return { pattern: "no order", because: reason };
+  if (isFromStart) {
     const count = shown.length === 1 ? "this operation" : `these ${shown.length} operations`;
     return { pattern: "no order", because: `no order explains ${count}: ${reason}` };
   }
@@ -118,6 +120,10 @@ export function namePositions(model: Model<unknown>, cut: ObjectCut): PositionNa
   };
 }
 
+/**
+ * Finds a pattern in the operations of a container such as a queue or a stack. `names` has the
+ * names of its operations that add and remove an element.
+ */
 function containerReason(
   operations: readonly Operation[],
   names: { put: string; take: string },
@@ -153,14 +159,16 @@ function containerReason(
   return names.put === "enqueue" ? overtaken(puts, takes) : null;
 }
 
-/** A queue returned the later of two elements first. */
+/** Finds two elements that were enqueued one after the other, of which the later came out first. */
 function overtaken(puts: readonly Operation[], takes: readonly Operation[]): Reason | null {
-  for (const [a, b] of puts.flatMap((put) => puts.map((other) => [put, other] as const))) {
-    if (endOf(a) >= b.invoked) continue;
-    const taken = (put: Operation): Operation | undefined =>
+  for (const [earlierPut, laterPut] of puts.flatMap((put) =>
+    puts.map((other) => [put, other] as const),
+  )) {
+    if (endOf(earlierPut) >= laterPut.invoked) continue;
+    const findTake = (put: Operation): Operation | undefined =>
       takes.find((op) => canonical(op.result) === canonical(put.value));
-    const first = taken(a);
-    const second = taken(b);
+    const first = findTake(earlierPut);
+    const second = findTake(laterPut);
     if (second === undefined || endOf(second) >= (first?.invoked ?? Number.POSITIVE_INFINITY)) {
       continue;
     }
@@ -171,35 +179,38 @@ function overtaken(puts: readonly Operation[], takes: readonly Operation[]): Rea
         : `was dequeued later, by client ${clientOf(first)}`;
     return {
       pattern: "overtaken in the queue",
-      because: `${phraseOf(second)}, but ${formatShort(a.value)}, enqueued before it, ${removal}`,
+      because: `${phraseOf(second)}, but ${formatShort(earlierPut.value)}, enqueued before it, ${removal}`,
     };
   }
   return null;
 }
 
-/** Some tools copy the result of a read or a take into its invocation. */
+/**
+ * Whether the operation has an argument worth showing. A value that equals the result of a read or
+ * a take is none, because some tools copy that result into the invocation.
+ */
 const hasArgument = ({ f, value, result }: Operation): boolean =>
   f !== "txn" && value !== null && !(returnsValue(f) && canonical(value) === canonical(result));
 
-/** "client 1's enqueue of 7", "client 2's dequeue" */
+/** Names an operation, as in "client 1's enqueue of 7" or "client 2's dequeue". */
 function nameOf(op: Operation): string {
   const argument = hasArgument(op) ? ` of ${formatShort(op.value)}` : "";
   return `client ${clientOf(op)}'s ${op.f}${argument}`;
 }
 
 /**
- * "client 2's dequeue returned 3", "client 1's enqueue of 7": with the result, unless it is
- * trivial.
+ * Names an operation with its result, as in "client 2's dequeue returned 3". A result that says
+ * nothing new is left out, as in "client 1's enqueue of 7".
  */
 function phraseOf(op: Operation): string {
   if (op.type !== "ok") return `${nameOf(op)} (outcome unknown)`;
   if (op.f === "txn") return `${nameOf(op)} ${describeMicroOps(op.result ?? op.value)}`;
-  const silent =
+  const isResultTrivial =
     hasArgument(op) && (op.result === null || canonical(op.result) === canonical(op.value));
-  return silent ? nameOf(op) : `${nameOf(op)} returned ${formatShort(op.result)}`;
+  return isResultTrivial ? nameOf(op) : `${nameOf(op)} returned ${formatShort(op.result)}`;
 }
 
-/** "client 1's enqueue of 7 succeeded": like `phraseOf`, but always a sentence. */
+/** Like `phraseOf`, but always a whole sentence, as in "client 1's enqueue of 7 succeeded". */
 export function sentenceOf(op: Operation): string {
   const phrase = phraseOf(op);
   if (op.type === "ok" && op.result === null && !mayReturnNull(op)) {
@@ -208,10 +219,10 @@ export function sentenceOf(op: Operation): string {
   return phrase === nameOf(op) ? `${phrase} succeeded` : phrase;
 }
 
-/** Whether null is an answer: there was no value. */
+/** Whether a result of null can mean that there was no value, and is therefore worth showing. */
 const mayReturnNull = ({ f }: Operation): boolean => returnsValue(f) || signatureOf(f) === null;
 
-/** "read x = 1 and wrote y = 2" */
+/** Describes the steps of a transaction, as in "read x = 1 and wrote y = 2". */
 function describeMicroOps(value: Json): string {
   if (!isArray(value)) return formatShort(value);
   const steps = value.map((micro) => {

@@ -1,6 +1,8 @@
 /**
- * Reduces an illegal history to a minimal illegal part by removing reads, groups of operations and
- * whole elements. No single one of these can be removed from the result, unless the budget ran out.
+ * Reduces an illegal history to a minimal illegal part by removing *pieces*. A piece is a single
+ * read, a group of operations that the model allows to remove together, or an element of a
+ * collection. Removing an element *reduces* the operations that mention it to the other elements.
+ * No single piece can be removed from the result, unless the budget ran out.
  */
 
 import type { Operation } from "../history/operation.js";
@@ -25,12 +27,16 @@ type Piece =
   | { readonly kind: "element"; readonly name: string }
   | { readonly kind: "operations"; readonly name: string };
 
+/** Each read is a piece of its own, whose name begins with this text. */
+const READ_PIECE_PREFIX = "read ";
+
 /** Whether an operation can always be removed on its own. */
 export const isRemovable = (model: Model<unknown>, op: Operation): boolean =>
-  nameOf(model, op)?.startsWith("read ") === true;
+  pieceNameOf(model, op)?.startsWith(READ_PIECE_PREFIX) === true;
 
-const nameOf = (model: Model<unknown>, op: Operation): string | null =>
-  model.effect(op) === "read" ? `read ${op.invoked}` : (model.group?.(op) ?? null);
+/** The name of the piece that an operation belongs to, or null if it belongs to none. */
+const pieceNameOf = (model: Model<unknown>, op: Operation): string | null =>
+  model.effect(op) === "read" ? `${READ_PIECE_PREFIX}${op.invoked}` : (model.group?.(op) ?? null);
 
 export interface Proof {
   /** Whether a part is proven illegal. The steps of the search are taken from `budget`. */
@@ -48,8 +54,10 @@ export function shrinkObjectHistory(
   model: Model<unknown>,
   proof: Proof,
 ): ShrunkHistory {
-  const fixed = history.filter((op) => nameOf(model, op) === null && model.elements === undefined);
-  if (fixed.length > FROM_START_MAX) {
+  const unremovable = history.filter(
+    (op) => pieceNameOf(model, op) === null && model.elements === undefined,
+  );
+  if (unremovable.length > FROM_START_MAX) {
     return { operations: history, withReads: history, only: null, isReduced: false };
   }
 
@@ -69,22 +77,27 @@ function shrinkOnce(
   { isIllegal, budget }: Proof,
 ): ShrunkHistory {
   const elements = new Set(history.flatMap((op) => model.elements?.(op) ?? []));
-  const all = history.map((op) => ({ op, piece: nameOf(model, op) }));
+  const all = history.map((op) => ({ op, piece: pieceNameOf(model, op) }));
   const ofElements = [...elements].map((name): Piece => ({ kind: "element", name }));
   const groups = [...new Set(all.flatMap(({ piece }) => piece ?? []))].map(
     (name): Piece => ({ kind: "operations", name }),
   );
   const pieces = [...ofElements, ...groups];
 
+  // The operations of `from` that belong to no removed piece, reduced to the kept elements.
   const select = (from: typeof all, kept: readonly Piece[]): typeof all => {
     const names = new Set(
       kept.flatMap((piece) => (piece.kind === "operations" ? [piece.name] : [])),
     );
-    const left = new Set(kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : [])));
+    const keptElements = new Set(
+      kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : [])),
+    );
     return from.flatMap(({ op, piece }) => {
       if (piece !== null && !names.has(piece)) return [];
       const reduced =
-        model.restrict === undefined || left.size === elements.size ? op : model.restrict(op, left);
+        model.restrict === undefined || keptElements.size === elements.size
+          ? op
+          : model.restrict(op, keptElements);
       return reduced === null ? [] : { op: reduced, piece };
     });
   };
@@ -107,15 +120,16 @@ function shrinkOnce(
 
   const isKept = new Set(kept);
   const allReads = pieces.filter(
-    (one) => isKept.has(one) || (one.kind === "operations" && one.name.startsWith("read ")),
+    (one) =>
+      isKept.has(one) || (one.kind === "operations" && one.name.startsWith(READ_PIECE_PREFIX)),
   );
-  const left = kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : []));
+  const keptElements = kept.flatMap((piece) => (piece.kind === "element" ? [piece.name] : []));
   const operations = current.map(({ op }) => op);
   const original = new Set(history);
   return {
     operations,
     isReduced: operations.some((op) => !original.has(op)),
-    only: left.length === elements.size ? null : left,
+    only: keptElements.length === elements.size ? null : keptElements,
     withReads: select(all, allReads).map(({ op }) => op),
   };
 }

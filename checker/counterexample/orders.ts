@@ -2,9 +2,12 @@
  * Explores all orders of a few operations, to explain a counterexample and to prove that the
  * operations it leaves out do not matter.
  *
- * Exhaustive, so only suitable for about a dozen operations. As in `search.ts`, a read that matches
- * is applied immediately, and among operations of the same class only the one that completes first
- * is tried.
+ * The exploration is exhaustive, so it is suitable only for about a dozen operations. As in
+ * `../linearizability/search.ts`, a read that matches is applied immediately, and among operations
+ * of the same class only the one that completes first is tried.
+ *
+ * Operations are identified by their *position* in the `SearchInput`. An operation whose `end` is
+ * infinite has an unknown outcome, and need not be in an order.
  */
 
 import { LOST, NO_STEP } from "../linearizability/automaton.js";
@@ -28,6 +31,9 @@ export interface DeadEnd {
   readonly from: Start;
 }
 
+/**
+ * A point of the exploration: a state, the operations that are done, and one order to get there.
+ */
 interface Node extends DeadEnd {
   readonly done: ReadonlySet<number>;
 }
@@ -49,6 +55,7 @@ export interface OrdersQuery {
   readonly nodesMax: number;
 }
 
+/** Explores the orders depth-first, and stops at the first one that is legal. */
 export function exploreOrders(
   input: SearchInput,
   { shown, starts, nodesMax }: OrdersQuery,
@@ -67,16 +74,17 @@ export function exploreOrders(
     const from = { state: one.state, done: one.done.filter((i) => shown.includes(i)) };
     reach({ from, state: from.state, done: new Set(from.done), order: [] });
   }
-  const begun = [...nodes.values()].map(({ from }) => from);
+  const reducedStarts = [...nodes.values()].map(({ from }) => from);
 
-  let legal = false;
-  for (let node = open.pop(); node !== undefined && !legal; node = open.pop()) {
-    if (nodes.size > nodesMax) return { answer: "unknown", starts: begun, nodes: [], deadEnds: [] };
+  let isLegal = false;
+  for (let node = open.pop(); node !== undefined && !isLegal; node = open.pop()) {
+    if (nodes.size > nodesMax)
+      return { answer: "unknown", starts: reducedStarts, nodes: [], deadEnds: [] };
     const { state, done, order, from } = node;
     const left = shown.filter((i) => !done.has(i));
-    legal = left.every((i) => input.end[i] === Number.POSITIVE_INFINITY);
+    isLegal = left.every((i) => input.end[i] === Number.POSITIVE_INFINITY);
     const next = nextOf(input, left, state);
-    if (next.length === 0 && !legal) deadEnds.push({ order, state, from });
+    if (next.length === 0 && !isLegal) deadEnds.push({ order, state, from });
     for (const i of next) {
       const after = input.automaton.next(state, input.automaton.classOf[i]!);
       reach({ from, state: after, done: new Set([...done, i]), order: [...order, i] });
@@ -84,8 +92,8 @@ export function exploreOrders(
   }
 
   return {
-    answer: legal ? "legal" : "illegal",
-    starts: begun,
+    answer: isLegal ? "legal" : "illegal",
+    starts: reducedStarts,
     nodes: [...nodes.values()],
     deadEnds: deadEnds.sort((a, b) => b.order.length - a.order.length),
   };
@@ -95,17 +103,17 @@ export function exploreOrders(
 function nextOf(input: SearchInput, left: readonly number[], state: number): readonly number[] {
   const { automaton, end } = input;
   const classOf = (i: number): number => automaton.classOf[i]!;
-  const fit = left.filter(
+  const fitting = left.filter(
     (i) =>
       findPredecessor(input, i, left) === undefined &&
       automaton.next(state, classOf(i)) !== NO_STEP,
   );
 
-  const read = fit.find((i) => automaton.effects[classOf(i)] === "read");
+  const read = fitting.find((i) => automaton.effects[classOf(i)] === "read");
   if (read !== undefined) return [read];
 
   const firsts = new Map<number, number>();
-  for (const i of fit) {
+  for (const i of fitting) {
     const known = firsts.get(classOf(i));
     if (known === undefined || end[i]! < end[known]!) firsts.set(classOf(i), i);
   }
@@ -133,15 +141,16 @@ export function findBlockedOperation(
   const [position, second] = unreached.filter((i) => input.end[i] !== Number.POSITIVE_INFINITY);
   if (position === undefined || second !== undefined) return null;
 
-  const could = nodes.filter(({ done }) => {
+  // The nodes at which real time would allow the operation to come next.
+  const candidates = nodes.filter(({ done }) => {
     const left = shown.filter((i) => i !== position && !done.has(i));
     return findPredecessor(input, position, left) === undefined;
   });
-  const [first] = [...could].sort((a, b) => a.order.length - b.order.length);
+  const [first] = [...candidates].sort((a, b) => a.order.length - b.order.length);
   if (first === undefined) return null;
   return {
     position,
-    states: [...new Set(could.map(({ state }) => state))],
+    states: [...new Set(candidates.map(({ state }) => state))],
     order: first.order,
     never: unreached.filter((i) => i !== position),
   };
@@ -186,11 +195,12 @@ export function findRelevantHidden(
     return isReachable ? "without effect" : "never";
   };
 
-  // An operation that must follow one that never comes does not come either.
+  // An operation that must follow one that never comes does not come either. Repeat until the list
+  // of such operations stops growing.
   let never: readonly number[] = [];
-  let size = -1;
-  while (size < never.length) {
-    size = never.length;
+  let previousCount = -1;
+  while (previousCount < never.length) {
+    previousCount = never.length;
     const known = never;
     const waitFor = known.filter((i) => !asked.starts.some(({ done }) => done.includes(i)));
     never = updates.filter((i) => known.includes(i) || effectOnOrders(i, waitFor) === "never");

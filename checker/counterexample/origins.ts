@@ -16,7 +16,7 @@ export class Origins {
   readonly #sources: Sources;
   readonly #until: number;
   readonly #required = new Map<number, readonly number[]>();
-  #seen: Seen | null = null;
+  #completedReads: CompletedReads | null = null;
 
   /**
    * `until` is the event index at which the counterexample ends. Writes that begin later explain
@@ -29,8 +29,9 @@ export class Origins {
   }
 
   /**
-   * Writes that must stay as long as the read at `position` does. If all are ruled out, the latest
-   * of them, because the operations that rule it out are then part of the reason.
+   * The writes that must stay in a part as long as the read at `position` does. If all its writes
+   * are ruled out, the latest of them stays, because the operations that rule out this write are
+   * then part of the reason.
    */
   required(position: number): readonly number[] {
     let known = this.#required.get(position);
@@ -47,9 +48,12 @@ export class Origins {
     if (all.length < 2) return all;
 
     const begun = all.filter((i) => start[i]! < this.#until);
-    this.#seen ??= new Seen(this.#history);
-    const other = this.#seen.latestOther(from[position]!, start[position]!);
-    const possible = begun.filter((i) => end[i]! >= other);
+
+    // A write was overwritten if it ended before a read of another value began, and that read
+    // completed before the read at `position` began.
+    this.#completedReads ??= new CompletedReads(this.#history);
+    const otherReadBegan = this.#completedReads.latestOther(from[position]!, start[position]!);
+    const possible = begun.filter((i) => end[i]! >= otherReadBegan);
     if (possible.length > 0 || begun.length === 0 || from[position] === INIT) return possible;
     const nearest = begun.reduce((a, b) => (end[b]! > end[a]! ? b : a), begun[0]!);
     return [nearest];
@@ -57,15 +61,18 @@ export class Origins {
 }
 
 /** An index of completed reads, to find the latest read of another value before a moment. */
-class Seen {
-  /** The completions of the reads, ascending. The other arrays describe the reads up to each. */
+class CompletedReads {
+  /**
+   * The completions of the reads, ascending. Entry i of each other array describes the reads up to
+   * and including the one that completed at `#ends[i]`.
+   */
   readonly #ends: number[] = [];
   /** The latest invocation. */
   readonly #latest: number[] = [];
   /** The value that the read with the latest invocation returned. */
   readonly #value: number[] = [];
   /** The latest invocation of a read that returned any other value. */
-  readonly #second: number[] = [];
+  readonly #latestOfOthers: number[] = [];
 
   constructor({ from, start, end }: RegisterHistory) {
     const order: number[] = [];
@@ -76,23 +83,23 @@ class Seen {
 
     let latest = Number.NEGATIVE_INFINITY;
     let value = NONE;
-    let second = Number.NEGATIVE_INFINITY;
+    let latestOfOthers = Number.NEGATIVE_INFINITY;
     for (const i of order) {
       const begun = start[i]!;
       const seen = from[i]!;
       if (seen === value) {
         latest = Math.max(latest, begun);
       } else if (begun > latest) {
-        second = latest;
+        latestOfOthers = latest;
         latest = begun;
         value = seen;
       } else {
-        second = Math.max(second, begun);
+        latestOfOthers = Math.max(latestOfOthers, begun);
       }
       this.#ends.push(end[i]!);
       this.#latest.push(latest);
       this.#value.push(value);
-      this.#second.push(second);
+      this.#latestOfOthers.push(latestOfOthers);
     }
   }
 
@@ -100,6 +107,6 @@ class Seen {
   latestOther(value: number, moment: number): number {
     const at = countBelow(this.#ends, moment) - 1;
     if (at < 0) return Number.NEGATIVE_INFINITY;
-    return this.#value[at] === value ? this.#second[at]! : this.#latest[at]!;
+    return this.#value[at] === value ? this.#latestOfOthers[at]! : this.#latest[at]!;
   }
 }

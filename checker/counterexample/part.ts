@@ -2,9 +2,9 @@
  * Parts of a history, and the check whether a part is illegal.
  *
  * A part can contain the read of an operation, its write, or both; a cas without its read counts as
- * a write. Each read needs all writes in the part that may explain it, while a write needs nothing.
- * So every order of the history, restricted to the part, is an order of the part. If the part has
- * no order, neither has the history.
+ * a write. With each read, the part must contain all writes that may explain the read, while a
+ * write needs nothing else. So every order of the history, restricted to the part, is an order of
+ * the part. If the part has no order, neither has the history.
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
@@ -30,7 +30,7 @@ export interface PartQuery {
   readonly stepsMax: number;
 }
 
-/** The halves of operations that are in the part, in the order of `positionsOf`. */
+/** The input for a search of the part. Its operations are in the order of `positionsOf`. */
 export function createPartInput(history: RegisterHistory, part: Part, until: number): SearchInput {
   const positions = positionsOf(part);
   return {
@@ -62,8 +62,11 @@ export function isIllegal(
   };
 
   if (ask(exact)) return true;
-  if (exact.answer === "valid" || !Array.from(input.end).includes(Number.POSITIVE_INFINITY)) {
-    return false;
-  }
+
+  // The exact search ran out of steps, or found an order. A second search can help only in the
+  // first case, and only if there are operations of unknown outcome.
+  if (exact.answer === "valid") return false;
+  const hasUnknownOutcomes = Array.from(input.end).includes(Number.POSITIVE_INFINITY);
+  if (!hasUnknownOutcomes) return false;
   return ask(new Search(input, { unlimited: true, levels: exact.levels }));
 }

@@ -18,11 +18,17 @@ interface Bar {
   readonly label: string;
 }
 
+/** The label of the bottom row, which shows event indexes. */
+const SCALE_LABEL = "event";
+/** The most characters of a value in a long and in a short label. */
+const LONG_VALUE_MAX = 16;
+const SHORT_VALUE_MAX = 8;
+
 /** Label styles from long to short. The first one that fits is used. */
 const STYLES: readonly ((op: ShownOperation, place: number) => string)[] = [
-  (op) => labelOf(op.f === "read" ? "read ->" : op.f, op, 16),
-  (op) => labelOf(op.f === "read" || op.f === "write" ? op.f[0]! : op.f, op, 8),
-  (_, place) => nameOf(place),
+  (op) => labelOf(op.f === "read" ? "read ->" : op.f, op, LONG_VALUE_MAX),
+  (op) => labelOf(op.f === "read" || op.f === "write" ? op.f[0]! : op.f, op, SHORT_VALUE_MAX),
+  (_, place) => letterOf(place),
 ];
 
 /**
@@ -39,12 +45,12 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
   const lanes = assignRows(operations);
   const processes = lanes.map(([first]) => first!.process);
   const names = processes.map((process) => `client ${process}`);
-  const widest = Math.max(5, ...names.map((name) => name.length)) + 2;
+  const widest = Math.max(SCALE_LABEL.length, ...names.map((name) => name.length)) + 2;
 
-  // The names are shortened if they would take half of the width.
+  // The gutter is the column of names. They are shortened if they would take half of the width.
   const isTight = widest * 2 > columns;
   const gutter = isTight
-    ? Math.max(5, ...processes.map((process) => `c${process}`.length)) + 1
+    ? Math.max(SCALE_LABEL.length, ...processes.map((process) => `c${process}`.length)) + 1
     : widest;
   const nameAt = (row: number): string =>
     (isTight ? `c${processes[row]}` : (names[row] ?? "")).padEnd(gutter);
@@ -52,11 +58,12 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
   for (const [place, style] of STYLES.entries()) {
     const bars = operations.map((op, at) => ({ op, label: style(op, at) }));
     const layout = layOut(bars);
-    const last = place === STYLES.length - 1;
+    const isLastStyle = place === STYLES.length - 1;
     const fits = gutter + layout.width <= columns;
-    if (!fits && !last) continue;
+    if (!fits && !isLastStyle) continue;
 
-    const rows = lanes.map((own) => rowOf(own, bars, layout));
+    // A drawing that is too wide is split into windows, which are printed one below the other.
+    const rows = lanes.map((rowOperations) => rowOf(rowOperations, bars, layout));
     const room = fits ? layout.width : Math.max(1, columns - gutter);
     const windows: string[] = [];
     for (let from = 0; from < layout.width; from += room) {
@@ -64,14 +71,13 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
         const piece = row.slice(from, from + room);
         return piece.trim() === "" ? [] : [nameAt(at) + piece];
       });
-      windows.push(
-        [...drawn, "event".padEnd(gutter) + scaleOf(layout, from, from + room)].join("\n"),
-      );
+      const scale = SCALE_LABEL.padEnd(gutter) + scaleOf(layout, from, from + room);
+      windows.push([...drawn, scale].join("\n"));
     }
 
-    const legend = last ? bars.flatMap((bar) => explainLabel(bar, columns)) : [];
+    const legend = isLastStyle ? bars.flatMap((bar) => explainLabel(bar, columns)) : [];
     const lines = [windows.join("\n\n"), ...legend].join("\n").split("\n");
-    return lines.map((line) => clipped(line.trimEnd(), columns)).join("\n");
+    return lines.map((line) => clipLine(line.trimEnd(), columns)).join("\n");
   }
   return "";
 }
@@ -85,22 +91,25 @@ function explainLabel({ op, label }: Bar, columns: number): readonly string[] {
 }
 
 /**
- * A row for each client, and another one after an operation with an unknown outcome, whose bar has
- * no end.
+ * Groups the operations into rows, one for each client. The bar of an operation with an unknown
+ * outcome has no end, so the client's next operation begins another row.
  */
 export function assignRows(
   operations: readonly ShownOperation[],
 ): readonly (readonly ShownOperation[])[] {
   const rows: ShownOperation[][] = [];
   for (const op of operations) {
-    const row = rows.find((own) => own[0]!.process === op.process && endOf(own.at(-1)!) !== null);
+    const row = rows.find(
+      (rowOperations) =>
+        rowOperations[0]!.process === op.process && endOf(rowOperations.at(-1)!) !== null,
+    );
     if (row === undefined) rows.push([op]);
     else row.push(op);
   }
   return rows;
 }
 
-const clipped = (line: string, columns: number): string =>
+const clipLine = (line: string, columns: number): string =>
   line.length <= columns ? line : `${line.slice(0, Math.max(0, columns - 2))}..`.slice(0, columns);
 
 interface Layout {
@@ -108,6 +117,11 @@ interface Layout {
   readonly columnOf: ReadonlyMap<number, number>;
   readonly width: number;
 }
+
+/** The columns from the start of a bar to its end mark, besides the label: "|-" and "-". */
+const CLOSED_BAR_MARGIN = 3;
+/** The columns that a bar without an end takes besides its label: "|-" and "-->". */
+const OPEN_BAR_MARGIN = 5;
 
 /** Assigns columns to events, so that the labels of all intervals fit. */
 function layOut(bars: readonly Bar[]): Layout {
@@ -121,7 +135,10 @@ function layOut(bars: readonly Bar[]): Layout {
     column++;
     for (const { op, label } of bars) {
       if (endOf(op) === event) {
-        column = Math.max(column, (columnOf.get(op.invoked) ?? 0) + label.length + 3);
+        column = Math.max(
+          column,
+          (columnOf.get(op.invoked) ?? 0) + label.length + CLOSED_BAR_MARGIN,
+        );
       }
     }
     columnOf.set(event, column);
@@ -131,7 +148,7 @@ function layOut(bars: readonly Bar[]): Layout {
   // Operations that never completed extend to the right: "|-write 7-->".
   for (const { op, label } of bars) {
     if (endOf(op) === null) {
-      width = Math.max(width, (columnOf.get(op.invoked) ?? 0) + label.length + 5);
+      width = Math.max(width, (columnOf.get(op.invoked) ?? 0) + label.length + OPEN_BAR_MARGIN);
     }
   }
   return { columnOf, width };
@@ -143,14 +160,15 @@ function layOut(bars: readonly Bar[]): Layout {
  */
 const endOf = (op: ShownOperation): number | null => (op.type === "info" ? null : op.completed);
 
+/** Draws the bars of one row, each with its label in the middle. */
 function rowOf(
-  own: readonly ShownOperation[],
+  rowOperations: readonly ShownOperation[],
   bars: readonly Bar[],
   { columnOf, width }: Layout,
 ): string {
   let row = "";
   for (const { op, label } of bars) {
-    if (!own.includes(op)) continue;
+    if (!rowOperations.includes(op)) continue;
     const end = endOf(op);
     const from = columnOf.get(op.invoked) ?? 0;
     const inside = (end === null ? width - 2 : (columnOf.get(end) ?? 0)) - from - 1;
@@ -176,10 +194,15 @@ function scaleOf({ columnOf }: Layout, from: number, to: number): string {
   return scale;
 }
 
-/** a, b, ..., z, a1, b1, ... */
-const nameOf = (place: number): string =>
-  String.fromCharCode(97 + (place % 26)) + (place < 26 ? "" : `${Math.floor(place / 26)}`);
+const LETTERS = "abcdefghijklmnopqrstuvwxyz";
 
+/** The shortest label of the operation at an index: a, b, ..., z, a1, b1, ... */
+const letterOf = (place: number): string => {
+  const round = Math.floor(place / LETTERS.length);
+  return LETTERS[place % LETTERS.length]! + (round === 0 ? "" : `${round}`);
+};
+
+/** For each operation that runs on someone's behalf, the field of its argument that says whose. */
 const ACTORS = new Map([
   ["watch", "subscriber"],
   ["acquire", "owner"],
@@ -200,23 +223,25 @@ export function labelByActor(f: string, value: Json): string | null {
   return typeof id === "number" ? `${f}: ${actor} ${id}` : null;
 }
 
+/** The labels of operations for which null is a value, and is shown as nil. */
+const SHOWS_NIL = /^(?:read ->|r|write|w|get|put|cas|dequeue|pop|poll|peek)$/;
+
 /** The name of an operation with its value, if it has one. */
 function labelOf(name: string, { f, type, value }: ShownOperation, max: number): string {
   if (f === "read" && type !== "ok") return `${name} ?`;
   const actor = labelByActor(name, value);
   if (actor !== null) return actor;
-  const isBare =
-    value === null && !/^(?:read ->|r|write|w|get|put|cas|dequeue|pop|poll|peek)$/.test(name);
-  return isBare ? plain(name) : `${plain(name)} ${short(value, max)}`;
+  const isBare = value === null && !SHOWS_NIL.test(name);
+  return isBare ? escapeWide(name) : `${escapeWide(name)} ${formatClipped(value, max)}`;
 }
 
-function short(value: Json, max: number): string {
-  const text = value === null ? "nil" : plain(JSON.stringify(value));
+function formatClipped(value: Json, max: number): string {
+  const text = value === null ? "nil" : escapeWide(JSON.stringify(value));
   return text.length <= max ? text : `${text.slice(0, max - 2)}..`;
 }
 
 /** Escapes characters that do not take exactly one column. */
-const plain = (text: string): string =>
+const escapeWide = (text: string): string =>
   text.replace(
     /[^\u0020-\u007e\u00a1-\u024f]/g,
     (letter) => `\\u${letter.charCodeAt(0).toString(16).padStart(4, "0")}`,

@@ -10,6 +10,8 @@ import type { Writers } from "../isolation/writers.js";
 import { explainAnomaly } from "./anomaly.js";
 
 const SHOWN_MAX = 10;
+/** In the size of an anomaly, one transaction counts as much as this many micro-operations. */
+const TXN_WEIGHT = 1000;
 
 /**
  * Anomalies that single reads prove come first because they are easier to understand than cycles.
@@ -62,7 +64,7 @@ export const selectAnomalies = (
 ): { readonly anomalies: readonly ExplainedAnomaly[]; readonly txns: readonly number[] } => {
   // An anomaly is easier to read if it has fewer transactions, and then fewer micro-operations.
   const size = ({ txns }: Candidate): number =>
-    txns.length * 1000 + txns.reduce((sum, txn) => sum + history.mopCount[txn]!, 0);
+    txns.length * TXN_WEIGHT + txns.reduce((sum, txn) => sum + history.mopCount[txn]!, 0);
   const types = [...new Set(candidates.map(({ type }) => type))];
   const byType = types
     .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))

@@ -25,6 +25,8 @@ const SMALL = 4;
 const TRY_STEPS_MAX = 20_000;
 /** One removal may also take this many times the steps of the last proof. */
 const TRY_FACTOR = 2;
+/** Any other proof may take this share of the remaining budget. */
+const PROOF_SHARE = 1 / 4;
 
 /** A minimal part without an order, and the event index at which it ends. */
 export interface ShrinkResult {
@@ -53,10 +55,11 @@ export class Shrinker {
       .filter((moment) => moment !== Number.POSITIVE_INFINITY);
     const until = ends.length === 0 ? Number.POSITIVE_INFINITY : Math.max(...ends);
     const origins = new Origins(this.#history, this.#sources, until);
-    const plain = this.#withSources(positions, origins);
-    if (this.#proves(plain, until)) return this.#smallest(plain, until, origins);
+    const withWrites = this.#withSources(positions, origins);
+    if (this.#proves(withWrites, until)) return this.#smallest(withWrites, until, origins);
 
-    // That is no proof yet, so the reads of these writes are included too.
+    // These operations alone are no proof. Some of their writes are cas, so include the reads of
+    // those as well, then the writes that these reads need, and so on.
     const all = new Set<number>();
     const open = [...positions];
     for (let i = open.pop(); i !== undefined; i = open.pop()) {
@@ -83,7 +86,7 @@ export class Shrinker {
     return this.#smallest(part, until, origins);
   }
 
-  #proves(part: Part, until: number, stepsMax = this.#budget.left / 4): boolean {
+  #proves(part: Part, until: number, stepsMax = this.#budget.left * PROOF_SHARE): boolean {
     const before = this.#budget.left;
     const proven = isIllegal(this.#history, { part, until, stepsMax }, this.#budget);
     if (proven) this.#proofSteps = before - this.#budget.left;
@@ -109,8 +112,9 @@ export class Shrinker {
     return operations;
   }
 
+  /** Minimizes a part that has no order. The result depends on which operations are tried first. */
   #smallest(whole: Part, until: number, origins: Origins): ShrinkResult {
-    const shrunk = (order: "oldest first" | "newest first"): Part => {
+    const shrinkInOrder = (order: "oldest first" | "newest first"): Part => {
       const halves = minimize(
         halvesOf(whole, order),
         (rest) => {
@@ -126,9 +130,9 @@ export class Shrinker {
       return this.#partOf(halves, origins);
     };
 
-    const first = shrunk("oldest first");
+    const first = shrinkInOrder("oldest first");
     if (positionsOf(first).length <= SMALL) return { part: first, until };
-    const second = shrunk("newest first");
+    const second = shrinkInOrder("newest first");
     return { part: positionsOf(second).length < positionsOf(first).length ? second : first, until };
   }
 

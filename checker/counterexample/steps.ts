@@ -36,8 +36,8 @@ export function listSteps(
 }
 
 /**
- * The rows of a table: the number of the step, what happened, and the state after it or why it does
- * not fit.
+ * Turns the longest order into the rows of a table. Each row has the number of a step, what
+ * happened, and the state after it. The operations that the model rejects come last.
  */
 export function tabulateOrder({
   earlier,
@@ -57,6 +57,7 @@ export function tabulateOrder({
 }
 
 interface OrderRow {
+  /** The number of the step, a cross for a rejected operation, or nothing in the first row. */
   readonly mark: string;
   readonly text: string;
   /** null if the model rejects the operation in the last state. */
@@ -68,15 +69,16 @@ export function listOrderLines(order: LongestOrder, columns: number): readonly s
   const rows = tabulateOrder(order).map((row) => ({ ...row, state: row.state ?? REJECTED }));
   const widthOf = (name: keyof OrderRow): number =>
     Math.max(...rows.map((row) => row[name].length));
-  const marks = widthOf("mark");
-  const texts = widthOf("text");
-  const isNarrow = marks + texts + widthOf("state") + 4 > columns;
+  const markWidth = widthOf("mark");
+  const textWidth = widthOf("text");
+  const gapsWidth = 4;
+  const isNarrow = markWidth + textWidth + widthOf("state") + gapsWidth > columns;
   return [
     "The longest legal order found, and the state after each step:",
     ...rows.flatMap(({ mark, text, state }) =>
       isNarrow
-        ? [`${mark.padStart(marks)}  ${text}`, `${" ".repeat(marks)}    ${state}`]
-        : `${mark.padStart(marks)}  ${text.padEnd(texts)}  ${state}`,
+        ? [`${mark.padStart(markWidth)}  ${text}`, `${" ".repeat(markWidth)}    ${state}`]
+        : `${mark.padStart(markWidth)}  ${text.padEnd(textWidth)}  ${state}`,
     ),
   ];
 }

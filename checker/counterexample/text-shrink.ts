@@ -14,8 +14,8 @@ import type { Proof } from "./object-shrink.js";
 const SOURCES_MAX = 8;
 
 /**
- * `suspects` are lists of operations among which the violation may be, the shortest first. Returns
- * null if it is in none of them.
+ * `suspects` are lists of operations that may contain the violation, the shortest first. Shrinks
+ * the first list that does, and returns null if none does.
  */
 export function shrinkText(
   history: readonly Operation[],
@@ -23,14 +23,15 @@ export function shrinkText(
   { isIllegal, budget }: Proof,
 ): readonly Operation[] | null {
   const findSources = memoize(indexSources(history));
-  const complete = (some: readonly Operation[]): readonly Operation[] =>
-    [...new Set([...some, ...some.filter(isGet).flatMap(findSources)])].sort(
+  // Adds the writes that the gets among the operations may have observed.
+  const withSources = (operations: readonly Operation[]): readonly Operation[] =>
+    [...new Set([...operations, ...operations.filter(isGet).flatMap(findSources)])].sort(
       (a, b) => a.invoked - b.invoked,
     );
 
-  const shrink = (some: readonly Operation[]): readonly Operation[] => {
-    const kept = complete(
-      minimize(some, (rest) => (isIllegal(complete(rest)) ? rest : null), budget),
+  const shrink = (operations: readonly Operation[]): readonly Operation[] => {
+    const kept = withSources(
+      minimize(operations, (rest) => (isIllegal(withSources(rest)) ? rest : null), budget),
     );
     // A get may have been kept only for the sake of its writes.
     const fewer = kept
@@ -40,8 +41,8 @@ export function shrinkText(
     return fewer === undefined ? kept : shrink(fewer);
   };
 
-  const near = suspects.find((some) => isIllegal(complete(some)));
-  return near === undefined ? null : shrink(near);
+  const illegalSuspect = suspects.find((operations) => isIllegal(withSources(operations)));
+  return illegalSuspect === undefined ? null : shrink(illegalSuspect);
 }
 
 /** The latest writes of the texts that the gets among `shown` returned. */

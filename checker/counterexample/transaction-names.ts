@@ -24,6 +24,7 @@ export class TransactionNames {
     this.#history = history;
   }
 
+  /** The name of a transaction. The first call for a transaction gives it the next free name. */
   name(txn: number): string {
     const known = this.#names.get(txn);
     if (known !== undefined) return known;
@@ -36,16 +37,18 @@ export class TransactionNames {
     return this.#names.has(txn);
   }
 
+  /** Names several transactions, as in "T1, T2 and T3". */
   names(txns: readonly number[]): string {
     return formatList(txns.map((txn) => this.name(txn)));
   }
 
+  /** All transactions that have a name so far, in the order of their names. */
   shown(): readonly ShownTransaction[] {
-    return [...this.#names].map(([txn, name]) => show(this.#history, txn, name));
+    return [...this.#names].map(([txn, name]) => toShownTransaction(this.#history, txn, name));
   }
 }
 
-const show = (history: TxnHistory, txn: number, name: string): ShownTransaction => {
+const toShownTransaction = (history: TxnHistory, txn: number, name: string): ShownTransaction => {
   const invoked = history.txnInvoked[txn] ?? NOT_INVOKED;
   const completed = history.txnCompleted[txn] ?? NEVER;
 
@@ -53,15 +56,15 @@ const show = (history: TxnHistory, txn: number, name: string): ShownTransaction 
     name,
     invoked: invoked === NOT_INVOKED ? null : invoked,
     completed: completed === NEVER ? null : completed,
-    invokedTime: invoked === NOT_INVOKED ? null : time(history.txnInvokedTime[txn]),
-    completedTime: completed === NEVER ? null : time(history.txnCompletedTime[txn]),
+    invokedTime: invoked === NOT_INVOKED ? null : timeOrNull(history.txnInvokedTime[txn]),
+    completedTime: completed === NEVER ? null : timeOrNull(history.txnCompletedTime[txn]),
     process: history.txnClient[txn]!,
     type: TYPE_NAMES[history.txnType[txn]!] ?? "info",
     value: txnValue(history, txn),
   };
 };
 
-const time = (value: number | undefined): number | null =>
+const timeOrNull = (value: number | undefined): number | null =>
   value === undefined || Number.isNaN(value) ? null : value;
 
 /** Formats the read by predicate that a row belongs to, such as `scan ["a", "d"]`. */
