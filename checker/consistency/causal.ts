@@ -51,8 +51,9 @@ export const checkCausal = (sessions: Sessions, budget: StepBudget): RuleFinding
 
       // The value was overwritten if its write is in the causal past of the visible write.
       const seenUntil = pasts.ofWrite(visibleWrite)?.[sessions.session[writer]!] ?? 0;
-      if (seenUntil > writer)
+      if (seenUntil > writer) {
         finding = overwritten(sessions, read, { writer, overwriter: visibleWrite });
+      }
     });
   };
 

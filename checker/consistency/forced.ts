@@ -292,8 +292,9 @@ export class Saturation {
       const place = countBelow(nodes, since);
       // A cas is itself the next write after the one that it read.
       const next = nodes[place] === read ? nodes[place + 1] : nodes[place];
-      if (next !== undefined && this.#future[read * width + p]! > next)
+      if (next !== undefined && this.#future[read * width + p]! > next) {
         this.#addEdge(read, next, read);
+      }
     }
   }
 }

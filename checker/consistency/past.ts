@@ -65,8 +65,9 @@ export const visitReads = (
   // Clocks of finished sessions are dropped, so many short sessions need little memory.
   const sessionClocks = new Map<number, Clock>();
   const unvisitedReads = new Int32Array(sessions.writer.length);
-  for (const writer of sessions.writer)
+  for (const writer of sessions.writer) {
     if (writer >= 0) unvisitedReads[writer] = unvisitedReads[writer]! + 1;
+  }
 
   const writeClocks = new Map<number, Clock>();
   const spareClocks: Clock[] = [];

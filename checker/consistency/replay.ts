@@ -24,8 +24,9 @@ export const isValidOrder = (programs: Programs, nodes: readonly number[]): bool
 
   // Only operations of unknown outcome may be missing.
   return programs.processes.every((_, p) => {
-    for (let node = nextNode[p]!; node < start[p + 1]!; node++)
+    for (let node = nextNode[p]!; node < start[p + 1]!; node++) {
       if (required[node] === 1) return false;
+    }
     return true;
   });
 };

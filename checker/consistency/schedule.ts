@@ -86,8 +86,9 @@ class Schedule {
 
   run(): PlacementResult {
     const { key } = this.#programs;
-    for (const [node, waiting] of this.#predecessorsLeft.entries())
+    for (const [node, waiting] of this.#predecessorsLeft.entries()) {
       if (waiting === 0) this.#enqueue(node);
+    }
 
     for (;;) {
       const read = this.#readyReads.pop();
@@ -145,8 +146,9 @@ class Schedule {
       // Retry the blocked writes even if one read is left, because it may be a blocked cas.
       if (readsLeft <= 1) {
         const register = this.#programs.key[node]!;
-        for (const write of this.#blockedWrites[register]?.splice(0) ?? [])
+        for (const write of this.#blockedWrites[register]?.splice(0) ?? []) {
           this.#readyWrites.push(write);
+        }
       }
     }
 

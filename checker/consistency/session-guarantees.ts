@@ -97,8 +97,9 @@ export const checkReadYourWrites = (sessions: Sessions, budget: StepBudget): Rul
 
     // Link the session's writes that are newer than the returned write.
     const firstUnlinked = Math.max(place + 1, linkedUpTo.get(writer) ?? 0);
-    if (!spend(budget, Math.max(0, ownWrites.writes.length - firstUnlinked) + 1))
+    if (!spend(budget, Math.max(0, ownWrites.writes.length - firstUnlinked) + 1)) {
       return OUT_OF_BUDGET;
+    }
     for (const write of ownWrites.writes.slice(firstUnlinked)) addEdge(edges, write, writer, node);
     if (place < ownWrites.writes.length) linkedUpTo.set(writer, ownWrites.writes.length);
   }

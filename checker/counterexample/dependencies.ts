@@ -241,14 +241,16 @@ class DependencyText {
   #sentence(dependency: Dependency): string {
     const a = this.#nameOf(dependency.from);
     const b = this.#nameOf(dependency.to);
-    if (dependency.kind === "process" || dependency.kind === "realtime")
+    if (dependency.kind === "process" || dependency.kind === "realtime") {
       return this.#timeSentence(dependency, a, b);
+    }
 
     const key = this.#formatKey(dependency.key);
     const value = formatElement(this.#valueOf(dependency.version));
     const next = formatElement(this.#valueOf(dependency.next));
-    if (this.#committed.cumulative)
+    if (this.#committed.cumulative) {
       return this.#listSentence(dependency, { a, b, key, value, next });
+    }
     if (isMissedRow(this.#committed, dependency.read)) {
       const predicate = formatPredicate(
         this.#history,
@@ -263,8 +265,9 @@ class DependencyText {
     }
 
     if (dependency.kind === "wr") return `${a} wrote ${key} = ${value}, which ${b} read`;
-    if (dependency.kind === "ww")
+    if (dependency.kind === "ww") {
       return `${a} wrote ${key} = ${value}, which ${b} overwrote with ${next}`;
+    }
     const seen = dependency.version < 0 ? `the initial state of ${key}` : `${key} = ${value}`;
     // Where the order has to be explained, the explanation is about the writer.
     const from = this.#isDerived(dependency) ? ` from ${this.#nameWriter(dependency.version)}` : "";

@@ -78,8 +78,9 @@ export function exploreOrders(
 
   let isLegal = false;
   for (let node = open.pop(); node !== undefined && !isLegal; node = open.pop()) {
-    if (nodes.size > nodesMax)
+    if (nodes.size > nodesMax) {
       return { answer: "unknown", starts: reducedStarts, nodes: [], deadEnds: [] };
+    }
     const { state, done, order, from } = node;
     const left = shown.filter((i) => !done.has(i));
     isLegal = left.every((i) => input.end[i] === Number.POSITIVE_INFINITY);

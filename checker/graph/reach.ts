@@ -61,8 +61,9 @@ export class Reach {
   has(from: number, to: number): boolean {
     const fromIndex = this.#position[from]! - this.#start;
     const toIndex = this.#position[to]! - this.#start;
-    if (fromIndex < 0 || toIndex < 0 || fromIndex >= this.#size || toIndex >= this.#size)
+    if (fromIndex < 0 || toIndex < 0 || fromIndex >= this.#size || toIndex >= this.#size) {
       return false;
+    }
     return (
       fromIndex === toIndex ||
       (this.#rows[fromIndex * this.#wordsPerRow + (toIndex >> 5)]! & (1 << (toIndex & 31))) !== 0

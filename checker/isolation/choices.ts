@@ -284,8 +284,9 @@ class Choices {
     // overwritten every version whose writer had ended by then.
     let lastWriter = -1;
     for (const txn of writers) {
-      if (ended[txn]! < begun[reader]! && (lastWriter < 0 || begun[txn]! > begun[lastWriter]!))
+      if (ended[txn]! < begun[reader]! && (lastWriter < 0 || begun[txn]! > begun[lastWriter]!)) {
         lastWriter = txn;
+      }
     }
 
     for (const version of versions) {

@@ -155,8 +155,9 @@ class Events {
       const first = versionStart[key]! + ordered[key]!;
       const last = versionStart[key + 1]!;
       if (first === last) continue;
-      for (let version = first; version < last; version++)
+      for (let version = first; version < last; version++) {
         lastKeyWritten[versionWriter[version]!] = key;
+      }
 
       // A transaction that replaced this version must not precede itself if its begin and its
       // commit are one event.
@@ -585,8 +586,9 @@ class Search {
    */
   #askAll(): void {
     this.#nextVersion.forEach((next, version) => {
-      if (next < 0 || next === this.#askedSuccessor[version] || !this.#isOpen(version, next))
+      if (next < 0 || next === this.#askedSuccessor[version] || !this.#isOpen(version, next)) {
         return;
+      }
       this.#askedSuccessor[version] = next;
       this.#choiceOf(version, next);
     });

@@ -181,8 +181,9 @@ class VersionOrder {
   isBefore(earlier: number, later: number): boolean {
     const { versionStart, versionKey, ordered } = this.#committed;
     if (earlier === later) return false;
-    if (earlier === INITIAL_VERSION || this.#derivedOrders.has(this.#nameWriters(earlier, later)))
+    if (earlier === INITIAL_VERSION || this.#derivedOrders.has(this.#nameWriters(earlier, later))) {
       return true;
+    }
 
     // The first versions of a key are numbered in their known order, and precede all others.
     const orderedEnd = versionStart[versionKey[earlier]!]! + ordered[versionKey[earlier]!]!;

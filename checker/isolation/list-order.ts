@@ -58,8 +58,9 @@ export const listOrder = (committed: Committed): Int32Array | null => {
       const first = versionStart[key]!;
       // Versions that no read shows follow the others, in any order.
       const predecessor = Math.min(version, first + ordered[key]!) - 1;
-      if (predecessor >= first && isPlaced[versionWriter[predecessor]!] === 0)
+      if (predecessor >= first && isPlaced[versionWriter[predecessor]!] === 0) {
         return versionWriter[predecessor]!;
+      }
       const reader = missingReader(
         readers.slot(key, predecessor < first ? INITIAL_VERSION : predecessor),
         txn,

@@ -192,8 +192,9 @@ function withDistinctElements(history: TxnHistory, orders: Retries): TxnHistory 
 
       const read = history.lists[mopTarget[mop]!]!;
       const foreignLength = mopLength[mop]! - appends.length;
-      if (appends.some((append, i) => read[foreignLength + i] !== history.mopTarget[append]))
+      if (appends.some((append, i) => read[foreignLength + i] !== history.mopTarget[append])) {
         continue;
+      }
       lists.push([
         ...rename(read.slice(0, foreignLength)),
         ...appends.map((item) => mopTarget[item]!),

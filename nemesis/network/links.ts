@@ -117,8 +117,8 @@ class WorkerLinks extends LinkEffects implements Links {
       }
       const id = this.#nextId++;
       this.#pending.set(id, { resolve, reject });
-      // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread is no
-      // window: it has no origin
+      // A thread is no window, so it has no origin.
+      // oxlint-disable-next-line unicorn/require-post-message-target-origin
       this.#worker.postMessage({ ...call, id });
     });
   }

@@ -47,8 +47,9 @@ export async function openSharedDevices(
 /** Removes the queueing discipline of kvtest. Resolves with false if the device has none. */
 export async function closeSharedDevice(device: string): Promise<boolean> {
   const disciplines = await listDisciplines();
-  if (!disciplines.some(({ dev, handle }) => dev === device && handle === SHARED_ROOT))
+  if (!disciplines.some(({ dev, handle }) => dev === device && handle === SHARED_ROOT)) {
     return false;
+  }
 
   await runTc(["qdisc", "del", "dev", device, "root", "handle", SHARED_ROOT]);
   return true;

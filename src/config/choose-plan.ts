@@ -132,8 +132,9 @@ function findBetweenProblems(between: readonly string[], places: readonly string
   const named = places.filter((place) => between.includes(place));
   if (between.length === 2 && named.length === 2) return [];
 
-  if (places.length < 2)
+  if (places.length < 2) {
     return [`--set partition.between=${between.join()} requires --datacenters`];
+  }
   const expected = `expected two of ${places.join(", ")}`;
   return [invalidValue("--set partition.between", between.join(), expected)];
 }
