@@ -96,7 +96,7 @@ tests:
   expect(read("runs/index.html")).toContain(
     `Invalid: reads returned old values</a> <small>${example}`,
   );
-  expect(stdout).toMatch(/no fault +\d+, at followers +none/);
+  expect(stdout).toMatch(/no fault +[\d,]+, at followers +none/);
   expect(stderr).toMatch(/ s {2}violation: .*lient \d+ read .* The run goes on/);
 });
 
