@@ -1,8 +1,18 @@
 /** `kvtest init` and a first run on stores with ordinary habits, as an ordinary user. */
 
-import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
+import {
+  chmodSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { freshDir } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 
@@ -71,7 +81,9 @@ describe.runIf(HAS_NAMESPACES)("a store", () => {
   );
 
   test("that writes beside its folder passes, and leaves nothing there", async () => {
-    const top = freshDir();
+    // Below a further folder of root, the sandbox of an ordinary user could not change this one.
+    const top = mkdtempSync(join(tmpdir(), "kvtest-"));
+    onTestFinished(() => rmSync(top, { recursive: true, force: true }));
     chmodSync(top, 0o777);
     mkdirSync(join(top, "store"));
     await expectPass(await init("FOLDER=../data", CURL, join(top, "store")));
