@@ -96,7 +96,8 @@ test("a tool is logged with its exit and without its secrets", async () => {
 
   const lines = await logCommands(async () => {
     await runSystemTool("sh", ["-c", script]).catch(() => null);
-    await runSystemTool("no-such-tool", []).catch(() => null);
+    // Without a path, a folder of PATH that the user cannot enter would give another error.
+    await runSystemTool("/no-such-tool", []).catch(() => null);
   });
 
   const command = expect.stringMatching(
@@ -104,7 +105,7 @@ test("a tool is logged with its exit and without its secrets", async () => {
   );
   expect(lines).toMatchObject([
     { msg: "a command ended", command, status: "exit code 3" },
-    { command: "no-such-tool", status: "spawn no-such-tool ENOENT" },
+    { command: "/no-such-tool", status: "spawn /no-such-tool ENOENT" },
   ]);
 });
 
