@@ -3,6 +3,7 @@
  * all random rounds.
  */
 
+import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { UNIT_TESTS } from "./unit.config.js";
 import { SHARED_OPTIONS } from "./vitest.config.js";
@@ -13,7 +14,7 @@ export default defineConfig({
   test: {
     // More than two cores: tests with processes often wait.
     maxWorkers: 3,
-    globalSetup: "test/temporary-folder.ts",
+    globalSetup: fileURLToPath(new URL("temporary-folder.ts", import.meta.url)),
     teardownTimeout: 60_000,
     projects: [
       {

@@ -1,6 +1,7 @@
 /** `npm test`: everything that needs only Node.js, and passes on a machine of any speed. */
 
 import { availableParallelism } from "node:os";
+import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 
 export const SHARED_OPTIONS = {
@@ -18,7 +19,7 @@ export const SHARED_OPTIONS = {
 export default defineConfig({
   test: {
     ...SHARED_OPTIONS,
-    globalSetup: "test/temporary-folder.ts",
+    globalSetup: fileURLToPath(new URL("temporary-folder.ts", import.meta.url)),
     include: ["test/**/*.test.ts"],
     maxWorkers: availableParallelism(),
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.

@@ -1,3 +1,4 @@
+import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 import { UNIT_TESTS } from "../unit.config.js";
 
@@ -6,7 +7,7 @@ import { UNIT_TESTS } from "../unit.config.js";
 export default defineConfig({
   test: {
     include: ["test/soak/**/*.soak.ts", ...UNIT_TESTS],
-    globalSetup: "test/temporary-folder.ts",
+    globalSetup: fileURLToPath(new URL("../temporary-folder.ts", import.meta.url)),
     env: { ROUNDS: "1", SOAK: "1" },
     pool: "forks",
     maxWorkers: 1,
