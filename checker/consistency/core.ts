@@ -99,9 +99,10 @@ export const hasNoOrder = (programs: Programs, budget: StepBudget): boolean => {
 };
 
 /**
- * Removes operations as long as the rest has no order. Returns all operations if they have an order
- * or are too many. A write is removed together with all reads and writes of its value, while a read
- * can be removed alone. So a removal never takes the order away from a history that has one.
+ * Shrinks a violation: removes operations while the remaining ones still admit no legal order.
+ * Returns all operations if they admit one, or if there are too many. A write is removed together
+ * with all reads and writes of its value, while a read can be removed alone. So a removal never
+ * turns a legal history into an illegal one.
  */
 export const shrinkOperations = (
   operations: readonly Operation[],

@@ -12,7 +12,7 @@ import { type Automaton, LOST, NO_STEP } from "./automaton.js";
 
 /** The state of the empty string, which stands for the missing key. */
 const ROOT = 0;
-/** The root is nobody's child or sibling, so its number also means that there is none. */
+/** Marks a missing child or sibling. It can share the root's number, since the root is neither. */
 const NO_NODE = 0;
 
 export class TextAutomaton implements Automaton {
