@@ -19,7 +19,12 @@ import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { findLeaders } from "../../checker/run/leaders.js";
-import { listTrials, type RecordedTrial, readRunRecord } from "../../checker/run/run-record.js";
+import {
+  listTrials,
+  markLoad,
+  type RecordedTrial,
+  readRunRecord,
+} from "../../checker/run/run-record.js";
 import { joinSentences, nodePhrase, type Sentence } from "../../checker/sentence.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import type { Miss } from "../../checker/staleness/misses.js";
@@ -488,7 +493,7 @@ function findTrials(located: readonly Placed[], isComplete: boolean, context: Co
   // A miss between faults may be a race or the aftermath of a fault, so neither is claimed.
   const between = located.filter((one) => one.miss !== undefined && isBetweenFaults(one, context));
   const isMixed = between.length > 0 && between.length < located.length;
-  const also = isMixed ? " It also happened while no fault was active." : "";
+  const also = isMixed ? " It was also seen after a fault had ended." : "";
   return { condition: where + also, simplest };
 }
 
@@ -516,8 +521,12 @@ function describeNodes(
   const place = locateReads(symptom, history);
   if (place === null) return { place: "", holds: "" };
 
+  // Like the scorecard, this counts the reads of the trials and not those of the read-backs.
+  const isLoad = markLoad(history);
+  const reads = history.operations.filter(
+    (op, row) => isLoad[row] === 1 && op.f === "read" && op.type === "ok" && place.isTrusted(op),
+  ).length;
   const operations = history.operations.filter((op) => op.f !== "read" || place.isTrusted(op));
-  const reads = operations.filter(({ f, type }) => f === "read" && type === "ok").length;
   const hasReads = reads > 0;
   const isValid =
     hasReads &&

@@ -192,7 +192,7 @@ test("a stale read after a partition has healed is mentioned, but does not show 
     trial("other"),
   ).found;
   expect(found!.circumstances).toContain(
-    'Only in the trial "n2 isolated". It also happened while no fault was active.',
+    'Only in the trial "n2 isolated". It was also seen after a fault had ended.',
   );
 });
 
