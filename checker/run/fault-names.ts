@@ -3,6 +3,7 @@
  * reader.
  */
 
+import { isObject } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { FaultEvent } from "../history/event.js";
@@ -10,7 +11,11 @@ import type { History } from "../history/operation.js";
 import { listTrials } from "./run-record.js";
 
 /** These kinds are nouns. The others need the word "fault" after them, as in "the clock fault". */
-const NOUNS = ["partition", "kill", "pause", "delay"];
+const NOUNS = ["partition", "kill", "shutdown", "pause", "delay"];
+
+/** A kill with SIGTERM lets the node shut down, so its defects lie in other code than a crash's. */
+const findKind = ({ f, value }: FaultEvent): string =>
+  isObject(value) && value["signal"] === "SIGTERM" ? "shutdown" : f;
 
 const nameKind = (kind: string): string => `the ${kind}${NOUNS.includes(kind) ? "" : " fault"}`;
 
@@ -30,17 +35,21 @@ export const nameFaults = memoize((history: History): ReadonlyMap<string, string
   // In a history without times, every time is 0.
   const hasTimes = history.faults.some(({ time }) => time > 0);
   const names = new Map(
-    begins.map(({ fault, f, time, index }) => [
-      fault,
-      hasTimes ? nameFaultByTime(f, time / 1e6) : `${nameKind(f)} at event ${index}`,
-    ]),
+    begins.map((begin) => {
+      const { fault, time, index } = begin;
+      const kind = findKind(begin);
+      return [
+        fault,
+        hasTimes ? nameFaultByTime(kind, time / 1e6) : `${nameKind(kind)} at event ${index}`,
+      ];
+    }),
   );
   if (trials.length < 2) return names;
 
   for (const { name, from, to } of trials) {
     const byKind = new Map<string, FaultEvent[]>();
     for (const begin of begins) {
-      if (from < begin.index && begin.index < to) addTo(byKind, begin.f, begin);
+      if (from < begin.index && begin.index < to) addTo(byKind, findKind(begin), begin);
     }
 
     for (const [kind, ofKind] of byKind) {
