@@ -18,7 +18,7 @@ import {
   TestWorker,
   type WorkerJob,
 } from "../config/worker.js";
-import type { RunObserver, Learned } from "../core/observer.js";
+import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
 import type { RunResult } from "../run/result.js";
 import {
   type EndedRun,
@@ -52,6 +52,8 @@ interface RunnerOptions {
   readonly signal: AbortSignal;
   /** What becomes of the output of the user's code. Default: ignore. */
   readonly output?: IOType;
+  /** Receives the progress of the runs of `evaluate`. Default: nothing does. */
+  readonly observer?: Partial<RunObserver>;
 }
 
 /** Calls `work` with a new runner. No worker process is left when the promise settles. */
@@ -125,13 +127,14 @@ export class Runner {
         void this.#learned.set(database, { ...this.#learned.get(database), ...facts });
 
       // A job with an evaluation returns the result of `evaluateTest`.
-      const send = (observer: RunObserver) =>
+      const send = (watching: RunObserver) =>
         this.#send(
           test,
           { options, evaluation, keepsCluster, needsNewCluster },
-          { signal: stop, observer },
+          { signal: stop, observer: watching },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
-      const ended = await keepProof(test, { observer: { learned } }, send);
+      const observer = { ...completeObserver(this.#options.observer), learned };
+      const ended = await keepProof(test, { observer }, send);
       if (ended === null || "result" in ended) return ended;
 
       // The worker has died after its history had proven a violation.

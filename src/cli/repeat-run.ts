@@ -2,7 +2,7 @@
 
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
-import { formatCount, formatDuration } from "../../checker/base/text.js";
+import { formatCount } from "../../checker/base/text.js";
 import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/attempts.js";
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
 import { type Attempt, findHit } from "../batch/shrink/repeat-test.js";
@@ -16,8 +16,9 @@ import { hideInCommand } from "../core/secrets.js";
 import type { Trial } from "../core/trial.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { RUN_FILES } from "../directory/files.js";
-import { exitCodeOf, UsageError, warn } from "./exit.js";
+import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
+import { ProgressLine } from "./progress-line.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
@@ -48,12 +49,13 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
   const dir = relative(".", realpathSync(flags.like)) || ".";
   const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
   const isQuiet = flags.quiet === true || flags.json === true;
+  const progress = new ProgressLine(process.stderr, isQuiet);
   const print = (text: string): void => {
-    if (!isQuiet) process.stderr.write(`${text}\n`);
+    if (!isQuiet) progress.note(text);
   };
   await requireResourcesOfAll([planned], print);
 
-  const shutdown = handleShutdown((name) => print(`\n${name}: stopping the attempt in progress`));
+  const shutdown = handleShutdown((name) => print(`${name}: stopping the attempt in progress`));
   let count = 0;
   const repetition = await repeatViolation({
     dir,
@@ -64,14 +66,21 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
     failFast: flags.failFast === true,
     signal: shutdown.signal,
     onAttempt: (attempt, series) => print(formatAttempt(++count, attempt, series)),
-    warning: warn,
-  }).finally(() => shutdown.release());
+    observer: {
+      ...progress.observe(shutdown),
+      // The line of the attempt follows at once, and has the report.
+      violation: undefined,
+    },
+  }).finally(() => {
+    progress.close();
+    shutdown.release();
+  });
 
-  const { title, measured, before } = repetition;
+  const { measured, before } = repetition;
   const rate = measured ?? before;
   const rateFile = join(dir, RUN_FILES.rate);
-  const regression = rate && (await writeRegressionTest({ planned, title, rate, rateFile }));
-  const result = { ...repetition, dir, command, regression, timeoutMs: planned.test.timeoutMs };
+  const regression = rate && (await writeRegressionTest({ ...repetition, rate, rateFile }));
+  const result = { ...repetition, dir, command, regression };
   process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result));
 
   const shown = findShown(repetition)?.dir;
@@ -82,8 +91,6 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
 interface Result extends Repetition {
   readonly dir: string;
   readonly command: string;
-  /** How long the clients wait for an answer. */
-  readonly timeoutMs: number;
   readonly regression: RegressionTest | null;
 }
 
@@ -98,7 +105,7 @@ const WORDS = {
 function formatAttempt(number: number, { result, text, dir }: Attempt, series: readonly Trial[]) {
   const what = result === "passed" ? WORDS.passed : `${WORDS[result]}: ${text}`;
   const report = dir === null ? "" : `; see ${join(dir, RUN_FILES.report)}`;
-  return escapeInvisible(`attempt ${number} (${nameSeries(series)}): ${what}${report}`);
+  return `attempt ${number} (${nameSeries(series)}): ${what}${report}`;
 }
 
 function nameSeries(series: readonly Trial[]): string {
@@ -143,9 +150,9 @@ function formatResult(result: Result): string {
   ].join("\n");
 }
 
-function describeNextStep({ status, tally, before, measured, timeoutMs }: Result): string {
+function describeNextStep({ status, tally, before, measured }: Result): string {
   if (status === "valid") {
-    return `Luck is unlikely to explain this. An answer that comes after the timeout of ${formatDuration(timeoutMs)} is not seen, so a change that only delays the wrong answer passes too. Only these trials were repeated, so run the whole gate next.`;
+    return "Luck is unlikely to explain this. Only these trials were repeated, and the defect may now need a longer fault, so run the whole gate next.";
   }
   if (tally.counted === 0 && tally.all > 0) {
     return "No attempt has counted. Remove the cause above, and run the same line.";

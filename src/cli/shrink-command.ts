@@ -15,7 +15,8 @@ import type { FoundViolation } from "../batch/campaign/run-outcome.js";
 import { withRunner } from "../batch/runner.js";
 import { ATTEMPTS_MIN } from "../batch/shrink/attempts.js";
 import { type Attempt, TRIES } from "../batch/shrink/repeat-test.js";
-import { readOutcome } from "../batch/shrink/repeat-violation.js";
+import { summarizeOutcome } from "../batch/campaign/run-outcome.js";
+import { readFailedRun } from "../batch/shrink/repeat-violation.js";
 import { shrinkInvalidRun, type ShrinkResult } from "../batch/shrink/shrink-run.js";
 import type { CandidateResult } from "../batch/shrink/shrink.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
@@ -107,7 +108,7 @@ async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   const { db, dbBin, dbImage } = flags;
   const found = await loadRecordedTest(recorded.value, db, { dbBin, dbImage });
   if (!found.ok) return refuse(...found.problems);
-  const violation = (await readOutcome(path)).violations[0]!;
+  const violation = summarizeOutcome(await readFailedRun(path)).violations[0]!;
   return { plannedTest: found.value, violation, suite: recorded.value.suite };
 }
 

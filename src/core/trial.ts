@@ -84,8 +84,8 @@ export interface Step {
    */
   readonly quietFromMs?: number;
   /**
-   * The client threads that wait for a reply until the step is over, and then as long as in the
-   * test. Absent: none.
+   * The client threads that wait for a reply until the step is over, or for `thenMs` if it ends
+   * with an event, and then as long as in the test. Absent: none.
    */
   readonly waitingClients?: readonly number[];
 }

@@ -299,14 +299,16 @@ function listCutOff(
 /** Gives the clients the timeouts and the load of a step. Returns a function that ends this. */
 function adjustClients(run: Run, step: Step): () => void {
   const { test, time, history, threads, pacer, clients } = run;
-  const { faults, forMs, until, timeoutMs, quietFromMs, waitingClients = [] } = step;
+  const { faults, forMs, until, thenMs = 0, timeoutMs, quietFromMs, waitingClients = [] } = step;
   const startMs = time.nowMs();
 
   const impatientFromMs = startMs + (faults[0]?.atMs ?? 0) - (timeoutMs ?? 0);
   const deaf = listDeafNodes(faults.at(-1)?.fault);
   threads.chooseTimeout = (client) => {
     if (waitingClients.includes(client)) {
-      return Math.max(0, startMs + forMs - time.nowMs()) + test.timeoutMs;
+      // If the step ends with an event, `forMs` is only a limit, which may be minutes away.
+      const heldMs = until === undefined ? startMs + forMs - time.nowMs() : thenMs;
+      return Math.max(0, heldMs) + test.timeoutMs;
     }
     // The writes that end the step need their usual time, so every other client keeps it.
     const isNeeded = Boolean(until) && client % 2 === 1;

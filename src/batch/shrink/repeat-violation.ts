@@ -2,16 +2,20 @@
 
 import { join } from "node:path";
 import { errorMessage } from "../../../checker/base/text.js";
+import { readRunRecord } from "../../../checker/run/run-record.js";
 import type { MessageRetention } from "../../check/judge-run.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
-import type { Trial } from "../../core/trial.js";
+import type { RunObserver } from "../../core/observer.js";
+import type { TestSpec } from "../../core/test-spec.js";
+import type { Step, Trial } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { writeJson } from "../../directory/create-run.js";
 import { RUN_FILES } from "../../directory/files.js";
 import { type MeasuredRate, readRate } from "../../directory/run-directory.js";
 import { updateIndex } from "../../directory/update-index.js";
-import { type RunOutcome, summarizeOutcome } from "../campaign/run-outcome.js";
+import type { JudgedHistory } from "../../run/result.js";
+import { type FoundViolation, type RunOutcome, summarizeOutcome } from "../campaign/run-outcome.js";
 import { readRun } from "../evaluations.js";
 import { withRunner } from "../runner.js";
 import { type AttemptsInput, type AttemptsResult, makeAttempts } from "./attempts.js";
@@ -30,12 +34,15 @@ export interface RepetitionOptions {
   readonly failFast: boolean;
   readonly signal: AbortSignal;
   readonly onAttempt: (attempt: Attempt, series: readonly Trial[]) => void;
-  readonly warning: (text: string) => void;
+  /** Receives the progress of each attempt, and the warnings. */
+  readonly observer: Partial<RunObserver> & Pick<RunObserver, "warning">;
 }
 
 export interface Repetition extends AttemptsResult {
   /** The title of the violation of the run. */
   readonly title: string;
+  /** The test of that run, without the claims that its definition can no longer decide. */
+  readonly planned: PlannedTest;
   readonly before: MeasuredRate | null;
   /** The first attempt with each kind of result, except for attempts that passed. */
   readonly kept: readonly Attempt[];
@@ -43,11 +50,22 @@ export interface Repetition extends AttemptsResult {
 
 /** Repeats the violation of a run. If it has several, the most harmful one is chosen. */
 export async function repeatViolation(options: RepetitionOptions): Promise<Repetition> {
-  const { dir, planned, out, command, messages, failFast, signal, warning } = options;
-  const original = await readOutcome(dir);
+  const { dir, out, command, messages, failFast, signal, observer } = options;
+  const run = await readFailedRun(dir);
+  const original = summarizeOutcome(run);
   const violation = original.violations[0]!;
+
+  const planned = dropUnreadableClaims(options.planned, run, violation);
+  if (planned !== options.planned) {
+    observer.warning(
+      "the definition no longer sends clients to every node, so the attempts do not compare the replicas",
+    );
+  }
+
   const before = readRate(dir, planned.test);
-  const trials = keepReachedAims(planned.written!.slice(0, violation.trial + 1), original);
+  const trials = keepReachedAims(planned.written!.slice(0, violation.trial + 1), original).map(
+    (trial) => addWaitingClients(trial, planned.test),
+  );
 
   // Limits are about the whole run, so a part of it has none. A store that serves nobody has no
   // violation either, so an attempt must not pass without evidence, whatever the test allows.
@@ -58,7 +76,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   const trialsPerCluster = DATA_CHECKERS.includes(violation.checker) ? 1 : trials.length;
 
   const kept: Attempt[] = [];
-  const result = await withRunner({ label: dir, signal }, (runner) => {
+  const result = await withRunner({ label: dir, signal, observer }, (runner) => {
     const repeat: AttemptsInput["repeat"] = (written, until) =>
       repeatTest(
         { ...planned, test, loaded, written },
@@ -78,22 +96,59 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
       );
     return makeAttempts({ trials, before, repeat, failFast });
   });
-  updateIndex(out, { warning });
+  updateIndex(out, observer);
 
   try {
     if (result.measured !== null) writeJson(join(dir, RUN_FILES.rate), result.measured);
   } catch (error) {
-    warning(`cannot save the rate, so no fix can be confirmed: ${errorMessage(error)}`);
+    observer.warning(`cannot save the rate, so no fix can be confirmed: ${errorMessage(error)}`);
   }
-  return { ...result, title: violation.title, before, kept };
+  return { ...result, title: violation.title, planned, before, kept };
 }
 
 /** @throws UsageError if the run cannot be read */
-export async function readOutcome(dir: string): Promise<RunOutcome> {
-  const run = await readRun(dir).catch((error: unknown) => {
+export const readFailedRun = (dir: string): Promise<JudgedHistory> =>
+  readRun(dir).catch((error: unknown) => {
     throw new UsageError("cannot repeat this run:", [errorMessage(error)]);
   });
-  return summarizeOutcome(run);
+
+/** The claims that are decided by reading every node. */
+const REPLICA_CLAIMS: readonly string[] = ["converges", "durable"];
+
+/**
+ * A common fix for stale reads is that followers refuse to read. Their state is then out of reach,
+ * and a claim about it would leave every attempt without a verdict. Such claims stay if the
+ * violation is about them, because hiding a replica does not repair it.
+ */
+function dropUnreadableClaims(
+  planned: PlannedTest,
+  { history }: JudgedHistory,
+  { checker }: FoundViolation,
+): PlannedTest {
+  const { test, database } = planned;
+  const { clientNodes, operations } = database.support;
+  const wasReadable = readRunRecord(history)?.serving.length === test.nodes.length;
+  const isReadable = clientNodes === "all" || operations.includes("dump");
+  if (!wasReadable || isReadable || REPLICA_CLAIMS.includes(checker)) return planned;
+
+  const claims = test.claims.filter((claim) => !REPLICA_CLAIMS.includes(claim));
+  return claims.length < test.claims.length ? { ...planned, test: { ...test, claims } } : planned;
+}
+
+/**
+ * A change may only delay the wrong answer until the clients have given up. So one client of each
+ * node waits for as long as the faults last, provided that the node has another one that does not.
+ */
+function addWaitingClients(trial: Trial, { concurrency, nodes }: TestSpec): Trial {
+  const waitingClients = Array.from({ length: concurrency }, (_, client) => client).slice(
+    Math.max(nodes.length, concurrency - nodes.length),
+  );
+  const hasUsualTimeouts = (step: Step): boolean =>
+    step.faults.length > 0 && step.timeoutMs === undefined && step.waitingClients === undefined;
+  return {
+    ...trial,
+    steps: trial.steps.map((step) => (hasUsualTimeouts(step) ? { ...step, waitingClients } : step)),
+  };
 }
 
 /** A situation that the run itself did not reach cannot be what its violation needs. */

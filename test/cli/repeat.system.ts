@@ -1,0 +1,55 @@
+/** `kvtest run --like` after a change to the store. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { runInProject } from "../run/broken-stores.js";
+import { freshDir } from "./kvtest.js";
+
+const STORE = join(import.meta.dirname, "../run/gate-store.mjs");
+const LIKE = ["run", "--db", "kvtest.config.yaml", "--like", "runs/latest"];
+
+function writeSuite(dir: string, run: object, fields: object = {}): void {
+  const database = {
+    name: "store",
+    start: { command: "node", args: [STORE, "{name}", "{port}", "{data}", "{peers}"] },
+    http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", body: "{value}" } },
+    promises: { registers: "linearizable" },
+    ...fields,
+  };
+  const suite = { database, run: { rate: 200, timeout: "1s", ...run } };
+  writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
+}
+
+test.concurrent("a change that only delays the stale answer past the timeout is no fix", async () => {
+  const dir = freshDir();
+  writeSuite(dir, { timeLimit: "5s", faults: "at 0.5s isolate n3 for 4s" });
+  const broken = { BUGS: "local-read-on-timeout" };
+  const gate = await runInProject(dir, ["ci", "--quiet"], broken);
+  expect(gate.exitCode, gate.output).toBe(1);
+
+  const delayed = await runInProject(dir, [...LIKE, "--fail-fast"], {
+    ...broken,
+    INDEX_MS: "2000",
+  });
+  expect(delayed.exitCode, delayed.output).toBe(1);
+  expect(delayed.output).toContain("the same violation in 1 of");
+});
+
+test.concurrent("a fix is confirmed although it makes the followers refuse reads", async () => {
+  const dir = freshDir();
+  const run = { timeLimit: "1.5s", faults: "at 0.3s isolate n3 for 1s" };
+  writeSuite(dir, run);
+  const gate = await runInProject(dir, ["ci", "--quiet"], { READS: "local" });
+  expect(gate.exitCode, gate.output).toBe(1);
+
+  // The rate is written down instead of measured, which would take ten more attempts.
+  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/faults.json"), "utf8"));
+  const rate = { trials, hits: 10, attempts: 10, missed: 0 };
+  writeFileSync(join(dir, "runs/latest/rate.json"), JSON.stringify(rate));
+
+  writeSuite(dir, run, { clientNodes: ["n1"] });
+  const fixed = await runInProject(dir, LIKE, { READS: "leader" });
+  expect(fixed.exitCode, fixed.output).toBe(0);
+  expect(fixed.output).toContain("the attempts do not compare the replicas");
+});
