@@ -79,6 +79,19 @@ test("a suite without tests keeps all its trials, and the new test runs often, w
   ]);
 });
 
+test("a trial of the leader is named, although only the run has found that there is one", async () => {
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  const database = { name: "mine", start: { command: "mine", args: ["{port}"] }, http };
+  const planned = await planWithSuite(JSON.stringify({ database }), { trials: "long partition" });
+  const trials = createPlan(planned).arrange!({ leader: "n2" }).trials.filter(
+    ({ name }) => name === "long partition of leader",
+  );
+  const rate = { trials, hits: 5, attempts: 10, missed: 0 };
+
+  const written = await writeRegressionTest({ planned, title: "lost", rate, rateFile: "unused" });
+  expect(written!.lines).toContain("      trials: long partition of leader");
+});
+
 test("a suite that selects its trials is not widened to all of them", async () => {
   const head = ["database: etcd", "run: { trials: leader down }"];
   const planned = await planWithSuite(head.join("\n"), { trials: "leader down" });

@@ -14,6 +14,7 @@ import { implyTest } from "../../config/suite.js";
 import { splitTest } from "../../config/test.js";
 import { HIDDEN, hideSecrets, isSecretName, replaceTexts } from "../../core/secrets.js";
 import { nameNodes, type TestSpec } from "../../core/test-spec.js";
+import type { Trial } from "../../core/trial.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
 import { REFERENCE } from "../../reference/reference.js";
 
@@ -46,10 +47,13 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
 
   // The standard plan draws the order of its trials, so it can stand only for a single one.
   const { trials: selection, selectedFrom, omitted } = planned.test.nemesis;
-  const { name } = rate.trials.at(-1)!;
+  const { name, family } = rate.trials.at(-1)!;
   const byName = { trials: name, nemesis: omitted ? undefined : selectedFrom?.join() };
+  // Until a run has found the leader, its plan names nodes instead of roles, in the same families.
+  const isSame = (trial: Trial): boolean =>
+    trial.name === name || (family !== undefined && trial.family === family);
   const hasTrial = (again: PlannedTest): boolean =>
-    createPlan(again).known.some((trial) => trial.name === name) &&
+    createPlan(again).known.some(isSame) &&
     describeSeverity(again.test) === describeSeverity(planned.test);
   const isStandard = selection !== undefined && rate.trials.length === 1;
   const named = isStandard ? findOptions(planned.test, target.base, byName, hasTrial) : null;
