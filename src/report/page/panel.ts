@@ -1,5 +1,6 @@
 /** The panel beside the timeline: tabs, and the details of the selected operation or fault. */
 
+import { UNMEASURED } from "../../../checker/run/latency.js";
 import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
 import { type Content, EMPTY_HTML, html, type Html } from "../chart/html.js";
 import { capitalize, formatDuration, formatTime, truncate } from "../../diagnosis/format.js";
@@ -150,7 +151,10 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
   for (let i = operations.firstFrom(view.from); i < operations.firstFrom(view.to); i++) {
     if (isRead[i] === 0 || outcome[i] !== OK || !passes(i)) continue;
 
+    // Like the scorecard, this counts a read-back only if it is stale.
     const isStale = staleMs[i]! > 0 ? 1 : 0;
+    if (isStale === 0 && operations.result[i] === UNMEASURED) continue;
+
     const isDuring = payload.faults.some(({ from, to }) => from <= start[i]! && start[i]! <= to);
     count++;
     staleCount += isStale;
