@@ -80,7 +80,9 @@ const MS = {
   scale: { type: "log", domain: { expr: "extent" }, nice: false, clamp: true },
   axis: {
     values: { expr: "ticks" },
-    labelExpr: "datum.value < 1000 ? datum.value + ' ms' : datum.value / 1000 + ' s'",
+    // "0.01 ms" would be wider than the margin of the plot.
+    labelExpr:
+      "datum.value < 0.1 ? datum.value * 1000 + ' µs' : datum.value < 1000 ? datum.value + ' ms' : datum.value / 1000 + ' s'",
     title: null,
   },
 } as const;
