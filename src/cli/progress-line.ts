@@ -65,6 +65,8 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
     detail: string,
   ): void {
     this.#phase = name;
+    // One line may show several runs in turn, and each counts from zero.
+    if (name === "start") this.#last = { at: performance.now(), answered: 0 };
     if (name !== "done") this.#log(`${PHASES[name]}${detail === "" ? "" : ` (${detail})`}`);
     if (this.#out.isTTY) this.#draw();
   }
