@@ -68,7 +68,7 @@ export interface HostAgent {
   /** Creates the object "hardware NAME", a `ReferenceHardware`. */
   openReferenceHardware(name: string, seed: number): Promise<void>;
   /** Runs nft. If there is input, kvtest's table is deleted at the end. */
-  nft(args: readonly string[], input?: string): Promise<string>;
+  nft(args: readonly string[], input: string | null): Promise<string>;
   /**
    * Prepares the network devices that send to these addresses, and returns them. They are restored
    * at the end.
@@ -156,9 +156,9 @@ const agent: HostAgent = {
   },
   async nft(args, input) {
     const isFirst = firewallEntry === null;
-    if (input !== undefined) firewallEntry ??= journal.begin({ undo: "firewall" });
+    if (input !== null) firewallEntry ??= journal.begin({ undo: "firewall" });
     try {
-      return await runSystemTool(findExecutable("nft") ?? "nft", args, input);
+      return await runSystemTool(findExecutable("nft") ?? "nft", args, input ?? "");
     } catch (error) {
       if (isFirst && firewallEntry !== null) {
         journal.end(firewallEntry);

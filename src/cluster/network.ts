@@ -288,7 +288,7 @@ async function openHostNetwork({
             class: listOthers(from).indexOf(to) + 1,
           }),
     run: (node, program, args, input) =>
-      program === "nft" ? hostOf(node).agent.nft(args, input) : hostOf(node).agent.tc(args),
+      program === "nft" ? hostOf(node).agent.nft(args, input ?? null) : hostOf(node).agent.tc(args),
     controlPort: (node) => hostOf(node).controlPort,
     shapesClients: false,
     hasNetem: faultKinds.has("delay"),

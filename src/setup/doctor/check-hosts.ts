@@ -34,7 +34,7 @@ async function checkHost(
         return `${address}, which sees this machine as ${await findOwnAddress(host!, OWN_PORT_BASE)}`;
       }),
       await attempt(`${name} firewall`, "useful", "no partitions and no packet loss", async () => {
-        await agent.nft(["list", "tables"]);
+        await agent.nft(["list", "tables"], null);
         return "nft works";
       }),
       await attempt(`${name} netem`, "useful", "no delays", async () => {
