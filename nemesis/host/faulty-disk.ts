@@ -8,7 +8,6 @@
  * compactions, where crashes matter most.
  */
 
-import { spawn, spawnSync } from "node:child_process";
 import {
   type FSWatcher,
   readdirSync,
@@ -19,10 +18,11 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { execaSync } from "execa";
 import { Repeater } from "../inject/repeat.js";
 import type { ProcessId, Target, DiskFailure } from "../system.js";
 import { isAlive } from "./processes.js";
-import { findExecutable } from "./run-program.js";
+import { describeEnd, findExecutable, quoteFailure, startDetached } from "./run-program.js";
 
 /**
  * The members of a target that make its disk slow or failing. `setDisk(null)` ends everything that
@@ -110,8 +110,8 @@ export function explainNoDiskFaults(): string | null {
       "inject=fsync:delay_enter=1",
       "true",
     ];
-    const { status, stderr } = spawnSync("setpriv", args, { encoding: "utf8" });
-    obstacle = { why: status === 0 ? null : explainFailure(stderr) };
+    const result = execaSync("setpriv", args, { reject: false });
+    obstacle = { why: result.failed ? explainFailure(quoteFailure(result)) : null };
   }
   return obstacle.why;
 }
@@ -225,20 +225,20 @@ async function attach(
     ...names.flatMap((name) => ["-P", name]),
     ...processes.flatMap(({ pid }) => ["-p", String(pid)]),
   ];
-  const child = spawn("setpriv", [...STRACE, ...args], {
+  const child = startDetached("setpriv", [...STRACE, ...args], {
     stdio: ["ignore", "ignore", "pipe"],
     env: { PATH: process.env["PATH"] },
-    detached: true,
+    extendEnv: false,
+    // SIGTERM comes first, because after SIGKILL a signal that strace was passing on would be lost.
+    forceKillAfterDelay: DETACH_MAX_MS,
   });
 
   let printed = "";
   let isRunning = true;
-  const ended = new Promise<false>((resolve) => {
-    child.on("error", (error) => void (printed = error.message));
-    child.on("close", () => {
-      isRunning = false;
-      resolve(false);
-    });
+  const ended = child.then((result) => {
+    isRunning = false;
+    printed ||= describeEnd(result);
+    return false;
   });
   child.stderr.on("data", (chunk: Buffer) => onHit(chunk.toString().match(hit)?.length ?? 0));
   const attached = new Promise<true>((resolve) => {
@@ -266,12 +266,8 @@ async function attach(
       listThreads(now).every((thread) => threads.has(thread) || !isUntraced(thread)),
     knows: (now) => now.every((name) => known.has(name)),
     async detach() {
-      if (!isRunning) return;
-      // After SIGKILL, a signal that strace was just passing on would be lost.
-      child.kill("SIGTERM");
-      const timer = setTimeout(() => child.kill("SIGKILL"), DETACH_MAX_MS);
+      child.kill();
       await ended;
-      clearTimeout(timer);
     },
   };
 }

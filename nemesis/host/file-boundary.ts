@@ -12,11 +12,11 @@
  * the files of this machine are shown through overlays.
  */
 
-import { execFileSync, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
 import { basename, dirname, join, relative, resolve } from "node:path";
+import { execaSync } from "execa";
 import { listUserOptions, USER_ID } from "./privileges.js";
 import { findExecutable } from "./run-program.js";
 
@@ -156,7 +156,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     createFolder(files, isFile ? dirname(path) : path, owner);
 
     // The device 0, 0 is a "whiteout" of overlayfs, which hides a file.
-    if (kind === "absent") return void (exists(own) || execFileSync("mknod", [own, "c", "0", "0"]));
+    if (kind === "absent") return void (exists(own) || execaSync("mknod", [own, "c", "0", "0"]));
     if (isFile && fs.lstatSync(own, { throwIfNoEntry: false })?.isFile() !== true) {
       fs.rmSync(own, { force: true, recursive: true });
       fs.writeFileSync(own, "");
@@ -300,7 +300,7 @@ function listEnvFiles(): readonly string[] {
   if (envFiles !== undefined) return envFiles;
 
   const env = findExecutable("env") ?? "/usr/bin/env";
-  const libraries = spawnSync("ldd", [env], { encoding: "utf8" }).stdout?.match(/\/\S+/g) ?? [];
+  const libraries = execaSync("ldd", [env], { reject: false }).stdout?.match(/\/\S+/g) ?? [];
   envFiles = [env, ...libraries];
   return envFiles;
 }

@@ -1,8 +1,6 @@
 /** Process information from /proc, or from ps where there is no /proc. */
 
-import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { promisify } from "node:util";
 import type { ProcessId } from "../system.js";
 
 export interface ProcessInfo extends ProcessId {
@@ -122,8 +120,9 @@ export async function readProcesses(pids: readonly number[]): Promise<readonly P
 async function listProcessesWithPs(): Promise<readonly ProcessInfo[]> {
   const columns = ["pid", "ppid", "pgid", "sess", "state", "lstart", "comm"];
   const args = ["-A", ...columns.flatMap((column) => ["-o", `${column}=`])];
-  const { stdout } = await promisify(execFile)("ps", args);
-  return parsePsTable(stdout);
+  // The guardian of every cluster imports this file, and loading execa would cost it 20 ms.
+  const { runSystemTool } = await import("./run-program.js");
+  return parsePsTable(await runSystemTool("ps", args));
 }
 
 /**

@@ -1,11 +1,12 @@
 /** Runs a shell command when this process ends in any way, SIGKILL included. */
 
-import { type ChildProcess, spawn } from "node:child_process";
 import type { Writable } from "node:stream";
+import type { Subprocess } from "execa";
+import { startDetached } from "./run-program.js";
 
 export interface EndCommand {
   /** The shell that waits for the end of this process. */
-  readonly shell: ChildProcess;
+  readonly shell: Subprocess;
   runNow(): void;
   cancel(): void;
 }
@@ -13,11 +14,10 @@ export interface EndCommand {
 /** The command gets `args` as $1, $2 and so on. */
 export function runAtEnd(command: string, ...args: readonly string[]): EndCommand {
   // The input of the shell closes with this process. A line of input cancels the command.
-  const shell = spawn("sh", ["-c", `read -r cancel || { ${command}\n}`, "sh", ...args], {
-    detached: true,
+  const script = `read -r cancel || { ${command}\n}`;
+  const shell = startDetached("sh", ["-c", script, "sh", ...args], {
     stdio: ["pipe", "ignore", "ignore"],
   });
-  shell.stdin.on("error", () => undefined);
   shell.unref();
 
   // The input is a socket, which would keep this process running.

@@ -11,17 +11,16 @@
  *       program    has the number of `timeout`, so that the numbers of nodes differ and mean the same outside
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import type { Duplex } from "node:stream";
 import { text as readAll } from "node:stream/consumers";
 import { errorMessage } from "../../checker/base/text.js";
 import { enterBoundary, type FileBoundary, locateEnv } from "./file-boundary.js";
 import { NODE_MARKER, NodeProcesses } from "./node-processes.js";
 import { listUserOptions } from "./privileges.js";
 import { readProcessId } from "./processes.js";
-import { findExecutable } from "./run-program.js";
+import { findExecutable, startDetached } from "./run-program.js";
 
 interface Sandbox {
   readonly hostName: string;
@@ -58,9 +57,10 @@ export interface ProgramOptions {
 export interface StartedProgram {
   /**
    * The child leads a process group of its own, which Ctrl-C does not reach. It ends with the
-   * status or signal of the program.
+   * status or signal of the program. Its output is discarded unless it is read at once.
    */
   readonly child: ChildProcess;
+  /** Resolves when the child has ended, even if other processes keep its output open. */
   readonly exited: Promise<{
     readonly code: number | null;
     readonly signal: NodeJS.Signals | null;
@@ -152,24 +152,23 @@ export function startProgram(options: ProgramOptions): StartedProgram {
     ...options,
     env: { ...options.env, [NODE_MARKER]: marker },
   });
-  const child = spawn(words[0] ?? "", words.slice(1), {
+  // The types of execa know only the descriptors up to 9, but it passes on any.
+  const outputs = [stdout, stderr] as ["pipe" | 9, "pipe" | 9];
+  const child = startDetached(words[0] ?? "", words.slice(1), {
     env,
+    extendEnv: false,
     cwd,
-    stdio: ["pipe", stdout, stderr, sandbox === undefined ? "ignore" : "pipe"],
-    detached: true,
+    stdio: ["pipe", ...outputs, sandbox === undefined ? "ignore" : "pipe"],
   });
 
-  // Writing to a program that has just ended fails with EPIPE.
-  child.stdin?.on("error", () => undefined);
-  // Pipes after the third are sockets.
-  const lifeline = (child.stdio?.[3] ?? null) as Duplex | null;
-  lifeline?.on("error", () => undefined);
+  const lifeline = child.stdio[3];
   const exited: StartedProgram["exited"] = new Promise((resolve) => {
     child.once("exit", (code, signal) => resolve({ code, signal }));
   });
 
   const findMembers = async (): Promise<NodeProcesses | null> => {
-    if (child.pid === undefined) throw (await once(child, "error"))[0];
+    // The error of execa quotes the arguments, which may be secret. Its cause does not.
+    if (child.pid === undefined) throw (await child).cause;
     if (lifeline === null) {
       const first = await readProcessId(child.pid);
       return first === null ? null : new NodeProcesses({ first, marker, known: [] });

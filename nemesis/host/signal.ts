@@ -59,3 +59,12 @@ export function sendSignal(processes: readonly ProcessId[], signal: NodeJS.Signa
     }
   }
 }
+
+/** Kills the process group that a detached child leads, if the child was started. */
+export function killGroup({ pid }: { readonly pid?: number }): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, "SIGKILL");
+  } catch {
+    // No process of the group is left.
+  }
+}

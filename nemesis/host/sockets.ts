@@ -1,11 +1,10 @@
 /** The TCP and UDP sockets of processes, from /proc, or from lsof where there is no /proc. */
 
-import { execFile } from "node:child_process";
 import { existsSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { endianness } from "node:os";
 import type { Address } from "../network/endpoint.js";
-import { findExecutable } from "./run-program.js";
+import { findExecutable, runWithin, TOOL_TIMEOUT_MS } from "./run-program.js";
 
 export interface SocketInfo {
   readonly protocol: "TCP" | "UDP";
@@ -143,8 +142,6 @@ function listSocketInodes(pid: number): readonly (number | null)[] {
 const hasMemory = (pid: number): boolean =>
   readTable(`/proc/${pid}/status`).some((line) => line.startsWith("VmSize"));
 
-const LSOF_TIMEOUT_MS = 10_000;
-
 /** Exported for tests, which compare it with /proc. */
 export async function listSocketsWithLsof(
   groups: readonly (readonly number[])[],
@@ -154,16 +151,12 @@ export async function listSocketsWithLsof(
   if (groups.flat().length === 0) return groups.map(() => []);
 
   const args = ["-nPw", "-a", "-i", "-p", groups.flat().join(), "-F", "Pn"];
-  const output = await new Promise<string | null>((resolve) => {
-    // It exits with 1 if one of the processes has no socket.
-    execFile(lsof, args, { timeout: LSOF_TIMEOUT_MS }, (error, stdout) =>
-      resolve(error === null || error.code === 1 ? stdout : null),
-    );
-  });
-  if (output === null) return null;
+  const { exitCode, stdout } = await runWithin(TOOL_TIMEOUT_MS, [lsof, ...args]);
+  // lsof exits with 1 if one of the processes has no socket.
+  if (exitCode !== 0 && exitCode !== 1) return null;
 
   // Each line is a field: p process, P protocol, n addresses.
-  const processes = output.split(/^p/m).map((text) => ({
+  const processes = stdout.split(/^p/m).map((text) => ({
     pid: Number.parseInt(text, 10),
     sockets: [...text.matchAll(/^P(TCP|UDP)\nn(\S+?):(\d+)(?:->(\S+):(\d+))?$/gm)].map(
       ([, protocol, host = "", port, remoteHost, remotePort]): SocketInfo => ({

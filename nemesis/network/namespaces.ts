@@ -13,12 +13,11 @@
  * (`unshare -Urn`).
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
-import { text as readAll } from "node:stream/consumers";
+import { execa, type ResultPromise } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
-import { findExecutable, runSystemTool } from "../host/run-program.js";
+import { findExecutable, quoteFailure, runSystemTool } from "../host/run-program.js";
 import { CLIENTS, type Network, type NodeName } from "../system.js";
 import { AddressTranslation } from "./address-translation.js";
 import { formatUserRules } from "./firewall.js";
@@ -238,9 +237,12 @@ if [ -d /proc/sys/net/ipv6 ]; then echo 1 >/proc/sys/net/ipv6/conf/default/disab
 echo
 read -r end`;
 
+/** A holder must outlast Ctrl-C, because faults are reverted after it. */
+const HOLDER_OPTIONS = { detached: true, reject: false } as const;
+
 /** A process in a new network namespace. */
 const holdNamespace = (): Holder =>
-  hold(spawn("unshare", ["--net", "sh", "-ec", HOLD, "kvtest-network"], { detached: true }));
+  hold(execa("unshare", ["--net", "sh", "-ec", HOLD, "kvtest-network"], HOLDER_OPTIONS));
 
 /**
  * Adds a table that the kernel removes with the process that owns it. Resolves with the function
@@ -249,12 +251,13 @@ const holdNamespace = (): Holder =>
 async function holdRules(rules: string): Promise<Holder["release"]> {
   // Without a home, nft keeps no history of commands. After an error it would wait for the next
   // command, so its input is closed then.
-  const nft = spawn(findExecutable("nft")!, ["--echo", "--interactive"], {
-    detached: true,
+  const nft = execa(findExecutable("nft")!, ["--echo", "--interactive"], {
+    ...HOLDER_OPTIONS,
     env: { HOME: "/nonexistent" },
+    extendEnv: false,
   });
   nft.stderr.once("data", () => nft.stdin.end());
-  nft.stdin.on("error", () => undefined).write(rules);
+  nft.stdin.write(rules);
   const { pid, release } = hold(nft);
   await pid;
   return release;
@@ -263,21 +266,17 @@ async function holdRules(rules: string): Promise<Holder["release"]> {
 interface Holder {
   /** Resolves when the process has printed something. */
   readonly pid: Promise<number>;
-  readonly release: () => Promise<unknown>;
+  readonly release: () => Promise<void>;
 }
 
 /** `holder` must end when its input closes. */
-function hold(holder: ChildProcess): Holder {
-  const failure = Promise.all([readAll(holder.stderr!), once(holder, "exit")]).then(
-    ([text]) => text.trim(),
-    errorMessage,
-  );
-  const failed = failure.then((why) => Promise.reject(new Error(why)));
+function hold(holder: ResultPromise<typeof HOLDER_OPTIONS>): Holder {
+  const failed = holder.then((result) => Promise.reject(new Error(quoteFailure(result))));
   return {
-    pid: Promise.race([once(holder.stdout!, "data").then(() => holder.pid!), failed]),
-    release: () => {
-      holder.stdin?.destroy();
-      return failure;
+    pid: Promise.race([once(holder.stdout, "data").then(() => holder.pid!), failed]),
+    release: async () => {
+      holder.stdin.destroy();
+      await holder;
     },
   };
 }
