@@ -4,7 +4,7 @@
  * code. Real runs share one if they share a cluster. A worker that dies costs only its run.
  */
 
-import type { IOType } from "node:child_process";
+import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
 import { keepProof } from "../config/keep-proof.js";
 import type { PlannedTest } from "../config/loaded-test.js";
@@ -51,7 +51,7 @@ interface RunnerOptions {
   /** Stops the runs in progress. */
   readonly signal: AbortSignal;
   /** What becomes of the output of the user's code. Default: ignore. */
-  readonly output?: IOType;
+  readonly output?: "inherit" | "ignore";
   /** Receives the progress of the runs of `evaluate`. Default: nothing does. */
   readonly observer?: Partial<RunObserver>;
 }
@@ -156,7 +156,7 @@ export class Runner {
 
   async close(): Promise<void> {
     await Promise.all([...this.#idle.keys()].map((worker) => worker.close()));
-    for (const { child } of this.#workers) child.kill("SIGKILL");
+    for (const { child } of this.#workers) killChild(child);
     await Promise.all([...this.#workers].map(({ ended }) => ended));
     await this.#guardian.close();
   }

@@ -1,6 +1,5 @@
 /** What `kvtest doctor` and `kvtest init` do around a cluster that they only try out. */
 
-import { once } from "node:events";
 import { constants } from "node:os";
 import type { LoadedTest } from "../config/loaded-test.js";
 import type { ChosenDatabase } from "../database/configure.js";
@@ -59,8 +58,10 @@ async function continueInPrivateNetwork(env: PreparedPrograms["env"]): Promise<n
   const signals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGWINCH"] as const;
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
   for (const signal of signals) process.on(signal, forward);
-  const [code, signal] = (await once(child, "close")) as [number | null, NodeJS.Signals | null];
+  const { exitCode, signal, cause } = await child;
   for (const one of signals) process.off(one, forward);
+  if (child.pid === undefined) throw cause;
+
   // A signal is reported as a shell does it, because the exit code 1 would mean a violation.
-  return code ?? 128 + constants.signals[signal!];
+  return exitCode ?? 128 + constants.signals[signal!];
 }

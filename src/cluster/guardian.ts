@@ -6,9 +6,10 @@
  * closes, the guardian kills everything that it still watches (`guardian-process.ts`).
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ResultPromise } from "execa";
 import type { NodeIdentity } from "../../nemesis/host/node-processes.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
+import { startDetached } from "../../nemesis/host/run-program.js";
 
 /** Everything that runs for a node, or a process group. */
 export type Watched = NodeIdentity | { readonly group: number };
@@ -23,8 +24,7 @@ export interface GuardianMessage {
 }
 
 export class Guardian {
-  readonly #process: ChildProcess;
-  #closed: Promise<void> | null = null;
+  readonly #process: ResultPromise;
 
   /**
    * `label` appears in the process list, to identify the run. `hostDir` is a directory of
@@ -34,13 +34,7 @@ export class Guardian {
     const args = [packageFile("dist/src/cluster/guardian-process.js"), "kvtest-guardian", label];
     if (hostDir !== undefined) args.push(hostDir);
 
-    // execa would end the guardian together with kvtest. The guardian is detached, because Ctrl-C
-    // in the terminal must not reach it.
-    this.#process = spawn(process.execPath, args, {
-      detached: true,
-      stdio: ["pipe", "ignore", "ignore"],
-    });
-    this.#process.stdin?.on("error", () => undefined);
+    this.#process = startDetached(process.execPath, args, { stdio: ["pipe", "ignore", "ignore"] });
     this.#process.unref();
   }
 
@@ -63,19 +57,12 @@ export class Guardian {
   }
 
   /** Makes the guardian kill what is left, and waits until it has ended. Idempotent. */
-  close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
-  }
-
-  async #close(): Promise<void> {
-    if (this.#process.exitCode !== null || this.#process.signalCode !== null) return;
-    const gone = new Promise<void>((resolve) => this.#process.once("exit", () => resolve()));
+  async close(): Promise<void> {
     // The process was unreferenced, so kvtest would otherwise exit before the guardian has
     // finished.
     this.#process.ref();
     this.#process.stdin?.end();
-    await gone;
+    await this.#process;
   }
 
   #send(message: GuardianMessage): void {

@@ -1,13 +1,11 @@
 /** Finds the programs of external databases on this machine, and their versions. */
 
-import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { promisify } from "node:util";
 import { canChangeUser } from "../../nemesis/host/privileges.js";
-import { findExecutable } from "../../nemesis/host/run-program.js";
+import { findExecutable, runWithin } from "../../nemesis/host/run-program.js";
 import { type ProgramOptions, wrapProgram } from "../../nemesis/host/sandbox.js";
 import type { RequiredProgram } from "./launch.js";
 import { NodeFiles } from "./node-files.js";
@@ -105,10 +103,8 @@ export async function readVersion(
         user: chooseImageUser(),
       },
     });
-    const { stdout, stderr } = await promisify(execFile)(words[0]!, words.slice(1), {
-      env,
-      timeout: VERSION_TIMEOUT_MS,
-    });
+    const { exitCode, stdout, stderr } = await runWithin(VERSION_TIMEOUT_MS, words, { env });
+    if (exitCode !== 0) return null;
     return /\d+(?:\.\d+)+/.exec(`${stdout}\n${stderr}`)?.[0] ?? null;
   } catch {
     return null;

@@ -5,11 +5,10 @@
  * enter a user namespace.
  */
 
-import { type ChildProcess, type IOType, spawn } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { errorMessage } from "../../checker/base/text.js";
 import { listUserOptions } from "../../nemesis/host/privileges.js";
-import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
+import { findExecutable, runSystemTool, startDetached } from "../../nemesis/host/run-program.js";
 import { addHosts, explainNoSandbox } from "../../nemesis/host/sandbox.js";
 import {
   ALLOW_TRANSLATION,
@@ -63,8 +62,8 @@ const enter = (script: string): readonly string[] => [
 export function startInPrivateNetwork(
   args: readonly string[],
   env: { readonly [name: string]: string },
-  stdio: IOType = "inherit",
-): ChildProcess {
+  stdio: "inherit" | "ignore" = "inherit",
+) {
   // Nodes may refer clients to their host names.
   const lines = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`);
   const hosts = lines.join("\n");
@@ -72,11 +71,10 @@ export function startInPrivateNetwork(
   // The check of $PPID covers the case that this process ends before the signal is arranged.
   const script = `${addHosts(`"${hosts}"`)}\nexec setpriv --pdeathsig KILL sh -c '[ $PPID = $${VARIABLE} ] && exec "$@"' sh "$@"`;
   // The child is detached, because it must get Ctrl-C only once, from this process.
-  return spawn("unshare", [...enter(script), process.execPath, ...args], {
-    env: { ...process.env, ...env, [VARIABLE]: String(process.pid) },
-    stdio: [stdio, stdio, stdio, "ipc"],
-    serialization: "advanced",
-    detached: true,
+  return startDetached("unshare", [...enter(script), process.execPath, ...args], {
+    env: { ...env, [VARIABLE]: String(process.pid) },
+    stdio,
+    ipc: true,
   });
 }
 

@@ -7,7 +7,6 @@
  * enough, and nothing needs to be installed there except Node.js.
  */
 
-import { spawn } from "node:child_process";
 import {
   appendFileSync,
   mkdirSync,
@@ -23,6 +22,7 @@ import { text as readAll } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
+import { startDetached } from "../../nemesis/host/run-program.js";
 import { hideSecrets } from "../core/secrets.js";
 import { HostError } from "../core/usage-error.js";
 import { reportCommand } from "./commands.js";
@@ -272,7 +272,7 @@ interface PendingCall {
 /** Calls the agent on one host. */
 class Connection {
   readonly #name: string;
-  readonly #process: ReturnType<typeof spawnShell>;
+  readonly #process: ReturnType<typeof startShell>;
   readonly #pending = new Map<number, PendingCall>();
   readonly #ended: Promise<null>;
   readonly #loss = new AbortController();
@@ -285,18 +285,15 @@ class Connection {
 
   private constructor(name: string, via: string) {
     this.#name = name;
-    this.#process = spawnShell(via.replaceAll("{}", name));
-    this.#process.stdin.on("error", () => undefined);
+    this.#process = startShell(via.replaceAll("{}", name));
     this.#process.stderr.on("data", (chunk: Buffer) => {
       this.#stderr = (this.#stderr + chunk.toString()).slice(-STDERR_LENGTH_MAX);
     });
-    this.#ended = new Promise((resolve) => {
-      this.#process.on("close", () => {
-        this.#error ??= new HostError(`${name}: ${explainEnd(this.#stderr)}`);
-        for (const { reject } of this.#pending.values()) reject(this.#error);
-        if (!this.#isClosing) this.#loss.abort();
-        resolve(null);
-      });
+    this.#ended = this.#process.then(() => {
+      this.#error ??= new HostError(`${name}: ${explainEnd(this.#stderr)}`);
+      for (const { reject } of this.#pending.values()) reject(this.#error);
+      if (!this.#isClosing) this.#loss.abort();
+      return null;
     });
   }
 
@@ -415,5 +412,4 @@ function explainEnd(stderr: string): string {
 }
 
 /** The shell is detached, because Ctrl-C in the terminal must not reach it. */
-const spawnShell = (command: string) =>
-  spawn("sh", ["-c", `exec ${command} sh`], { detached: true, stdio: ["pipe", "pipe", "pipe"] });
+const startShell = (command: string) => startDetached("sh", ["-c", `exec ${command} sh`]);

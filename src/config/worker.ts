@@ -3,9 +3,10 @@
  * network, or to run beside others.
  */
 
-import { type ChildProcess, fork, type IOType } from "node:child_process";
+import type { Subprocess } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
+import { describeEnd, killChild, startDetached } from "../../nemesis/host/run-program.js";
 import { NodeStartError } from "../cluster/node.js";
 import { startInPrivateNetwork } from "../cluster/private-network.js";
 import type { PreparedPrograms } from "../core/database.js";
@@ -70,7 +71,7 @@ interface WorkerOptions {
    */
   readonly privateNetwork: PreparedPrograms["env"] | null;
   /** What becomes of the output of the user's code. */
-  readonly output: IOType;
+  readonly output: "inherit" | "ignore";
   /** Appears in the list of processes. */
   readonly label?: string;
 }
@@ -80,28 +81,18 @@ interface WorkerOptions {
  * Otherwise it ends, and with it whatever a client has left open.
  */
 export class TestWorker {
-  readonly child: ChildProcess;
+  readonly child: Subprocess;
   /** Resolves with the reason why the process has ended. */
   readonly ended: Promise<string>;
 
   constructor({ privateNetwork, output, label = "" }: WorkerOptions) {
-    const program = packageFile("dist/src/worker.js");
-    // In its own process group, so that Ctrl-C reaches only this process.
+    const args = [packageFile("dist/src/worker.js"), label];
     const child =
       privateNetwork === null
-        ? fork(program, [label], {
-            detached: true,
-            serialization: "advanced",
-            stdio: [output, output, output, "ipc"],
-            execArgv: [],
-          })
-        : startInPrivateNetwork([program, label], privateNetwork, output);
+        ? startDetached(process.execPath, args, { stdio: output, ipc: true })
+        : startInPrivateNetwork(args, privateNetwork, output);
     this.child = child;
-    this.ended = new Promise((resolve) => {
-      // A process that was not started has no exit.
-      child.on("error", (error) => child.pid === undefined && resolve(error.message));
-      child.once("close", (code, killedBy) => resolve(killedBy ?? `exit code ${code}`));
-    });
+    this.ended = child.then(describeEnd);
   }
 
   /** @throws what the run throws, or an Error if the process ends without a result */
@@ -109,25 +100,26 @@ export class TestWorker {
     const observer = completeObserver(given);
     // A run in memory has nothing to revert, and does not read its messages.
     const abort = (): void =>
-      job.options === null ? void this.child.kill("SIGKILL") : this.#send({ kind: "abort" });
+      job.options === null ? killChild(this.child) : this.#send({ kind: "abort" });
     this.#send({ kind: "job", job, picksTrials: pickTrial !== undefined });
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
 
     const last = await new Promise<LastMessage | string>((resolve) => {
-      this.child.on("message", (message: MessageFromWorker) => {
+      const onMessage = (message: MessageFromWorker): void => {
         if (message.kind === "event") {
           Reflect.apply(observer[message.name], observer, message.args);
-        } else if (message.kind !== "pick") {
-          resolve(message);
-        } else {
+        } else if (message.kind === "pick") {
           void pickTrial?.(message.trials).then((index) => this.#send({ kind: "picked", index }));
+        } else {
+          this.child.off("message", onMessage);
+          resolve(message);
         }
-      });
+      };
+      this.child.on("message", onMessage);
       void this.ended.then(resolve);
     });
     signal?.removeEventListener("abort", abort);
-    this.child.removeAllListeners("message");
 
     if (typeof last === "string") {
       throw new Error(`the process of the run ended without a result (${last})`);
@@ -147,7 +139,7 @@ export class TestWorker {
 
   /** Ignores errors of sending, because `ended` reports a process that has ended. */
   #send(message: MessageToWorker): void {
-    this.child.send(message, () => undefined);
+    if (this.child.connected) this.child.send(message, () => undefined);
   }
 }
 

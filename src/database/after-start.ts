@@ -4,9 +4,12 @@ import { type IncomingMessage, request } from "node:http";
 import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { execa } from "execa";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
+import { describeEnd } from "../../nemesis/host/run-program.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
+import { killGroup } from "../../nemesis/host/signal.js";
 import { labelCommand } from "../cluster/commands.js";
 import {
   type AfterStart,
@@ -95,7 +98,6 @@ async function runCommand(
   boundary: SharedBoundary | undefined,
   signal: AbortSignal,
 ) {
-  const { execa } = await import("execa");
   signal.throwIfAborted();
   const { file, words, options } = wrapCommand(launch, boundary);
 
@@ -110,24 +112,17 @@ async function runCommand(
   });
   labelCommand(child, [launch.command, ...(launch.args ?? [])]);
 
-  const end = (): void => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
-    } catch {
-      // No process of the group is left.
-    }
-  };
+  const end = (): void => killGroup(child);
   signal.addEventListener("abort", end);
   process.on("exit", end);
-  const { failed, exitCode, all, originalMessage } = await child;
+  const result = await child;
   signal.removeEventListener("abort", end);
   process.off("exit", end);
   end();
 
-  if (!failed) return null;
-  const status =
-    exitCode === undefined ? (originalMessage ?? "did not end") : `exit code ${exitCode}`;
-  return `${launch.command}: ${status} ${all.trim().split("\n").slice(-3).join(" ")}`;
+  if (!result.failed) return null;
+  const lastLines = result.all.trim().split("\n").slice(-3);
+  return `${launch.command}: ${describeEnd(result)} ${lastLines.join(" ")}`;
 }
 
 /** Resolves with the problem, or with null if the request succeeded. */

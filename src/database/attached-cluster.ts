@@ -4,10 +4,10 @@
  * prefix of the run.
  */
 
-import { execFile } from "node:child_process";
 import { connect } from "node:net";
 import { errorMessage } from "../../checker/base/text.js";
 import { type EndCommand, runAtEnd } from "../../nemesis/host/run-at-end.js";
+import { quoteFailure, runWithin } from "../../nemesis/host/run-program.js";
 import { REAL_TIME, type System, type Target } from "../../nemesis/index.js";
 import { poll, withTimeout } from "../../nemesis/timeout.js";
 import { labelCommand } from "../cluster/commands.js";
@@ -225,13 +225,12 @@ function parseEndpoint(text: string): { readonly host: string; readonly port: nu
 /**
  * The command may have a password in any place, so the error and the log name it only as `what`.
  */
-const runCommand = (what: string, command: string): Promise<void> =>
-  new Promise((resolve, reject) => {
-    const options = { timeout: COMMAND_TIMEOUT_MS };
-    const child = execFile("sh", ["-c", command], options, (error, _, stderr) => {
-      if (error === null) return resolve();
-      const status = error.code ?? error.signal;
-      reject(new Error(`${what} failed (${status}): ${hideSecrets(stderr.trim())}`));
-    });
-    labelCommand(child, what.split(" "));
-  });
+async function runCommand(what: string, command: string): Promise<void> {
+  const child = runWithin(COMMAND_TIMEOUT_MS, ["sh", "-c", command]);
+  labelCommand(child, what.split(" "));
+
+  const result = await child;
+  if (result.exitCode === 0) return;
+  const status = result.exitCode ?? result.signal ?? result.code;
+  throw new Error(`${what} failed (${status}): ${hideSecrets(quoteFailure(result))}`);
+}

@@ -13,11 +13,12 @@
  * `connect` is always the first operation. A program that does not connect in advance answers `ok`.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
+import { execa, type Subprocess } from "execa";
 import type { Json } from "../../checker/history/event.js";
 import { createProcessTarget } from "../../nemesis/host/process-group.js";
 import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/processes.js";
+import { describeEnd, killChild } from "../../nemesis/host/run-program.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
 import { sendSignal } from "../../nemesis/host/signal.js";
 import type { ProcessId, Target } from "../../nemesis/system.js";
@@ -78,7 +79,7 @@ export interface ClientProgram {
  */
 export class ClientProcesses {
   readonly target: Target;
-  readonly running = new Set<ChildProcess>();
+  readonly running = new Set<Subprocess>();
   resumed: Promise<void> = Promise.resolve();
 
   constructor(name: string) {
@@ -190,7 +191,7 @@ export function createProgramClient(
 }
 
 class RunningProgram {
-  readonly #child: ChildProcess;
+  readonly #child: Subprocess;
   #pending: {
     readonly resolve: (line: string) => void;
     readonly reject: (error: Error) => void;
@@ -210,26 +211,27 @@ class RunningProgram {
     const filled = { command: fill(command), args: args.map(fill), env, cwd };
     const { file, words, options } = wrapCommand(filled, boundary);
 
-    this.#child = spawn(file, words, options);
-    labelCommand(this.#child, [filled.command, ...filled.args]);
-    processes?.running.add(this.#child);
-    this.#child.on("exit", () => processes?.running.delete(this.#child));
-    this.#child.on("error", (error) => this.#end(error.message));
-    // At the event "exit", the error output may still be on its way.
-    this.#child.on("close", (code, signal) =>
-      this.#end(`the client program ended (${signal ?? `exit code ${code}`})`),
-    );
+    // The program ends with this process anyway, so execa need not handle signals for it.
+    const child = execa(file, words, {
+      ...options,
+      extendEnv: false,
+      buffer: false,
+      reject: false,
+      cleanup: false,
+    });
+    this.#child = child;
+    labelCommand(child, [filled.command, ...filled.args]);
+    processes?.running.add(child);
+    child.on("exit", () => processes?.running.delete(child));
+    void child.then((result) => this.#end(`the client program ended (${describeEnd(result)})`));
 
-    this.#child.stdin?.on("error", () => undefined);
-    this.#child.stderr?.on("data", (chunk: Buffer) => {
+    child.stderr.on("data", (chunk: Buffer) => {
       this.#errorOutput = (this.#errorOutput + chunk.toString()).slice(-ERROR_OUTPUT_MAX);
     });
-    if (this.#child.stdout !== null) {
-      createInterface({ input: this.#child.stdout }).on("line", (line) => {
-        this.#pending?.resolve(line);
-        this.#pending = null;
-      });
-    }
+    createInterface({ input: child.stdout }).on("line", (line) => {
+      this.#pending?.resolve(line);
+      this.#pending = null;
+    });
   }
 
   ask(line: string): Promise<string> {
@@ -241,7 +243,7 @@ class RunningProgram {
   }
 
   kill(): void {
-    this.#child.kill("SIGKILL");
+    killChild(this.#child);
   }
 
   #end(reason: string): void {

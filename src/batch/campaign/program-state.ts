@@ -3,11 +3,11 @@
  * another.
  */
 
-import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { join, relative } from "node:path";
+import { execaSync } from "execa";
 import * as z from "zod";
 import type { ConfiguredDatabase } from "../../core/database.js";
 
@@ -41,7 +41,7 @@ export function readProgramState(
   databases: readonly Pick<ConfiguredDatabase, "listFiles">[],
   suite: string | null,
 ): ProgramState {
-  const commit = git("rev-parse", "HEAD")?.trim() ?? null;
+  const commit = git("rev-parse", "HEAD");
   const list = (...args: readonly string[]): readonly string[] =>
     git(...args)
       ?.split("\0")
@@ -83,7 +83,7 @@ export function compareProgramStates(a: ProgramState, b: ProgramState): string |
  * Recorded files that are missing here do not count as changed.
  */
 export function findChangeSince(state: ProgramState): string | null {
-  const commit = git("rev-parse", "HEAD")?.trim() ?? null;
+  const commit = git("rev-parse", "HEAD");
   const files = Object.entries({
     ...state.sources,
     ...(state.host === hostname() ? state.programs : {}),
@@ -103,7 +103,7 @@ export const shortCommit = (commit: string | null): string => commit?.slice(0, 1
 
 /** Tracked files that differ from the commit, except for the failures that campaigns write. */
 function listChangedFiles(): readonly string[] {
-  const root = git("rev-parse", "--show-cdup")?.trim() ?? "";
+  const root = git("rev-parse", "--show-cdup") ?? "";
   const files = git("diff", "-z", "--name-only", "--no-relative", "HEAD")?.split("\0") ?? [];
   return files
     .filter((file) => file !== "" && !/\.(jsonl|html)$/.test(file))
@@ -132,13 +132,7 @@ const digest = (file: string): string =>
     : null) ?? MISSING;
 
 const git = (...args: readonly string[]): string | null =>
-  attempt(() =>
-    execFileSync("git", args, {
-      encoding: "utf8",
-      stdio: ["ignore", "pipe", "ignore"],
-      maxBuffer: 2 ** 28,
-    }),
-  );
+  attempt(() => execaSync("git", args).stdout);
 
 function attempt<T>(act: () => T): T | null {
   try {

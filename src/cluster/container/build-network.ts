@@ -6,6 +6,7 @@
 
 import { once } from "node:events";
 import { closeSync, openSync } from "node:fs";
+import { execa } from "execa";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import type { wrapProgram } from "../../../nemesis/host/sandbox.js";
 
@@ -37,8 +38,6 @@ export async function runContained({
   words,
   env,
 }: ReturnType<typeof wrapProgram>): Promise<StepResult> {
-  const { execa } = await import("execa");
-
   const unshare = ["unshare", "--map-root-user", "--net", "--pid", "--kill-child", "--mount-proc"];
   const args = [...END_WITH_PARENT, ...unshare, "sh", "-c", AWAIT_NETWORK, "sh", ...words];
   const step = execa("setpriv", args, { reject: false, all: true, env, extendEnv: false });

@@ -13,6 +13,7 @@ import { createHash, randomUUID } from "node:crypto";
 import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, relative } from "node:path";
+import { execa } from "execa";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import { runAtEnd } from "../../../nemesis/host/run-at-end.js";
 import { explainNoSandbox } from "../../../nemesis/host/sandbox.js";
@@ -130,7 +131,6 @@ export const buildImage = (build: Build, say: (text: string) => void): Promise<C
         ...args,
         build.context,
       ];
-      const { execa } = await import("execa");
       const problem = await execa(engine, words).then(() => null, quoteError);
       if (problem === null) return copyImage(tag, say, [engine]);
       problems.push(`${engine}: ${problem}`);
@@ -216,7 +216,6 @@ async function findImage(
   say: (text: string) => void,
   engines: readonly string[],
 ): Promise<InspectedImage & { readonly engine: string }> {
-  const { execa } = await import("execa");
   const inspect = async (engine: string) => {
     const { stdout } = await execa(engine, ["image", "inspect", name]);
     const [image] = JSON.parse(stdout) as readonly [InspectedImage];
@@ -273,7 +272,6 @@ const COPY = [
 const CLEAN_UP = 'kill -s KILL -- "-$1"; "$2" rm --volumes "$3"; rm -rf "$4"';
 
 async function exportImage(engine: string, id: string, root: string): Promise<void> {
-  const { execa } = await import("execa");
   const container = `kvtest-${randomUUID()}`;
   const incomplete = `${root}-${container}`;
   mkdirSync(incomplete, { recursive: true });

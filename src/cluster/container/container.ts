@@ -6,6 +6,7 @@
 
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
+import { execa } from "execa";
 import { createFolder } from "../../../nemesis/host/file-boundary.js";
 import { USER_ID } from "../../../nemesis/host/privileges.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
@@ -225,7 +226,6 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
   const user = image === null ? "mapped" : chooseImageUser();
   for (const layer of user === "changed" ? layers : []) {
     if (statSync(layer).uid !== USER_ID) {
-      const { execa } = await import("execa");
       await execa("chown", ["-R", "-h", `${USER_ID}:${USER_ID}`, layer]);
     }
   }

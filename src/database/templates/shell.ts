@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
 import { wrapCommand } from "../../../nemesis/host/shared-boundary.js";
+import { killGroup } from "../../../nemesis/host/signal.js";
 import { labelCommand } from "../../cluster/commands.js";
 import type { Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
@@ -108,6 +109,8 @@ function runLine(
     { command: "sh", args: ["-c", line], cwd },
     boundary,
   );
+  // Each operation starts a process. With execa that costs kvtest 2.6 ms of CPU time instead of
+  // 1.1 ms (Node.js 20, `echo 1`), which would add to the latencies and halve the highest rate.
   const child = spawn(file, words, {
     ...options,
     detached: true,
@@ -115,13 +118,7 @@ function runLine(
   });
   labelCommand(child, null);
 
-  const kill = (): void => {
-    try {
-      if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
-    } catch {
-      // Its processes have ended.
-    }
-  };
+  const kill = (): void => killGroup(child);
   for (const signal of [limits.signal, closed]) signal.addEventListener("abort", kill);
 
   return new Promise<Reply>((resolve, reject) => {

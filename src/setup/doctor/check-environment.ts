@@ -16,11 +16,10 @@ import {
 import { createServer, type Server } from "node:net";
 import { availableParallelism, freemem, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
-import { execa } from "execa";
 import { errorMessage, formatList } from "../../../checker/base/text.js";
 import { explainNoDataDisk } from "../../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../../nemesis/host/faketime.js";
-import { findExecutable } from "../../../nemesis/host/run-program.js";
+import { describeEnd, findExecutable, runWithin } from "../../../nemesis/host/run-program.js";
 import { explainNoSandbox, startProgram } from "../../../nemesis/host/sandbox.js";
 import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { poll } from "../../../nemesis/timeout.js";
@@ -155,17 +154,13 @@ interface ProgramResult {
   readonly out: string;
 }
 
-async function runProgram([command = "", ...args]: readonly string[]): Promise<ProgramResult> {
-  const { exitCode, failed, stdout, stderr, code } = await execa(command, args, {
-    reject: false,
-    stdin: "ignore",
-    timeout: TRY_MS,
-    forceKillAfterDelay: 500,
-  });
+async function runProgram(command: readonly string[]): Promise<ProgramResult> {
+  const result = await runWithin(TRY_MS, command, { forceKillAfterDelay: 500 });
+  const { failed, stdout, stderr, code } = result;
   if (code === "ENOENT") return { status: "missing", out: "not found" };
   const words = firstLine(failed ? `${stderr}\n${stdout}` : `${stdout}\n${stderr}`);
   return failed
-    ? { status: "broken", out: words || `exit code ${exitCode ?? "none"}` }
+    ? { status: "broken", out: words || describeEnd(result) }
     : { status: "ok", out: words };
 }
 
