@@ -4,8 +4,8 @@
 
 import type { Json } from "../../../checker/history/event.js";
 import type { History, Operation } from "../../../checker/history/operation.js";
-import { draws } from "../staleness/draws.js";
 import { history, type Line } from "../staleness/histories.js";
+import type { Draw } from "../../drawn.js";
 
 /**
  * One string per process: "wx1 rx1 ry_ cx1,2 wx3?" writes 1 to x, reads 1, reads the initial value
@@ -76,8 +76,7 @@ export interface Shape {
  * Random programs, executed in an order that does not match their times. Some reads return wrong
  * values.
  */
-export const randomPrograms = (seed: number, shape: Shape): History => {
-  const draw = draws(seed);
+export const randomPrograms = (draw: Draw, shape: Shape): History => {
   const under = (n: number): number => Math.floor(draw() * n);
   const held = new Map<string, Json>();
   const written = new Map<string, Json[]>();

@@ -3,10 +3,10 @@ import { checkSequential } from "../../../checker/consistency/sequential.js";
 import { withInitial } from "../../../checker/history/initial.js";
 import type { History } from "../../../checker/history/operation.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
-import { draws } from "../staleness/draws.js";
 import { history, r, randomHistory, w } from "../staleness/histories.js";
 import { bruteSequential, programs, randomPrograms, type Shape, textOf } from "./programs.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 const valid = (...texts: readonly string[]): string => checkSequential(programs(...texts)).status;
 
@@ -166,43 +166,46 @@ const verifyVerdict = (given: History): string => {
 };
 
 test.each(SHAPES)("random programs match the definition %#", (shape) => {
-  const seed = chooseSeed("sequential");
   const tally = { valid: 0, invalid: 0, unknown: 0 };
-  for (let i = 0; i < rounds(1200); i++) {
-    const given = randomPrograms(seed + i * 7919, shape);
+  const histories = drawn((draw, shorten) =>
+    randomPrograms(draw, { ...shape, operations: shorten(shape.operations) }),
+  );
+  forAll(histories, rounds(1200), (given) => {
     const answer = verifyVerdict(given);
     tally[answer as keyof typeof tally]++;
     if (answer === "unknown") {
       expect(given.operations.some(({ f, type }) => type === "ok" && f !== "write")).toBe(false);
-    } else expect(answer === "valid", textOf(given)).toBe(bruteSequential(given));
-  }
+    } else expect(answer === "valid").toBe(bruteSequential(given));
+  });
   console.log(shape, tally);
   expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(50));
 });
 
 test("a linearizable history is sequentially consistent, without a search if values are distinct", () => {
-  const seed = chooseSeed("linearizable is sequential");
-  const draw = draws(seed);
   let linearizable = 0;
-  for (let i = 0; i < rounds(400); i++) {
-    const given = randomHistory(Math.floor(draw() * 2 ** 31), {
-      operations: 30,
+  const histories = drawn((draw, shorten) => {
+    const isDistinct = oneOf(draw, [true, false]);
+    const given = randomHistory(draw, {
+      operations: shorten(30),
       processes: 4,
-      values: i % 2 === 0 ? 0 : 3,
+      values: isDistinct ? 0 : 3,
       casShare: 0.1,
       infoShare: 0.05,
-      correct: i % 3 === 0 ? 0.95 : 1,
+      correct: oneOf(draw, [0.95, 1, 1]),
     });
+    return { isDistinct, given };
+  });
+  forAll(histories, rounds(400), ({ isDistinct, given }) => {
     if (
       checkLinearizable(given).status !== "valid" ||
       !given.operations.some(({ f }) => f === "read")
     ) {
-      continue;
+      return;
     }
     linearizable++;
     const verdict = checkSequential(given);
-    expect(verdict.status, `${verdict.because} ${textOf(given)}`).toBe("valid");
-    if (i % 2 === 0) expect(verdict.details.steps, textOf(given)).toBe(0);
-  }
+    expect(verdict.status, verdict.because).toBe("valid");
+    if (isDistinct) expect(verdict.details.steps).toBe(0);
+  });
   expect(linearizable).toBeGreaterThan(rounds(100));
 });

@@ -8,10 +8,10 @@ import { checkSession } from "../../../checker/consistency/session.js";
 import { groupBySession, collectSessionWrites } from "../../../checker/consistency/sessions.js";
 import { checkView } from "../../../checker/consistency/view.js";
 import { saturateView } from "../../../checker/consistency/views.js";
-import { draws } from "../staleness/draws.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 import { BRUTE } from "./brute.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { between, type Draw, drawn, forAll, oneOf } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 /**
  * One string per session: "wx1 rx1 ry_" writes 1 to x, reads 1 of x, reads the initial value of y.
@@ -209,11 +209,10 @@ test("with an exhausted budget the verdict is unknown", () => {
  * the future.
  */
 const randomSessions = (
-  seed: number,
+  draw: Draw,
   { operations, processes, keys }: { operations: number; processes: number; keys: number },
   newest = 0.5,
 ) => {
-  const draw = draws(seed);
   const under = (n: number): number => Math.floor(draw() * n);
   const plan = Array.from({ length: operations }, (_, i) => ({
     process: under(processes),
@@ -256,33 +255,37 @@ const randomSessions = (
 test.each(SESSION_GUARANTEES)(
   "%s: random histories match the definition",
   (name: SessionGuarantee) => {
-    const seed = chooseSeed(name);
     const tally = { valid: 0, invalid: 0, unknown: 0 };
-    for (let i = 0; i < rounds(2500); i++) {
-      const random = randomSessions(seed + i * 31337, {
-        operations: 4 + (i % 5),
-        processes: 2 + (i % 2),
-        keys: 1 + (i % 3 === 0 ? 0 : 1),
-      });
+    const histories = drawn((draw, shorten) =>
+      randomSessions(draw, {
+        operations: shorten(between(draw, 4, 8)),
+        processes: between(draw, 2, 3),
+        keys: oneOf(draw, [1, 2, 2]),
+      }),
+    );
+    forAll(histories, rounds(2500), (random) => {
       const verdict = checkSession(random, name);
       tally[verdict.status]++;
-      if (verdict.details.reads === 0) continue;
-      const text = `${verdict.because} ${JSON.stringify(random.operations.map(({ process, f, key, value, result, type }) => [process, f, key, f === "read" ? result : value, type]))}`;
+      if (verdict.details.reads === 0) return;
+      const text = verdict.because;
       if (verdict.status === "unknown") expect(BRUTE["monotonic-reads"]!(random), text).toBe(false);
       else expect(verdict.status === "valid", text).toBe(BRUTE[name]!(random));
       if (verdict.status === "invalid") expect(verdict.witness.length).toBeGreaterThan(0);
-    }
+    });
     console.log(name, tally);
     expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(5));
   },
 );
 
 test("checking a view with clocks gives the same result as with edges, on longer random histories", () => {
-  const seed = chooseSeed("views");
   const tally = { holds: 0, broken: 0 };
-  for (let i = 0; i < rounds(400); i++) {
-    const shape = { operations: 20 + (i % 60), processes: 2 + (i % 5), keys: 1 + (i % 2) };
-    const found = groupBySession(randomSessions(seed + i * 31337, shape, 0.9));
+  const histories = drawn((draw, shorten) => {
+    const operations = shorten(between(draw, 20, 79));
+    const shape = { operations, processes: between(draw, 2, 6), keys: between(draw, 1, 2) };
+    return randomSessions(draw, shape, 0.9);
+  });
+  forAll(histories, rounds(400), (random) => {
+    const found = groupBySession(random);
     const streams = collectSessionWrites(found, "own");
     for (const viewer of found.processes.keys()) {
       const edges = buildSessionAndReadEdges(found, (node) => found.session[node] === viewer);
@@ -301,20 +304,21 @@ test("checking a view with clocks gives the same result as with edges, on longer
       expect(checkView({ sessions: found, streams, given, budget }, viewer)).toBe(slow);
       tally[slow]++;
     }
-  }
+  });
   console.log(tally);
   expect(Math.min(tally.holds, tally.broken)).toBeGreaterThan(rounds(100));
 });
 
 test("checking causal memory with clocks gives the same result as with edges, on longer random histories", () => {
-  const seed = chooseSeed("causal memory");
   const tally = { valid: 0, invalid: 0, unknown: 0 };
-  for (let i = 0; i < rounds(1500); i++) {
-    const shape = { operations: 12 + (i % 40), processes: 3 + (i % 4), keys: 2 };
-    const random = randomSessions(seed + i * 31337, shape, 0.95);
+  const histories = drawn((draw, shorten) => {
+    const operations = shorten(between(draw, 12, 51));
+    return randomSessions(draw, { operations, processes: between(draw, 3, 6), keys: 2 }, 0.95);
+  });
+  forAll(histories, rounds(1500), (random) => {
     const found = groupBySession(random);
     const { edges, found: causal } = computeCausalOrder(found);
-    if (causal.kind === "cycle" || found.reads === 0) continue;
+    if (causal.kind === "cycle" || found.reads === 0) return;
     const slow = [...found.processes.keys()].every((viewer) => {
       const own = { from: [...edges.from], to: [...edges.to], by: [...edges.by] };
       const view = {
@@ -328,7 +332,7 @@ test("checking causal memory with clocks gives the same result as with edges, on
     const { status } = checkSession(random, "causal-memory");
     tally[status]++;
     expect(status).toBe(slow ? "valid" : "invalid");
-  }
+  });
   console.log(tally);
   expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(50));
 });

@@ -13,7 +13,8 @@ import type { History } from "../../../checker/history/operation.js";
 import { history, r, randomHistory, w } from "../staleness/histories.js";
 import { BRUTE } from "./brute.js";
 import { bruteSequential, programs, randomPrograms, textOf } from "./programs.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { between, drawn, forAll, oneOf } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 const strongest = (...texts: readonly string[]) => {
   const { holds, possible, violated, unknown } = strongestConsistency(programs(...texts));
@@ -164,22 +165,8 @@ const definitions: { readonly [model in ConsistencyName]?: (given: History) => b
 };
 
 test("each implication between models holds by their definitions, and the models differ", () => {
-  const seed = chooseSeed("lattice");
   const apart = new Map<string, number>();
-  const random = Array.from({ length: rounds(3000) }, (_, i) =>
-    randomPrograms(seed + i * 7919, {
-      operations: 7,
-      processes: 3,
-      keys: 2,
-      values: 0,
-      cas: 0,
-      info: 0,
-      wrong: i % 2 === 0 ? 0.5 : 1,
-    }),
-  );
-  // Random histories rarely tell sequential consistency and causal convergence apart; store
-  // buffering does.
-  for (const given of [programs("wx1 ry_", "wy1 rx_"), ...random]) {
+  const checkImplications = (given: History): void => {
     const holds = new Map(
       Object.entries(definitions).map(([name, definition]) => [name, definition(given)]),
     );
@@ -195,7 +182,23 @@ test("each implication between models holds by their definitions, and the models
         }
       }
     }
-  }
+  };
+
+  // Random histories rarely tell sequential consistency and causal convergence apart; store
+  // buffering does.
+  checkImplications(programs("wx1 ry_", "wy1 rx_"));
+  const histories = drawn((draw, shorten) =>
+    randomPrograms(draw, {
+      operations: shorten(7),
+      processes: 3,
+      keys: 2,
+      values: 0,
+      cas: 0,
+      info: 0,
+      wrong: oneOf(draw, [0.5, 1]),
+    }),
+  );
+  forAll(histories, rounds(3000), checkImplications);
   console.log(Object.fromEntries(apart));
   for (const [name, weaker] of [
     ["sequential", "causal-convergence"],
@@ -206,31 +209,30 @@ test("each implication between models holds by their definitions, and the models
   }
 });
 
-const given = (seed: number, i: number): History =>
-  i % 2 === 0
-    ? randomPrograms(seed, {
-        operations: 6 + (i % 12),
+const ANY_HISTORIES = drawn((draw, shorten) =>
+  draw() < 0.5
+    ? randomPrograms(draw, {
+        operations: shorten(between(draw, 6, 17)),
         processes: 3,
-        keys: 1 + (i % 3),
-        values: i % 4 === 0 ? 0 : 3,
+        keys: between(draw, 1, 3),
+        values: oneOf(draw, [0, 3]),
         cas: 0.1,
         info: 0.2,
         wrong: 0.3,
       })
-    : randomHistory(seed, {
-        operations: 6 + (i % 20),
+    : randomHistory(draw, {
+        operations: shorten(between(draw, 6, 25)),
         processes: 3,
-        values: i % 3 === 0 ? 3 : 0,
+        values: oneOf(draw, [0, 0, 3]),
         casShare: 0.1,
         infoShare: 0.1,
         correct: 0.9,
-      });
+      }),
+);
 
 test("the checkers never contradict the implications between models, for any kind of history", () => {
-  const seed = chooseSeed("checkers and lattice");
   const tally = { valid: 0, invalid: 0, unknown: 0 };
-  for (let i = 0; i < rounds(600); i++) {
-    const one = given(seed + i * 7919, i);
+  forAll(ANY_HISTORIES, rounds(600), (one) => {
     const valid = new Map(
       CONSISTENCY_NAMES.map((name) => [
         name,
@@ -258,8 +260,8 @@ test("the checkers never contradict the implications between models, for any kin
         if (weakerThan(name).has(other)) wrong.push(`holds ${name}, not ${other}`);
       }
     }
-    if (wrong.length > 0) expect.fail(`${wrong.join("; ")}: ${textOf(one)}`);
-  }
+    expect(wrong).toEqual([]);
+  });
   console.log(tally);
   expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(500));
 });

@@ -3,10 +3,10 @@ import type { Json, OpEvent } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
-import { bruteForce, drawsOf, operationsOf, randomEvents } from "../linearizability/random.js";
+import { bruteForce, operationsOf, randomEvents } from "../linearizability/random.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 
-const SEED = 404;
 const ROUNDS = rounds(3000);
 
 /**
@@ -30,30 +30,30 @@ function judge(part: readonly Operation[]): "legal" | "illegal" | "incomplete" {
 }
 
 test("counterexamples of random histories are illegal, made of real operations, and small", () => {
-  const draw = drawsOf(SEED);
   const sizes: number[] = [];
   let minimal = 0;
-  for (let round = 0; round < ROUNDS; round++) {
-    const events = randomEvents(draw, {
+  const histories = drawn((draw, shorten) =>
+    randomEvents(draw, {
       processes: 4,
-      operations: 10,
-      values: ([2, 3, "distinct"] as const)[round % 3]!,
-      cas: round % 2 === 0,
+      operations: shorten(10),
+      values: oneOf(draw, [2, 3, "distinct"]),
+      cas: oneOf(draw, [false, true]),
       info: 0.1,
       fail: 0.05,
       wrong: 0.15,
-    });
+    }),
+  );
+  forAll(histories, ROUNDS, (events) => {
     const operations = operationsOf(events);
     const verdict = checkLinearizable(pairEvents(events));
-    if (verdict.status !== "invalid") continue;
+    if (verdict.status !== "invalid") return;
     const [found] = verdict.details.counterexamples;
     const part = operations.filter((op) =>
       found!.operations.some((shown) => shown.invoked === op.invoked),
     );
-    const context = `seed ${SEED}, round ${round}`;
-    expect(part.length, context).toBe(found!.operations.length);
-    expect(bruteForce(part), `${context}: still not linearizable`).toBe(false);
-    expect(verdict.witness, context).toEqual(
+    expect(part.length).toBe(found!.operations.length);
+    expect(bruteForce(part), "still not linearizable").toBe(false);
+    expect(verdict.witness).toEqual(
       part
         .flatMap((op) => (op.completed === null ? [op.invoked] : [op.invoked, op.completed]))
         .sort((a, b) => a - b),
@@ -63,7 +63,7 @@ test("counterexamples of random histories are illegal, made of real operations, 
     const rests = part.map((op) => judge(part.filter((other) => other !== op)));
     if (rests.every((rest) => rest !== "illegal")) minimal++;
     sizes.push(part.length);
-  }
+  });
   sizes.sort((a, b) => a - b);
   // Many histories are invalid, and most counterexamples are short.
   expect(sizes.length).toBeGreaterThan(ROUNDS / 5);

@@ -18,6 +18,7 @@ import {
 import { fromOperations } from "../../../checker/history/transactions.js";
 import { rounds } from "../../rounds.js";
 import { Draws } from "./random.js";
+import { drawsOf } from "../linearizability/random.js";
 import { fromEvents, type TxnEvent, events, history } from "./txns.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -151,7 +152,7 @@ const problems = (text: string, workload: TransactionWorkload = "list-append"): 
 describe("bytes and objects give the same history", () => {
   for (const workload of ["list-append", "rw-register"] as const) {
     test(`${workload}, with any spacing, order of fields and chunks (seed ${SEED})`, () => {
-      const draws = new Draws(SEED);
+      const draws = new Draws(drawsOf(SEED));
       let reads = 0;
       for (let round = 0; round < rounds(300); round++) {
         const given = randomEvents(draws, workload);

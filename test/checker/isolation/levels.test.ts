@@ -1,14 +1,11 @@
 import { expect, test } from "vitest";
 import { compareWithAxioms } from "./decisions.js";
-import { smallHistories, wideHistories } from "./random-history.js";
+import { smallEvents, wideEvents } from "./random-history.js";
 import { rounds } from "../../rounds.js";
 
-const SEED = 20261218;
-
 for (const workload of ["list-append", "rw-register"] as const) {
-  test(`${workload}: verdicts match the axioms of every level (seed ${SEED})`, () => {
-    const { wrong, counts } = compareWithAxioms(smallHistories(workload, rounds(1000), SEED));
-    expect(wrong).toEqual([]);
+  test(`${workload}: verdicts match the axioms of every level`, () => {
+    const counts = compareWithAxioms(smallEvents(workload), workload, rounds(1000));
     for (const [level, { holds, violated }] of Object.entries(counts)) {
       expect(holds, level).toBeGreaterThan(rounds(150));
       // Registers never violate read uncommitted, and lists rarely do.
@@ -16,9 +13,8 @@ for (const workload of ["list-append", "rw-register"] as const) {
     }
   });
 
-  test(`${workload}: so do the verdicts on large transactions (seed ${SEED})`, () => {
-    const { wrong, counts } = compareWithAxioms(wideHistories(workload, rounds(600), SEED));
-    expect(wrong).toEqual([]);
+  test(`${workload}: so do the verdicts on large transactions`, () => {
+    const counts = compareWithAxioms(wideEvents(workload), workload, rounds(600));
     for (const level of ["read-atomic", "snapshot-isolation", "serializable"]) {
       expect(Math.min(counts[level]!.holds, counts[level]!.violated), level).toBeGreaterThan(
         rounds(10),

@@ -10,6 +10,7 @@ import { implies, LEVELS } from "../../../checker/isolation/levels.js";
 import { separateWrites } from "../../../checker/isolation/repeats.js";
 import { observe } from "../../../checker/isolation/observed.js";
 import { Draws } from "./random.js";
+import { drawsOf } from "../linearizability/random.js";
 import { check, registers, untimedHistory } from "./txns.js";
 
 /**
@@ -17,7 +18,7 @@ import { check, registers, untimedHistory } from "./txns.js";
  * without times.
  */
 function recordSnapshots(seed: number, rounds: number): TxnHistory {
-  const draws = new Draws(seed);
+  const draws = new Draws(drawsOf(seed));
   const keys = Array.from({ length: 40 }, (_, key) => key);
   const sessions = Array.from({ length: 10 }, (): string[] => []);
   const store = new Map<number, number>();

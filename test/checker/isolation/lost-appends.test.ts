@@ -6,6 +6,7 @@ import { rounds } from "../../rounds.js";
 import { note, toHistory } from "../run/complete-run.js";
 import { Draws } from "./random.js";
 import { fromEvents, type TxnEvent, lists } from "./txns.js";
+import { drawn, forAll } from "../../drawn.js";
 
 test("an acknowledged append that is missing in the last read is counted, even if the claim allows it", () => {
   const { status, because, details } = lists(
@@ -60,16 +61,15 @@ interface Line {
 }
 
 test("lost appends are exactly those that are missing in all last reads", () => {
-  const seed = 21;
-  const draws = new Draws(seed);
   const tally = { lost: 0, kept: 0 };
-  for (let round = 0; round < rounds(3000); round++) {
-    const count = 2 + draws.below(6);
+  const histories = drawn((draw, shorten) => {
+    const draws = new Draws(draw);
+    const count = shorten(2 + draws.below(6));
     // Random intervals, one process for each.
     const places = Array.from({ length: 2 * count }, (_, place) => ({ place, order: draws.next() }))
       .toSorted((a, b) => a.order - b.order)
       .map(({ place }) => place);
-    const lines = Array.from({ length: count }, (_, i): Line => {
+    return Array.from({ length: count }, (_, i): Line => {
       const [a, b] = [places[2 * i]!, places[2 * i + 1]!];
       const when = { invoked: Math.min(a, b), completed: Math.max(a, b) };
       let type: "ok" | "fail" | "info" = "fail";
@@ -82,6 +82,8 @@ test("lost appends are exactly those that are missing in all last reads", () => 
       );
       return { f: "r", value, ...when, type };
     });
+  });
+  forAll(histories, rounds(3000), (lines) => {
     const events: TxnEvent[] = [];
     lines.forEach(({ f, value, invoked, completed, type }, process) => {
       const event = (index: number, kind: string, result: unknown): TxnEvent =>
@@ -108,12 +110,12 @@ test("lost appends are exactly those that are missing in all last reads", () => 
     const { details } = checkIsolation(fromEvents(events, "list-append"), {
       workload: "list-append",
     });
-    expect(details.lostAppends, `seed ${seed}, round ${round}`).toEqual({
+    expect(details.lostAppends).toEqual({
       judged: judged.length,
       lost: lost.length,
       proven: 0,
     });
     tally[lost.length > 0 ? "lost" : "kept"]++;
-  }
+  });
   expect(Math.min(tally.lost, tally.kept)).toBeGreaterThan(rounds(300));
 });

@@ -6,11 +6,12 @@ import { drawAnomalyText } from "../../../checker/counterexample/anomaly-text.js
 import type { Json } from "../../../checker/history/event.js";
 import { transactionsOf } from "../../../checker/history/transactions.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { rounds } from "../../rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { holdsByAxioms } from "./axioms.js";
 import { Draws } from "./random.js";
 import { check, fromEvents, type TxnEvent } from "./txns.js";
+import { drawn, forAll, type Shorten } from "../../drawn.js";
 
 const judge = (text: string, level = "strict-serializable") =>
   check(transactionsOf(checkHistory(text).history)!, { consistency: [level] });
@@ -148,10 +149,11 @@ const selects = ([f, subject]: Step, key: string, value: Json): boolean =>
 /** Transactions that read current or older states. */
 function drawTransactions(
   draws: Draws,
+  shorten: Shorten,
 ): { readonly steps: readonly Step[]; readonly type: string }[] {
   const states: { [key: string]: Json }[] = [{}];
   let next = 0;
-  return Array.from({ length: 3 + draws.below(2) }, () => {
+  return Array.from({ length: shorten(3 + draws.below(2)) }, () => {
     const own: { [key: string]: Json } = {};
     let seen = states.at(-1)!;
     const steps = Array.from({ length: 1 + draws.below(3) }, (): Step => {
@@ -179,12 +181,13 @@ const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
   );
 
 test("a level holds exactly if its axioms hold for some versions of the rows that were not returned", () => {
-  const seed = chooseSeed("predicates");
-  const draws = new Draws(seed);
   const counts = { holds: 0, violated: 0, phantoms: 0 };
-  for (let round = 0; round < rounds(600); round++) {
-    const txns = drawTransactions(draws);
-    const isLate = txns.map(() => draws.chance(0.5));
+  const cases = drawn((draw, shorten) => {
+    const draws = new Draws(draw);
+    const txns = drawTransactions(draws, shorten);
+    return { txns, isLate: txns.map(() => draws.chance(0.5)) };
+  });
+  forAll(cases, rounds(600), ({ txns, isLate }) => {
     const record = (all: readonly (readonly Step[])[]) => {
       const ends = (late: boolean, i: number): TxnEvent[] =>
         isLate[i] === late
@@ -230,7 +233,7 @@ test("a level holds exactly if its axioms hold for some versions of the rows tha
         ),
       );
     const readings = listReadings(true);
-    if (readings.length > 30) continue;
+    if (readings.length > 30) return;
     const histories = readings.map((reading) => record(reading.map((steps) => steps.flat())));
     const { status, details } = check(
       record(
@@ -240,24 +243,23 @@ test("a level holds exactly if its axioms hold for some versions of the rows tha
       ),
     );
     if (status === "unknown" || txns.every(({ steps }) => steps.every(([f]) => f === "w"))) {
-      continue;
+      return;
     }
     const violated = new Set([...details.not, ...details.alsoNot]);
-    const context = `seed ${seed}, round ${round}: ${JSON.stringify(txns)}`;
     for (const level of LEVELS) {
       const holds = histories.some((one) => holdsByAxioms(one, level));
       counts[holds ? "holds" : "violated"]++;
       // The rows of one read have no order, so the level holds if it does for any order that the
       // axioms assume.
       if (level.rule === "monotonic" && !holds) continue;
-      expect(!violated.has(level.name), `${level.name}, ${context}`).toBe(holds);
+      expect(!violated.has(level.name), level.name).toBe(holds);
     }
     const items = record(listReadings(false)[0]!.map((steps) => steps.flat()));
     const isRepeatable =
       holdsByAxioms(items, LEVELS.at(-3)!) === true && !violated.has("read-committed");
-    expect(!violated.has("repeatable-read"), context).toBe(isRepeatable);
+    expect(!violated.has("repeatable-read")).toBe(isRepeatable);
     if (isRepeatable && violated.has("serializable")) counts.phantoms++;
-  }
+  });
   expect(Math.min(counts.holds, counts.violated, 20 * counts.phantoms)).toBeGreaterThan(
     rounds(200),
   );
@@ -306,17 +308,16 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
   });
 
   test("a history is accused exactly if it violates the level whichever deletes found a row", () => {
-    const seed = chooseSeed("absent rows");
-    const draws = new Draws(seed);
     const counts = { accused: 0, excused: 0 };
-    for (let round = 0; round < rounds(2000); round++) {
+    const cases = drawn((draw, shorten) => {
+      const draws = new Draws(draw);
       const level = [
         "read-committed",
         "read-atomic",
         "snapshot-isolation",
         "strong-snapshot-isolation",
       ][draws.below(4)]!;
-      const txns = [1, 2, 3].map((own) =>
+      const txns = [1, 2, 3].slice(0, shorten(3)).map((own) =>
         Array.from({ length: 2 + draws.below(2) }, (_, i) => {
           const key = KEYS[draws.below(2)]!;
           return [`[:delete :${key}]`, `[:w :${key} ${own}${i}]`, `[:r :${key} nil]`][
@@ -324,6 +325,9 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
           ]!;
         }),
       );
+      return { level, txns };
+    });
+    forAll(cases, rounds(2000), ({ level, txns }) => {
       const readings = product(
         txns.map((steps) =>
           product(
@@ -340,7 +344,7 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
       );
       const toText = (all: readonly (readonly string[])[]): string =>
         together(...all.map((steps) => `[${steps.join(" ")}]`));
-      if (readings.length > 16) continue;
+      if (readings.length > 16) return;
       const isViolated = readings.every(
         (reading) => judge(toText(reading), level).status === "invalid",
       );
@@ -348,11 +352,9 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
         workload: { consistency: [level] },
         allowVacuous: true,
       }).verdict;
-      expect(status === "invalid", `seed ${seed}, round ${round}: ${level} ${toText(txns)}`).toBe(
-        isViolated,
-      );
+      expect(status === "invalid").toBe(isViolated);
       if (status !== "valid") counts[status === "invalid" ? "accused" : "excused"]++;
-    }
+    });
     expect(Math.min(counts.accused, counts.excused)).toBeGreaterThan(0);
   });
 

@@ -1,12 +1,10 @@
 /** Small random histories that satisfy many levels and violate many others. */
 
-import { fromEvents, type TxnEvent } from "./txns.js";
+import type { TxnEvent } from "./txns.js";
 import type { Json } from "../../../checker/history/event.js";
-import type {
-  TransactionWorkload,
-  TxnHistory,
-} from "../../../checker/history/transaction-columns.js";
+import type { TransactionWorkload } from "../../../checker/history/transaction-columns.js";
 import { Draws } from "./random.js";
+import { drawn, type Shorten } from "../../drawn.js";
 
 type Mop = readonly [f: string, key: string, value: Json];
 
@@ -20,51 +18,30 @@ interface PlannedTransaction {
  * The events of small histories. `values`: written values are reduced to this many, of which one is
  * null.
  */
-export function* smallEvents(
-  workload: TransactionWorkload,
-  count: number,
-  seed: number,
-  values?: number,
-): Iterable<readonly TxnEvent[]> {
-  const draws = new Draws(seed);
+export function smallEvents(workload: TransactionWorkload, values?: number) {
   const reduce = ([f, key, value]: Mop): Mop =>
     values === undefined || value === null
       ? [f, key, value]
       : [f, key, (value as number) % values || null];
-  for (let i = 0; i < count; i++) {
-    yield interleave(
+  return drawn((draw, shorten) => {
+    const draws = new Draws(draw);
+    const txns = planTransactions(draws, shorten, workload);
+    return interleave(
       draws,
-      planTransactions(draws, workload).map((txn) => ({ ...txn, mops: txn.mops.map(reduce) })),
+      txns.map((txn) => ({ ...txn, mops: txn.mops.map(reduce) })),
     );
-  }
-}
-
-const smallHistory = (draws: Draws, workload: TransactionWorkload): TxnHistory =>
-  fromEvents(interleave(draws, planTransactions(draws, workload)), workload);
-
-export function* smallHistories(
-  workload: TransactionWorkload,
-  count: number,
-  seed: number,
-): Iterable<TxnHistory> {
-  const draws = new Draws(seed);
-  for (let i = 0; i < count; i++) yield smallHistory(draws, workload);
+  });
 }
 
 /**
  * Few transactions with up to 40 operations on up to 24 keys, which the checker indexes differently
  * from small ones.
  */
-export function* wideHistories(
-  workload: TransactionWorkload,
-  count: number,
-  seed: number,
-): Iterable<TxnHistory> {
-  const draws = new Draws(seed);
-  for (let i = 0; i < count; i++) {
-    yield fromEvents(interleave(draws, planWideTransactions(draws, workload)), workload);
-  }
-}
+export const wideEvents = (workload: TransactionWorkload) =>
+  drawn((draw, shorten) => {
+    const draws = new Draws(draw);
+    return interleave(draws, planWideTransactions(draws, shorten, workload));
+  });
 
 /**
  * Independent reads would violate every level. So each transaction sees some others completely,
@@ -72,6 +49,7 @@ export function* wideHistories(
  */
 const planWideTransactions = (
   draws: Draws,
+  shorten: Shorten,
   workload: TransactionWorkload,
 ): readonly PlannedTransaction[] => {
   const write = workload === "list-append" ? "append" : "w";
@@ -86,7 +64,7 @@ const planWideTransactions = (
     ];
     const writeShare = [0, 0.5, 1][draws.below(3)]!;
     const mops: Mop[] = [];
-    for (let length = 1 + draws.below(40); length > 0; length--) {
+    for (let length = shorten(1 + draws.below(40)); length > 0; length--) {
       const key = `k${draws.below(keys)}`;
       const seen = [...(key === oddKey ? forOddKey : visible).flatMap((txn) => txn.mops), ...mops];
       const values = seen.filter((mop) => mop[0] === write && mop[1] === key).map((mop) => mop[2]);
@@ -103,6 +81,7 @@ const planWideTransactions = (
 
 const planTransactions = (
   draws: Draws,
+  shorten: Shorten,
   workload: TransactionWorkload,
 ): readonly PlannedTransaction[] => {
   const write = workload === "list-append" ? "append" : "w";
@@ -110,7 +89,7 @@ const planTransactions = (
   let value = 0;
   const txns: PlannedTransaction[] = [];
   const [processes, count] = [1 + draws.below(4), 2 + draws.below(draws.chance(0.3) ? 5 : 4)];
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < shorten(count); i++) {
     const mops = Array.from({ length: 1 + draws.below(3) }, (): Mop => {
       const key = keys[draws.below(keys.length)]!;
       return draws.chance(0.5) ? [write, key, ++value] : ["r", key, null];

@@ -1,19 +1,12 @@
-/** A seeded stream of draws for randomised tests. */
+/** Draws for the generators of transactions. */
+
+import type { Draw } from "../../drawn.js";
 
 export class Draws {
-  #state: number;
+  readonly next: Draw;
 
-  constructor(seed: number) {
-    this.#state = seed >>> 0;
-  }
-
-  /** 0 <= x < 1 (mulberry32). */
-  next(): number {
-    this.#state = (this.#state + 0x6d2b79f5) >>> 0;
-    let t = this.#state;
-    t = Math.imul(t ^ (t >>> 15), t | 1);
-    t ^= t + Math.imul(t ^ (t >>> 7), t | 61);
-    return ((t ^ (t >>> 14)) >>> 0) / 4294967296;
+  constructor(next: Draw) {
+    this.next = next;
   }
 
   below(n: number): number {

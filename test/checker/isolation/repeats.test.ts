@@ -1,5 +1,6 @@
 /** Transactions that delete and repeat values, and the completeness of explanations. */
 
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
@@ -15,8 +16,10 @@ import { decide } from "../../../checker/isolation/decide.js";
 import { rounds } from "../../rounds.js";
 import { holdsByAxioms } from "./axioms.js";
 import { Draws } from "./random.js";
+import { drawsOf } from "../linearizability/random.js";
 import { smallEvents } from "./random-history.js";
 import { check, events, fromEvents, lists, readEvents, registers, type TxnEvent } from "./txns.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
 
 const SEED = Number(process.env["SEED"] ?? 3);
 const workload = "rw-register";
@@ -64,19 +67,19 @@ function listReadings(all: readonly TxnEvent[]): TxnEvent[][] {
 
 test("a level holds exactly if the axioms hold for some choice of writers", () => {
   const counts = { holds: 0, violated: 0, ambiguous: 0 };
-  for (const [i, all] of [...smallEvents(workload, rounds(1000), SEED, 3)].entries()) {
+  forAll(smallEvents(workload, 3), rounds(1000), (all) => {
     const readings = all.length > 10 ? [] : listReadings(all);
     const { status, details } = checkIsolation(fromEvents(all, workload), { workload });
-    if (readings.length < 2 || readings.length > 24 || status === "unknown") continue;
+    if (readings.length < 2 || readings.length > 24 || status === "unknown") return;
     counts.ambiguous++;
     const distinct = readings.map((reading) => fromEvents(reading, workload));
     const violated = new Set([...details.not, ...details.alsoNot]);
     for (const level of LEVELS) {
       const holds = distinct.some((one) => holdsByAxioms(one, level));
       counts[holds ? "holds" : "violated"]++;
-      expect(!violated.has(level.name), `seed ${SEED}, history ${i}, ${level.name}`).toBe(holds);
+      expect(!violated.has(level.name), level.name).toBe(holds);
     }
-  }
+  });
   expect(Math.min(counts.holds, counts.violated, counts.ambiguous)).toBeGreaterThan(rounds(150));
 });
 
@@ -105,25 +108,27 @@ test.each([
   ["rw-register", 3],
 ] as const)("every explanation is invalid by itself: %s, values %s", (name, values) => {
   let explained = 0;
-  for (const [i, all] of [...smallEvents(name, rounds(4000), SEED, values)].entries()) {
-    const consistency = [LEVELS[i % LEVELS.length]!.name];
+  const cases = fc.tuple(
+    smallEvents(name, values),
+    drawn((draw) => oneOf(draw, LEVELS).name),
+  );
+  forAll(cases, rounds(4000), ([all, level]) => {
+    const consistency = [level];
     const { status, details, witness } = check(fromEvents(all, name), { consistency });
-    const context = `seed ${SEED}, history ${i}, ${consistency[0]}`;
-    expect(details.anomalies.length > 0, context).toBe(status === "invalid");
+    expect(details.anomalies.length > 0).toBe(status === "invalid");
     for (const anomaly of details.anomalies) {
       explained++;
       const alone = isolate(all, anomaly);
-      expect(
-        check(fromEvents(alone, name), { consistency }).status,
-        `${context}: ${anomaly.because}`,
-      ).toBe("invalid");
+      expect(check(fromEvents(alone, name), { consistency }).status, anomaly.because).toBe(
+        "invalid",
+      );
       if (anomaly.type.startsWith("G") && !anomaly.type.startsWith("G1")) {
-        expect(witness, context).toEqual(
+        expect(witness).toEqual(
           expect.arrayContaining(anomaly.transactions.map(({ invoked }) => invoked)),
         );
       }
     }
-  }
+  });
   expect(explained).toBeGreaterThan(rounds(400));
 });
 
@@ -197,7 +202,7 @@ describe("everyday transactions:", () => {
  * an old state.
  */
 function recordLong(count: number, staleAt: number, keys = 20): TxnEvent[] {
-  const draws = new Draws(SEED);
+  const draws = new Draws(drawsOf(SEED));
   const all: TxnEvent[] = [];
   const store = new Map<string, Json>();
   const open = new Map<number, { mops: Mop[]; isDone: boolean }>();
@@ -272,13 +277,13 @@ test.each([
 
 test("the serial search agrees with the search for writers", () => {
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (const [i, all] of [...smallEvents(workload, rounds(2000), SEED, 3)].entries()) {
+  forAll(smallEvents(workload, 3), rounds(2000), (all) => {
     const { committed } = observe(separateWrites(fromEvents(all, workload)));
     const answer = createSerialSearch(committed).search.run(1e6);
     const { kind } = decide(committed, LEVELS.at(-1)!, 1e9);
     counts[answer]++;
-    expect(answer, `seed ${SEED}, history ${i}`).toBe(kind === "holds" ? "valid" : "invalid");
-  }
+    expect(answer).toBe(kind === "holds" ? "valid" : "invalid");
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
 });
 

@@ -1,12 +1,14 @@
 /** Elements of lists that are appended again after a timeout. */
 
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { rounds } from "../../rounds.js";
 import { holdsByAxioms } from "./axioms.js";
 import { smallEvents } from "./random-history.js";
 import { check, fromEvents, lists, type TxnEvent } from "./txns.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
 
 test.each([
   ["[1]", "valid"],
@@ -36,9 +38,12 @@ const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
   );
 
 test("a claim holds exactly if the axioms hold for some choice of the append behind each occurrence", () => {
-  const seed = chooseSeed("retries");
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (const [i, all] of [...smallEvents("list-append", rounds(8000), seed)].entries()) {
+  const cases = fc.tuple(
+    smallEvents("list-append"),
+    drawn((draw) => oneOf(draw, LEVELS.slice(3))),
+  );
+  forAll(cases, rounds(8000), ([all, level]) => {
     const appendsOf = (type: string) =>
       all
         .filter((event) => event.type === type)
@@ -46,7 +51,7 @@ test("a claim holds exactly if the axioms hold for some choice of the append beh
         .filter(([f]) => f === "append");
     const [first] = appendsOf("info");
     const second = appendsOf("ok").find(([, key]) => key === first?.[1]);
-    if (first === undefined || second === undefined) continue;
+    if (first === undefined || second === undefined) return;
     const isRetried = (key: string, element: Json): boolean =>
       key === first[1] && (element === first[2] || element === second[2]);
     /**
@@ -67,8 +72,7 @@ test("a claim holds exactly if the axioms hold for some choice of the append beh
       );
     };
     const readings = replace([first[2], second[2]]);
-    if (readings.length > 32) continue;
-    const level = LEVELS[3 + (i % (LEVELS.length - 3))]!;
+    if (readings.length > 32) return;
     const { status } = check(fromEvents(replace([first[2]], first[2])[0]!, "list-append"), {
       consistency: [level.name],
     });
@@ -76,7 +80,7 @@ test("a claim holds exactly if the axioms hold for some choice of the append beh
       holdsByAxioms(fromEvents(reading, "list-append"), level),
     );
     counts[status]++;
-    expect(status, `seed ${seed}, history ${i}, ${level.name}`).toBe(holds ? "valid" : "invalid");
-  }
+    expect(status).toBe(holds ? "valid" : "invalid");
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(80));
 });

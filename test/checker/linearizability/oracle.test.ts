@@ -1,7 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { bruteForce, drawsOf, operationsOf, randomEvents, type Shape } from "./random.js";
+import { bruteForce, operationsOf, randomEvents, type Shape } from "./random.js";
+import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 
 const shapes: readonly (Shape & { name: string; rounds: number })[] = (
@@ -28,21 +29,17 @@ const shapes: readonly (Shape & { name: string; rounds: number })[] = (
 );
 
 describe("the checker agrees with the definition", () => {
-  const seed = Number(process.env["SEED"] ?? 20261);
   test.each(shapes)("$name", (shape) => {
-    const draw = drawsOf(seed);
     const counts = { valid: 0, invalid: 0 };
-    for (let round = 0; round < shape.rounds; round++) {
-      const events = randomEvents(draw, shape);
+    const histories = drawn((draw, shorten) =>
+      randomEvents(draw, { ...shape, operations: shorten(shape.operations) }),
+    );
+    forAll(histories, shape.rounds, (events) => {
       const expected = bruteForce(operationsOf(events)) ? "valid" : "invalid";
       const { status } = checkLinearizable(pairEvents(events));
       counts[expected]++;
-      if (status !== expected) {
-        expect.fail(
-          `seed ${seed}, round ${round}: ${status}, expected ${expected}\n${events.map((e) => JSON.stringify(e)).join("\n")}`,
-        );
-      }
-    }
+      expect(status).toBe(expected);
+    });
     // Both verdicts are common.
     expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(shape.rounds / 20);
   });

@@ -4,35 +4,30 @@ import { columnsOf } from "../../../checker/history/operation-columns.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { findsOrder } from "../../../checker/linearizability/order.js";
 import { registersIn } from "../../../checker/linearizability/register-history.js";
-import { bruteForce, drawsOf, operationsOf, randomEvents } from "./random.js";
+import { bruteForce, operationsOf, randomEvents } from "./random.js";
+import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 
-const seed = Number(process.env["SEED"] ?? 1907);
-
 test("every order found is legal, and if there is one, it is nearly always found", () => {
-  const draw = drawsOf(seed);
   const seen = { found: 0, missed: 0, none: 0 };
-  for (let round = 0; round < rounds(4000); round++) {
-    const shape = {
+  const histories = drawn((draw, shorten) =>
+    randomEvents(draw, {
       processes: 4,
-      operations: 8,
+      operations: shorten(8),
       values: 2,
       cas: true,
       info: 0.2,
       fail: 0.1,
       wrong: 0.2,
-    };
-    const events = randomEvents(draw, shape);
+    }),
+  );
+  forAll(histories, rounds(4000), (events) => {
     const legal = bruteForce(operationsOf(events));
     const found = registersIn(columnsOf(pairEvents(events))).every(findsOrder);
-    if (found && !legal) {
-      expect.fail(
-        `seed ${seed}, round ${round}\n${events.map((e) => JSON.stringify(e)).join("\n")}`,
-      );
-    }
+    if (found) expect(legal).toBe(true);
     const whenNotFound = legal ? "missed" : "none";
     seen[found ? "found" : whenNotFound]++;
-  }
+  });
   expect(seen.none).toBeGreaterThan(rounds(400));
   expect(seen.found).toBeGreaterThan(rounds(400));
   expect(seen.missed).toBeLessThan(seen.found / 20);

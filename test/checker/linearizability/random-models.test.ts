@@ -9,10 +9,9 @@ import { readHistory } from "../../../checker/history/reader.js";
 import { INCONSISTENT, type Model } from "../../../checker/model/model.js";
 import { casRegister } from "../../../checker/model/register.js";
 import { defineModel, type ModelSpec } from "../../../checker/model/user.js";
+import { between, type Draw, drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
-import { drawsOf } from "./random.js";
 
-const SEED = Number(process.env["SEED"] ?? 5);
 const STATES = 6;
 
 class Public {
@@ -121,10 +120,7 @@ type Outcome = { readonly next: number; readonly result: Json };
 /**
  * A random automaton: the possible outcomes depend on the state, the name, the key and the client.
  */
-function randomTable(
-  draw: () => number,
-  choices: number,
-): (state: number, call: Call) => readonly Outcome[] {
+function randomTable(draw: () => number, choices: number): Table {
   const table = new Map<string, Outcome[]>();
   const below = (n: number): number => Math.floor(draw() * n);
   const outcome = (state: number): Outcome => ({
@@ -141,10 +137,16 @@ function randomTable(
       );
     }
   }
-  return (state, { f, key, process }) => table.get(`${state} ${f} ${key} ${process % 2}`)!;
+  return table;
 }
 
-function randomHistory(draw: () => number, outcomes: ReturnType<typeof randomTable>): History {
+/** The possible outcomes of each call in each state. A failure prints it. */
+type Table = ReadonlyMap<string, readonly Outcome[]>;
+
+const lookUp = (table: Table, state: number, { f, key, process }: Call): readonly Outcome[] =>
+  table.get(`${state} ${f} ${key} ${process % 2}`)!;
+
+function randomHistory(draw: Draw, table: Table, length: number): History {
   const events: OpEvent[] = [];
   const clients = upTo(4).map((process) => ({
     process,
@@ -154,7 +156,7 @@ function randomHistory(draw: () => number, outcomes: ReturnType<typeof randomTab
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(draw() * items.length)]!;
   const push = (call: Call, type: OpEvent["type"], value: Json) =>
     events.push({ ...call, index: events.length, time: events.length, type, value });
-  for (let [state, left] = [0, 7]; left > 0 || clients.some(({ call }) => call !== null); ) {
+  for (let [state, left] = [0, length]; left > 0 || clients.some(({ call }) => call !== null); ) {
     const client = pick(clients);
     if (client.call === null) {
       if (left-- > 0) {
@@ -168,7 +170,7 @@ function randomHistory(draw: () => number, outcomes: ReturnType<typeof randomTab
       push(client.call, "info", null);
       Object.assign(client, { call: null, result: undefined, process: client.process + 4 });
     } else if (client.result === undefined) {
-      ({ next: state, result: client.result } = pick(outcomes(state, client.call)));
+      ({ next: state, result: client.result } = pick(lookUp(table, state, client.call)));
     } else {
       push(client.call, "ok", draw() < 0.2 ? pick(RESULTS) : client.result);
       Object.assign(client, { call: null, result: undefined });
@@ -196,25 +198,26 @@ function enumerate(next: Next, left: readonly Operation[], state = 0): boolean {
 
 function compareWithEnumeration(
   choices: number,
-  define: (next: Next, round: number) => Model<unknown>,
+  define: (next: Next, variant: number) => Model<unknown>,
 ): void {
-  const draw = drawsOf(SEED);
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (let round = 0; round < rounds(300); round++) {
-    const outcomes = randomTable(draw, choices);
+  const cases = drawn((draw, shorten) => {
+    const variant = between(draw, 0, 4 * NAMES.length - 1);
+    const table = randomTable(draw, choices);
+    return { variant, history: randomHistory(draw, table, shorten(7)), table };
+  });
+  forAll(cases, rounds(300), ({ variant, history, table }) => {
     const next: Next = (state, op) =>
-      outcomes(state, op).flatMap((outcome) =>
+      lookUp(table, state, op).flatMap((outcome) =>
         op.type === "info" || outcome.result === op.result ? outcome.next : [],
       );
-    const history = randomHistory(draw, outcomes);
     const { operations } = history;
     const { status, details } = checkLinearizable(history, {
-      model: define(next, round),
+      model: define(next, variant),
       order: true,
     });
-    const context = `seed ${SEED}, round ${round}`;
     counts[status]++;
-    expect(status, context).toBe(enumerate(next, operations) ? "valid" : "invalid");
+    expect(status).toBe(enumerate(next, operations) ? "valid" : "invalid");
     const find = (invoked: number): Operation => operations.find((op) => op.invoked === invoked)!;
     if (status === "invalid") {
       expect(
@@ -222,38 +225,32 @@ function compareWithEnumeration(
           next,
           details.counterexamples[0]!.operations.map((op) => find(op.invoked)),
         ),
-        context,
       ).toBe(false);
-      continue;
+      return;
     }
     const order = details.orders![0]!.order!.map(find);
-    expect(
-      operations.filter((op) => op.type === "ok" && !order.includes(op)),
-      context,
-    ).toEqual([]);
-    expect(
-      order.some((op, i) => order.slice(i).some((later) => endOf(later) < op.invoked)),
-      context,
-    ).toBe(false);
+    expect(operations.filter((op) => op.type === "ok" && !order.includes(op))).toEqual([]);
+    expect(order.some((op, i) => order.slice(i).some((later) => endOf(later) < op.invoked))).toBe(
+      false,
+    );
     expect(
       order.reduce((states, op) => states.flatMap((state) => next(state, op)), [0]),
-      context,
     ).not.toEqual([]);
-  }
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(20));
 }
 
 describe.each(Object.entries(ENCODINGS))("a state that is stored in: %s", (_, { to, from }) => {
-  const declarations = (round: number): Pick<ModelSpec<unknown>, "name" | "equal" | "hash"> => ({
-    name: NAMES[(round >> 2) % NAMES.length]!,
-    ...((round & 1) === 0 ? {} : { hash: (state) => from(state) % 2 }),
-    ...((round & 2) === 0 ? {} : { equal: (a, b) => from(a) === from(b) }),
+  const declarations = (variant: number): Pick<ModelSpec<unknown>, "name" | "equal" | "hash"> => ({
+    name: NAMES[(variant >> 2) % NAMES.length]!,
+    ...((variant & 1) === 0 ? {} : { hash: (state) => from(state) % 2 }),
+    ...((variant & 2) === 0 ? {} : { equal: (a, b) => from(a) === from(b) }),
   });
 
   test("verdict, order and counterexample agree with enumeration", () => {
-    compareWithEnumeration(1, (next, round) =>
+    compareWithEnumeration(1, (next, variant) =>
       defineModel({
-        ...declarations(round),
+        ...declarations(variant),
         init: to(0),
         step: (state, op) => next(from(state), op).map(to)[0] ?? INCONSISTENT,
       }),
@@ -261,9 +258,9 @@ describe.each(Object.entries(ENCODINGS))("a state that is stored in: %s", (_, { 
   });
 
   test("also if the model is nondeterministic", () => {
-    compareWithEnumeration(2, (next, round) =>
+    compareWithEnumeration(2, (next, variant) =>
       defineModel<unknown>({
-        ...declarations(round),
+        ...declarations(variant),
         nondeterministic: true,
         init: [to(0)],
         step: (state, op) => next(from(state), op).map(to),

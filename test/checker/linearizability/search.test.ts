@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { loadHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
+import type { OpEvent } from "../../../checker/history/event.js";
 import { copyOperation, type Operation } from "../../../checker/history/operation.js";
 import { columnsFrom } from "../../../checker/history/operation-columns.js";
 import { ModelAutomaton } from "../../../checker/linearizability/automaton.js";
@@ -13,24 +14,24 @@ import { INCONSISTENT } from "../../../checker/model/model.js";
 import { casRegister } from "../../../checker/model/register.js";
 import { defineModel } from "../../../checker/model/user.js";
 import { events, inTurn } from "../history/in-turn.js";
-import { bruteForce, drawsOf, operationsOf, randomEvents, type Shape } from "./random.js";
+import { bruteForce, operationsOf, randomEvents } from "./random.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 
-const SEED = 99;
-const shape: Shape = {
-  processes: 5,
-  operations: 8,
-  values: 3,
-  cas: true,
-  info: 0.2,
-  fail: 0.05,
-  wrong: 0.15,
-};
+const HISTORIES = drawn((draw, shorten) =>
+  randomEvents(draw, {
+    processes: 5,
+    operations: shorten(8),
+    values: oneOf(draw, [3, "distinct"]),
+    cas: true,
+    info: 0.2,
+    fail: 0.05,
+    wrong: 0.15,
+  }),
+);
 
-const inputOf = (draw: () => number, round: number) => {
-  const operations = operationsOf(
-    randomEvents(draw, { ...shape, values: round % 2 === 0 ? 3 : "distinct" }),
-  );
+const inputOf = (recorded: readonly OpEvent[]) => {
+  const operations = operationsOf(recorded);
   const [history] = registersIn(columnsFrom(operations));
   if (history === undefined) return null;
   const automaton = new ModelAutomaton(casRegister, history.operations);
@@ -41,30 +42,28 @@ const inputOf = (draw: () => number, round: number) => {
 };
 
 test("each search alone, without hints and without the fast check, agrees with the definition", () => {
-  const draw = drawsOf(SEED);
   const counts = { valid: 0, invalid: 0 };
-  for (let round = 0; round < rounds(4000); round++) {
-    const sample = inputOf(draw, round);
-    if (sample === null) continue;
+  forAll(HISTORIES, rounds(4000), (recorded) => {
+    const sample = inputOf(recorded);
+    if (sample === null) return;
     const expected = bruteForce(sample.operations) ? "valid" : "invalid";
     counts[expected]++;
-    expect(new Search(sample.input).run(1e6), `seed ${SEED}, round ${round}`).toBe(expected);
-    expect(new Backtracking(sample.input).run(1e6), `seed ${SEED}, round ${round}`).toBe(expected);
-  }
+    expect(new Search(sample.input).run(1e6)).toBe(expected);
+    expect(new Backtracking(sample.input).run(1e6)).toBe(expected);
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(400));
 });
 
 test("allowing crashed operations to take effect repeatedly never makes a legal history illegal", () => {
-  const draw = drawsOf(SEED);
   let decided = 0;
-  for (let round = 0; round < rounds(4000); round++) {
-    const sample = inputOf(draw, round);
+  forAll(HISTORIES, rounds(4000), (recorded) => {
+    const sample = inputOf(recorded);
     if (sample === null || new Search(sample.input, { unlimited: true }).run(1e6) !== "invalid") {
-      continue;
+      return;
     }
     decided++;
-    expect(bruteForce(sample.operations), `seed ${SEED}, round ${round}`).toBe(false);
-  }
+    expect(bruteForce(sample.operations)).toBe(false);
+  });
   expect(decided).toBeGreaterThan(rounds(400));
 });
 
@@ -78,20 +77,17 @@ test("without late effects, a search finds an order exactly if each timeout can 
       hasTimelyOrder(operations.with(at, copyOperation(operations[at]!, { type }))),
     );
   };
-  const draw = drawsOf(SEED);
   const counts = { timely: 0, late: 0, invalid: 0 };
-  for (let round = 0; round < rounds(8000); round++) {
-    const sample = inputOf(draw, round);
+  forAll(HISTORIES, rounds(8000), (recorded) => {
+    const sample = inputOf(recorded);
     const timely = sample && forbidLateEffects(sample.input);
-    if (sample === null || timely === null) continue;
+    if (sample === null || timely === null) return;
     const isFound = new Search(timely).run(1e6) === "valid";
     const isLegal = bruteForce(sample.operations);
     const whenNotFound = isLegal ? "late" : "invalid";
     counts[isFound ? "timely" : whenNotFound]++;
-    expect(isFound, `seed ${SEED}, round ${round}`).toBe(
-      isLegal && hasTimelyOrder(sample.operations),
-    );
-  }
+    expect(isFound).toBe(isLegal && hasTimelyOrder(sample.operations));
+  });
   expect(Math.min(...Object.values(counts))).toBeGreaterThan(rounds(20));
 });
 
@@ -123,24 +119,22 @@ test("timeouts that never took effect do not keep a user's model from passing, a
 });
 
 test("a search that stopped at its budget can continue, and reaches the same verdict", () => {
-  const draw = drawsOf(SEED);
   let stopped = 0;
-  for (let round = 0; round < rounds(500); round++) {
-    const sample = inputOf(draw, round);
-    if (sample === null) continue;
+  forAll(HISTORIES, rounds(500), (recorded) => {
+    const sample = inputOf(recorded);
+    if (sample === null) return;
     const search = new Search(sample.input);
     while (search.run(1) === "unknown") stopped++;
-    expect(search.answer, `seed ${SEED}, round ${round}`).toBe(new Search(sample.input).run(1e6));
-  }
+    expect(search.answer).toBe(new Search(sample.input).run(1e6));
+  });
   expect(stopped).toBeGreaterThan(rounds(500));
 });
 
 test("a search that runs out of memory is unknown", () => {
-  const draw = drawsOf(SEED);
   let exhausted = 0;
-  for (let round = 0; round < rounds(200); round++) {
-    const sample = inputOf(draw, round);
-    if (sample === null) continue;
+  forAll(HISTORIES, rounds(200), (recorded) => {
+    const sample = inputOf(recorded);
+    if (sample === null) return;
     const search = new Search(sample.input, { numbersMax: 60 });
     const answer = search.run(1e6);
     if (answer !== "unknown") {
@@ -149,7 +143,7 @@ test("a search that runs out of memory is unknown", () => {
       exhausted++;
       expect(search.exhausted).toBe(true);
     }
-  }
+  });
   expect(exhausted).toBeGreaterThan(rounds(10));
 });
 

@@ -5,10 +5,10 @@ import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { createModel, type ModelName, MODEL_NAMES } from "../../../checker/model/models.js";
 import { randomObjectEvents } from "./objects.js";
 import { findProofProblems } from "./proof.js";
-import { drawsOf, randomEvents } from "./random.js";
+import { randomEvents } from "./random.js";
+import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 
-const seed = Number(process.env["SEED"] ?? 77);
 const ROUNDS = rounds(600);
 const initialOf = (name: ModelName) => (name === "multi-register" ? { x: 0, y: 0 } : undefined);
 
@@ -20,13 +20,13 @@ const CONTAINERS: ReadonlySet<string> = new Set([
   "list",
 ]);
 
-function eventsOf(name: ModelName, draw: () => number, round: number): OpEvent[] {
-  const values = ([3, "distinct"] as const)[round % 2]!;
-  const info = round % 4 < 2 ? 0 : 0.1;
+function eventsOf(name: ModelName, draw: Draw, shorten: Shorten): OpEvent[] {
+  const values = oneOf(draw, [3, "distinct"]);
+  const info = oneOf(draw, [0, 0.1]);
   if (name === "register" || name === "cas-register") {
     const shape = {
       processes: 5,
-      operations: 30,
+      operations: shorten(30),
       values,
       cas: name === "cas-register",
       info,
@@ -42,34 +42,39 @@ function eventsOf(name: ModelName, draw: () => number, round: number): OpEvent[]
   if (CONTAINERS.has(name)) operations = 16;
   else if (name === "kv" || name === "counter") operations = 20;
 
-  const shape = { processes: operations === 16 ? 4 : 5, operations, values, info, wrong: 0.06 };
+  const shape = {
+    processes: operations === 16 ? 4 : 5,
+    operations: shorten(operations),
+    values,
+    info,
+    wrong: 0.06,
+  };
   return randomObjectEvents(draw, name, shape);
 }
 
 describe("counterexamples are proofs, minimal, and small:", () => {
   test.each(MODEL_NAMES)("%s", (name) => {
-    const draw = drawsOf(seed);
     const sizes: number[] = [];
-    for (let round = 0; round < ROUNDS; round++) {
+    const histories = drawn((draw, shorten) => eventsOf(name, draw, shorten));
+    forAll(histories, ROUNDS, (events) => {
       const initial = initialOf(name);
-      const history = pairEvents(eventsOf(name, draw, round));
+      const history = pairEvents(events);
       const verdict = checkLinearizable(history, {
         model: name,
         ...(initial === undefined ? {} : { initial }),
       });
-      if (verdict.status !== "invalid") continue;
+      if (verdict.status !== "invalid") return;
       const [found] = verdict.details.counterexamples;
       const model = createModel(name, initial);
-      const context = `seed ${seed}, round ${round}: ${found!.because}`;
-      expect(findProofProblems(model, history.operations, found!), context).toEqual([]);
+      expect(findProofProblems(model, history.operations, found!), found!.because).toEqual([]);
       sizes.push(found!.operations.length);
       if (
         process.env["SHOW"] !== undefined &&
         found!.operations.length >= Number(process.env["SHOW"])
       ) {
-        console.log(context);
+        console.log(found!.because);
       }
-    }
+    });
     sizes.sort((a, b) => a - b);
     const quantile = (q: number): number =>
       sizes[Math.min(sizes.length - 1, Math.floor(q * sizes.length))]!;

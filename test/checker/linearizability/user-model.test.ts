@@ -7,10 +7,8 @@ import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
 import { bruteForceOf } from "./objects.js";
-import { drawsOf } from "./random.js";
+import { type Draw, drawn, forAll, type Shorten } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
-
-const SEED = 12;
 
 /** `report` raises a maximum, and `ask` returns it. Each node has its own. */
 const maximum = defineModel<{ readonly best: number }>({
@@ -30,11 +28,11 @@ const maximum = defineModel<{ readonly best: number }>({
   readonly: (op) => op.f === "ask",
 });
 
-function randomEvents(draw: () => number): OpEvent[] {
+function randomEvents(draw: Draw, shorten: Shorten): OpEvent[] {
   const best = [0, 0];
   const events: OpEvent[] = [];
   const open = new Map<number, { f: string; value: Json; node: string; result: Json }>();
-  for (let i = 0; i < 14; i++) {
+  for (let i = 0; i < shorten(14); i++) {
     const process = Math.floor(draw() * 3);
     const base = { index: i, time: i, process, key: null };
     const op = open.get(process);
@@ -67,10 +65,9 @@ function randomEvents(draw: () => number): OpEvent[] {
 }
 
 test("a user-defined model is checked correctly, and separately for each partition", () => {
-  const draw = drawsOf(SEED);
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (let round = 0; round < rounds(600); round++) {
-    const history = pairEvents(randomEvents(draw));
+  forAll(drawn(randomEvents), rounds(600), (events) => {
+    const history = pairEvents(events);
     const legal = ["n0", "n1"].every((node) =>
       bruteForceOf(
         maximum,
@@ -79,8 +76,8 @@ test("a user-defined model is checked correctly, and separately for each partiti
     );
     const { status } = checkLinearizable(history, { model: maximum });
     counts[status]++;
-    expect(status, `seed ${SEED}, round ${round}`).toBe(legal ? "valid" : "invalid");
-  }
+    expect(status).toBe(legal ? "valid" : "invalid");
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(50));
 });
 
@@ -158,10 +155,9 @@ test("a model's own comparison of states is used, and its errors are named", () 
 });
 
 test("the longest order of a user's model is legal, has the states of the model, and nothing that is left fits", () => {
-  const draw = drawsOf(SEED);
   let checked = 0;
-  for (let round = 0; round < 200; round++) {
-    const history = pairEvents(randomEvents(draw));
+  forAll(drawn(randomEvents), 200, (events) => {
+    const history = pairEvents(events);
     for (const { longestOrder } of checkLinearizable(history, { model: maximum }).details
       .counterexamples) {
       const { before, steps, rejected } = longestOrder!;
@@ -170,7 +166,7 @@ test("the longest order of a user's model is legal, has the states of the model,
       let state: unknown = JSON.parse(before);
       for (const [i, step] of steps.entries()) {
         state = maximum.step(state as { best: number }, find(step));
-        expect(JSON.stringify(state), `seed ${SEED}, round ${round}`).toBe(step.state);
+        expect(JSON.stringify(state)).toBe(step.state);
         for (const later of [...steps.slice(i), ...rejected]) {
           expect(endOf(find(later))).toBeGreaterThan(find(step).invoked);
         }
@@ -181,6 +177,6 @@ test("the longest order of a user's model is legal, has the states of the model,
       }
       checked += steps.length;
     }
-  }
+  });
   expect(checked).toBeGreaterThan(20);
 });

@@ -12,8 +12,7 @@ import { readHistory } from "../../../checker/history/reader.js";
 import type { ModelName } from "../../../checker/model/models.js";
 import { rounds } from "../../rounds.js";
 import { drawsOf } from "../linearizability/random.js";
-
-const SEED = Number(process.env["SEED"] ?? 8);
+import { drawn, forAll, oneOf } from "../../drawn.js";
 
 type Call = readonly [f: string, value: Json];
 type Pick = <Item>(items: readonly Item[]) => Item;
@@ -200,23 +199,29 @@ function read(events: readonly object[]): History {
 test.each(Object.entries(STORES))(
   "verdicts agree with enumeration, and counterexamples are invalid by themselves: %s",
   (_, store) => {
-    const draw = drawsOf(SEED);
     const counts = { valid: 0, invalid: 0, unknown: 0 };
-    for (let round = 0; round < rounds(1500); round++) {
-      const events = record(store, draw, { operations: 9, clients: 3, timeouts: 0.15, wrong: 0.5 });
+    const histories = drawn((draw, shorten) => ({
+      isFromFile: oneOf(draw, [false, true]),
+      events: record(store, draw, {
+        operations: shorten(9),
+        clients: 3,
+        timeouts: 0.15,
+        wrong: 0.5,
+      }),
+    }));
+    forAll(histories, rounds(1500), ({ isFromFile, events }) => {
       const { operations } = pairEvents(events);
-      const history = round % 2 === 0 ? pairEvents(events) : read(events);
+      const history = isFromFile ? read(events) : pairEvents(events);
       const { status, details } = checkLinearizable(history, { model: store.model });
-      const context = `seed ${SEED}, round ${round}`;
       counts[status]++;
-      expect(status, context).toBe(isLegal(store, operations) ? "valid" : "invalid");
+      expect(status).toBe(isLegal(store, operations) ? "valid" : "invalid");
       for (const found of details.counterexamples) {
         const shown = operations.filter((op) =>
           found.operations.some(({ invoked }) => invoked === op.invoked),
         );
-        expect(isLegal(store, shown), context).toBe(false);
+        expect(isLegal(store, shown)).toBe(false);
       }
-    }
+    });
     expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(60));
   },
 );

@@ -12,9 +12,9 @@ import { fromOperations } from "../../../checker/history/transactions.js";
 import { createKv } from "../../../checker/model/kv.js";
 import { createModel } from "../../../checker/model/models.js";
 import { createScannedKv } from "../../../checker/model/scan.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { rounds } from "../../rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
-import { draws } from "../staleness/draws.js";
+import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
 
 const judge = (...operations: string[]) => checkHistory(inTurn(...operations)).verdict;
 
@@ -291,12 +291,13 @@ function hasOrder(
  * state.
  */
 function drawOperations(
-  draw: () => number,
+  draw: Draw,
+  shorten: Shorten,
   { length, names, wrong }: { length: number; names: readonly string[]; wrong: number },
 ): Operation[] {
   const pick = <Item>(...items: Item[]): Item => items[Math.floor(draw() * items.length)]!;
   const stores: Store[] = [{}];
-  return Array.from({ length }, (_, i): Operation => {
+  return Array.from({ length: shorten(length) }, (_, i): Operation => {
     const f = pick(...names);
     const range = {
       from: pick("a", "b"),
@@ -342,31 +343,24 @@ test.each([
     { length: 99, names: ["put", "get", "get", "append", "cas"], wrong: 0.04 },
   ],
 ])("%s are linearizable exactly if some order explains them", (_, count, shape) => {
-  const seed = chooseSeed("scans");
-  const draw = draws(seed);
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (let round = 0; round < rounds(count); round++) {
-    const operations = drawOperations(draw, shape);
+  const histories = drawn((draw, shorten) => drawOperations(draw, shorten, shape));
+  forAll(histories, rounds(count), (operations) => {
     const { status } = checkLinearizable(
       { operations, faults: [], events: 11_000 },
       { model: "kv" },
     );
     counts[status]++;
-    expect(status, `seed ${seed}, round ${round}`).toBe(hasOrder(operations) ? "valid" : "invalid");
-  }
+    expect(status).toBe(hasOrder(operations) ? "valid" : "invalid");
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(count) / 15);
 });
 
 test("transactions with scans are strict serializable exactly if some order explains them", () => {
-  const seed = chooseSeed("scans in transactions");
-  const draw = draws(seed);
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (let round = 0; round < rounds(1500); round++) {
-    const steps = drawOperations(draw, {
-      length: 8,
-      names: ["put", "put", "delete", "scan", "scan"],
-      wrong: 0.3,
-    });
+  const shape = { length: 8, names: ["put", "put", "delete", "scan", "scan"], wrong: 0.3 };
+  const histories = drawn((draw, shorten) => drawOperations(draw, shorten, shape));
+  forAll(histories, rounds(1500), (steps) => {
     const pairs = steps
       .filter((_, i) => i % 2 === 0)
       .map((op): Operation => ({ ...op, type: "ok" }));
@@ -383,53 +377,49 @@ test("transactions with scans are strict serializable exactly if some order expl
       workload: "rw-register",
     });
     counts[status]++;
-    expect(status, `seed ${seed}, round ${round}`).toBe(
-      hasOrder(pairs, listSteps) ? "valid" : "invalid",
-    );
-  }
+    expect(status).toBe(hasOrder(pairs, listSteps) ? "valid" : "invalid");
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
 });
 
 test("operations with scans are valid as transactions exactly if some order explains them", () => {
-  const seed = chooseSeed("scans as transactions");
-  const draw = draws(seed);
   let valid = 0;
-  for (let round = 0; round < rounds(1000); round++) {
-    const drawn = drawOperations(draw, { length: 20, names: OF_ROWS, wrong: 0.3 });
-    const operations = drawn.filter(
-      ({ type, f }) => type === "ok" || f === "put" || f === "delete",
-    );
+  const shape = { length: 20, names: OF_ROWS, wrong: 0.3 };
+  const histories = drawn((draw, shorten) => drawOperations(draw, shorten, shape));
+  forAll(histories, rounds(1000), (all) => {
+    const operations = all.filter(({ type, f }) => type === "ok" || f === "put" || f === "delete");
     const found = checkAsTransactions(
       createScannedKv(operations, () => createKv(null), []),
       operations,
     )!(1e6);
     valid += Number(found === "valid");
-    expect(found, `seed ${seed}, round ${round}`).toEqual(
-      hasOrder(operations) ? "valid" : expect.any(Object),
-    );
-  }
+    expect(found).toEqual(hasOrder(operations) ? "valid" : expect.any(Object));
+  });
   expect(Math.min(valid, rounds(1000) - valid)).toBeGreaterThan(rounds(100));
 });
 
 test("a multi-register gets no other answer as transactions", () => {
-  const seed = chooseSeed("multi-registers as transactions");
-  const draw = draws(seed);
-  const pick = (...items: Json[]): Json => items[Math.floor(draw() * items.length)]!;
   const counts = { valid: 0, invalid: 0, unknown: 0 };
-  for (let round = 0; round < rounds(1000); round++) {
+  const cases = drawn((draw, shorten) => {
+    const pick = (...items: Json[]): Json => oneOf(draw, items);
     const other = pick(0, "1", "", [], [1], { a: 1 }, false);
-    const operations = drawOperations(draw, { length: 4, names: ["put"], wrong: 0 }).map((op) => {
-      const value = [0, 1].map(() => [pick("r", "w", "w"), pick("x", "y"), pick(null, 1, other)]);
-      return { ...op, f: "txn", key: null, value, result: value };
-    });
-    const model = createModel("multi-register", pick({}, { x: other }));
+    const operations = drawOperations(draw, shorten, { length: 4, names: ["put"], wrong: 0 }).map(
+      (op) => {
+        const value = [0, 1].map(() => [pick("r", "w", "w"), pick("x", "y"), pick(null, 1, other)]);
+        return { ...op, f: "txn", key: null, value, result: value };
+      },
+    );
+    return { operations, initial: pick({}, { x: other }) };
+  });
+  forAll(cases, rounds(1000), ({ operations, initial }) => {
+    const model = createModel("multi-register", initial);
     const found = checkAsTransactions(model, operations)?.(1e6) ?? "unknown";
     const status = typeof found === "string" ? found : "invalid";
     const history = { operations, faults: [], events: 1000 };
     // A copy of a model gets only the plain search.
     const plain = checkLinearizable(history, { model: { ...model }, explain: false });
     counts[status]++;
-    expect([plain.status, "unknown"], `seed ${seed}, round ${round}`).toContain(status);
-  }
+    expect([plain.status, "unknown"]).toContain(status);
+  });
   expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(100));
 });

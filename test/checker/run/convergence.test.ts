@@ -3,9 +3,9 @@ import { checkConvergence, checkDurability } from "../../../checker/run/converge
 import { formatValue } from "../../../checker/history/canonical.js";
 import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
-import { draws } from "../staleness/draws.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { between, drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 // One event is one millisecond.
 const dump = (from: number, node: string, value: Json, more: Partial<Line> = {}): Line => ({
@@ -353,11 +353,9 @@ const explainable = (
 };
 
 test("lost writes are exactly those that no order of the writes explains", () => {
-  const seed = chooseSeed("convergence, lost writes");
   const tally = { lost: 0, kept: 0 };
-  for (let i = 0; i < rounds(4000); i++) {
-    const draw = draws(seed + i * 6007);
-    const count = 1 + Math.floor(draw() * 5);
+  const cases = drawn((draw, shorten) => {
+    const count = shorten(between(draw, 1, 5));
     const lines: Line[] = [];
     const times = Array.from({ length: 2 * count }, (_, at) => at).sort(() => draw() - 0.5);
     for (let n = 0; n < count; n++) {
@@ -368,7 +366,9 @@ test("lost writes are exactly those that no order of the writes explains", () =>
     }
     const hold = (): Json =>
       draw() < 0.2 ? {} : { x: [lines[Math.floor(draw() * count)]!.value] };
-    const [one, two] = [hold(), hold()];
+    return { lines, one: hold(), two: hold() };
+  });
+  forAll(cases, rounds(4000), ({ lines, one, two }) => {
     const random = history([...lines, dump(100, "n1", one), dump(102, "n2", two)]);
     const writes = random.operations.filter((op) => op.f === "write");
     const shownValues = [one, two].flatMap((state) => (state as { x?: Json[] }).x ?? []);
@@ -377,13 +377,12 @@ test("lost writes are exactly those that no order of the writes explains", () =>
     );
     const verdict = checkConvergence(random);
     const [{ details }, { status }] = [verdict, checkDurability(verdict)];
-    expect(
-      details.lost.map(({ invoked }) => invoked),
-      JSON.stringify(random.operations),
-    ).toEqual(expected.map(({ invoked }) => invoked));
+    expect(details.lost.map(({ invoked }) => invoked)).toEqual(
+      expected.map(({ invoked }) => invoked),
+    );
     if (expected.length > 0) expect(status).toBe("invalid");
     tally[expected.length > 0 ? "lost" : "kept"]++;
-  }
+  });
   console.log(tally);
   expect(Math.min(tally.lost, tally.kept)).toBeGreaterThan(rounds(200));
 });

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../../checker/history/event.js";
 import { type History, isDump, type Operation } from "../../../checker/history/operation.js";
-import { draws } from "./draws.js";
+import type { Draw } from "../../drawn.js";
 
 /** `to`: null if the operation never completed. One event takes one millisecond. */
 export interface Line {
@@ -106,8 +106,7 @@ interface Open {
  * events. With probability 1 - `correct` a read returns a random written value, so the histories
  * are a mix of valid and invalid ones.
  */
-export const randomHistory = (seed: number, options: RandomOptions): History => {
-  const draw = draws(seed);
+export const randomHistory = (draw: Draw, options: RandomOptions): History => {
   const under = (n: number): number => Math.floor(draw() * n);
   const open = new Map<number, Open>();
   const lines: Line[] = [];

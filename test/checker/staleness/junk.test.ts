@@ -7,9 +7,9 @@ import { checkSession } from "../../../checker/consistency/session.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { checkVacuity } from "../../../checker/run/vacuity.js";
-import { draws } from "./draws.js";
 import { history, type Line } from "./histories.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 const VALUES: readonly Json[] = [
   null,
@@ -29,14 +29,12 @@ const VALUES: readonly Json[] = [
 const NAMES = ["read", "write", "cas", "dump", "append", "txn", "__proto__", ""];
 
 test("no history makes a checker throw; invalid verdicts name events of the history, and details are JSON", () => {
-  const seed = chooseSeed("junk");
   const tally: Record<string, number> = { valid: 0, unknown: 0, invalid: 0 };
-  for (let i = 0; i < rounds(700); i++) {
-    const draw = draws(seed + i * 977);
+  const cases = drawn((draw, shorten) => {
     const under = (n: number): number => Math.floor(draw() * n);
     const pick = <T>(list: readonly T[]): T => list[under(list.length)]!;
     const names = pick([NAMES, ["read", "write", "cas"], ["read", "write", "dump"]]);
-    const lines = Array.from({ length: under(12) }, (_, n): Line => {
+    const lines = Array.from({ length: shorten(under(12)) }, (_, n): Line => {
       const [a, b] = [2 * n, 2 * n + 1];
       return {
         from: a,
@@ -64,6 +62,9 @@ test("no history makes a checker throw; invalid verdicts name events of the hist
         value: pick([...VALUES, { effective: false }, { effective: "yes", evidence: 3 }]),
       }),
     );
+    return { lines, faults };
+  });
+  forAll(cases, rounds(700), ({ lines, faults }) => {
     const given = history(lines, faults);
     const verdicts = [
       checkStaleness(given),
@@ -86,7 +87,7 @@ test("no history makes a checker throw; invalid verdicts name events of the hist
       // No NaN and no infinity, which JSON would turn into null.
       expect(JSON.parse(JSON.stringify(details))).toEqual(details);
     }
-  }
+  });
   console.log(tally);
   expect(Math.min(...Object.values(tally))).toBeGreaterThan(rounds(300));
 });

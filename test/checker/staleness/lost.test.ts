@@ -8,7 +8,8 @@ import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
 import { INITIAL_ID, registersOf } from "../../../checker/history/registers.js";
 import { findDisappearedWrites } from "../../../checker/staleness/lost.js";
-import { drawsOf, randomEvents } from "../linearizability/random.js";
+import { randomEvents } from "../linearizability/random.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 
 test("in a recorded run with last-write-wins, reads and replicas show the same lost write", () => {
@@ -44,20 +45,20 @@ test("an acknowledged write disappeared if a later read returned an older value,
 });
 
 test("disappeared writes are exactly those that the definition names, and a linearizable history has none", () => {
-  const seed = 12;
-  const draw = drawsOf(seed);
   const tally = { some: 0, linearizable: 0 };
-  for (let round = 0; round < rounds(3000); round++) {
-    const values = round % 2 === 0 ? "distinct" : 3;
-    const shape = {
+  const histories = drawn((draw, shorten) =>
+    randomEvents(draw, {
       processes: 2,
-      operations: 7,
-      values,
-      cas: round % 3 === 0,
+      operations: shorten(7),
+      values: oneOf(draw, ["distinct", 3]),
+      cas: oneOf(draw, [false, false, true]),
       info: 0.05,
       fail: 0.05,
-    } as const;
-    const history = pairEvents(randomEvents(draw, { ...shape, wrong: round % 4 === 0 ? 0 : 0.6 }));
+      wrong: oneOf(draw, [0, 0.6, 0.6, 0.6]),
+    }),
+  );
+  forAll(histories, rounds(3000), (events) => {
+    const history = pairEvents(events);
     const found = registersOf(history).flatMap(findDisappearedWrites);
     const expected = registersOf(history).flatMap(({ writes, written, reads, returned }) =>
       writes.filter((write, i) => {
@@ -73,11 +74,11 @@ test("disappeared writes are exactly those that the definition names, and a line
         );
       }),
     );
-    expect(found, `seed ${seed}, round ${round}`).toEqual(expected);
+    expect(found).toEqual(expected);
     if (found.length > 0) tally.some++;
-    if (checkLinearizable(history).status !== "valid") continue;
+    if (checkLinearizable(history).status !== "valid") return;
     tally.linearizable++;
-    expect(found, `seed ${seed}, round ${round}`).toEqual([]);
-  }
+    expect(found).toEqual([]);
+  });
   expect(Math.min(tally.some, tally.linearizable)).toBeGreaterThan(rounds(200));
 });

@@ -4,7 +4,8 @@ import { pairEvents } from "../../../checker/history/pair.js";
 import { historyOfPicture } from "../history/picture.js";
 import { findMisses } from "../../../checker/staleness/misses.js";
 import { rounds } from "../../rounds.js";
-import { drawsOf, randomEvents } from "../linearizability/random.js";
+import { randomEvents } from "../linearizability/random.js";
+import { drawn, forAll } from "../../drawn.js";
 
 test.each([
   ["|-r2-|", "kept"],
@@ -42,24 +43,22 @@ function listStaleReads({ operations }: History): readonly Operation[] {
 }
 
 test("the misses of random histories are the stale reads of the definition", () => {
-  const draw = drawsOf(7);
   let found = 0;
-  for (let round = 0; round < 100 + rounds(2000); round++) {
-    const shape = {
+  const histories = drawn((draw, shorten) =>
+    randomEvents(draw, {
       processes: 3,
-      operations: 20,
+      operations: shorten(20),
       values: "distinct",
       cas: false,
       info: 0.1,
       fail: 0.05,
       wrong: 0.2,
-    } as const;
-    const history = pairEvents(randomEvents(draw, shape));
+    }),
+  );
+  forAll(histories, 100 + rounds(2000), (events) => {
+    const history = pairEvents(events);
     const [misses, stale] = [findMisses(history), listStaleReads(history)];
-    expect(
-      misses.reduce((sum, { reads }) => sum + reads, 0),
-      `round ${round}`,
-    ).toBe(stale.length);
+    expect(misses.reduce((sum, { reads }) => sum + reads, 0)).toBe(stale.length);
     for (const { read, write, fate } of misses) {
       expect([stale.includes(read), endOf(write) < read.invoked]).toEqual([true, true]);
       const later = history.operations.filter(
@@ -68,6 +67,6 @@ test("the misses of random histories are the stale reads of the definition", () 
       if (fate === "kept") expect(later.some(({ result }) => result !== read.result)).toBe(true);
     }
     found += misses.length;
-  }
+  });
   expect(found).toBeGreaterThan(50);
 });

@@ -3,7 +3,8 @@ import { endOf, type History } from "../../../checker/history/operation.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
 import { isAtomic } from "./brute.js";
 import { cas, history, type Line, r, randomHistory, w } from "./histories.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { between, drawn, forAll, oneOf } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 const kinds = (...lines: Line[]) => [
   checkWeakRegister(history(lines), "regular").status,
@@ -62,23 +63,24 @@ const byDefinition = (given: History, kind: "regular" | "safe"): boolean => {
 };
 
 test("random histories match the definition, and atomic implies regular implies safe", () => {
-  const seed = chooseSeed("regular registers");
   const tally = { atomic: 0, regular: 0, safe: 0, none: 0 };
-  for (let i = 0; i < rounds(5000); i++) {
-    const random = randomHistory(seed + i * 131, {
-      operations: 3 + (i % 7),
-      processes: 1 + (i % 4),
-      values: i % 2 === 0 ? 0 : 3,
+  const histories = drawn((draw, shorten) =>
+    randomHistory(draw, {
+      operations: shorten(between(draw, 3, 9)),
+      processes: between(draw, 1, 4),
+      values: oneOf(draw, [0, 3]),
       casShare: 0,
-      infoShare: i % 3 === 0 ? 0.2 : 0,
+      infoShare: oneOf(draw, [0, 0, 0.2]),
       correct: 0.6,
-    });
-    if (!random.operations.some((op) => op.f === "read")) continue;
+    }),
+  );
+  forAll(histories, rounds(5000), (random) => {
+    if (!random.operations.some((op) => op.f === "read")) return;
     const regular = checkWeakRegister(random, "regular").status === "valid";
     const safe = checkWeakRegister(random, "safe").status === "valid";
     const atomic = isAtomic(random);
-    expect(regular, JSON.stringify(random.operations)).toBe(byDefinition(random, "regular"));
-    expect(safe, JSON.stringify(random.operations)).toBe(byDefinition(random, "safe"));
+    expect(regular).toBe(byDefinition(random, "regular"));
+    expect(safe).toBe(byDefinition(random, "safe"));
     expect(!atomic || regular).toBe(true);
     expect(!regular || safe).toBe(true);
     let strongest: "atomic" | "regular" | "safe" | "none" = "none";
@@ -87,7 +89,7 @@ test("random histories match the definition, and atomic implies regular implies 
     else if (safe) strongest = "safe";
 
     tally[strongest]++;
-  }
+  });
   console.log(tally);
   expect(Math.min(...Object.values(tally))).toBeGreaterThan(rounds(20));
 });

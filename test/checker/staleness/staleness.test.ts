@@ -3,9 +3,10 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import type { StaleRead } from "../../../checker/staleness/details.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { rounds } from "../../rounds.js";
 import { isAtomic, smallestK } from "./brute.js";
 import { type Line, cas, history, r, randomHistory, w } from "./histories.js";
+import { between, drawn, forAll, oneOf } from "../../drawn.js";
 
 const check = (...lines: Line[]) => checkStaleness(history(lines));
 
@@ -198,28 +199,27 @@ for (const [name, values, casShare] of [
   ["repeated values with cas", 3, 0.2],
 ] as const) {
   test(`a linearizable history has no stale read, and versionsBehindMax + 1 is at most the smallest k: ${name}`, () => {
-    const seed = chooseSeed(`staleness, ${name}`);
     const tally = { atomic: 0, not: 0, stale: 0, more: 0 };
-    for (let i = 0; i < rounds(4000); i++) {
-      const random = randomHistory(seed + i * 7919, {
-        operations: 3 + (i % 6),
-        processes: 1 + (i % 4),
+    const histories = drawn((draw, shorten) =>
+      randomHistory(draw, {
+        operations: shorten(between(draw, 3, 8)),
+        processes: between(draw, 1, 4),
         values,
         casShare,
-        infoShare: i % 3 === 0 ? 0.3 : 0,
-        correct: i % 2 === 0 ? 0.7 : 0.9,
-      });
+        infoShare: oneOf(draw, [0, 0, 0.3]),
+        correct: oneOf(draw, [0.7, 0.9]),
+      }),
+    );
+    forAll(histories, rounds(4000), (random) => {
       const { details, status } = checkStaleness(random);
       const atomic = isAtomic(random);
       tally[atomic ? "atomic" : "not"]++;
-      if (status !== "invalid") continue;
+      if (status !== "invalid") return;
       tally.stale++;
       if (details.versionsBehindMax > 1) tally.more++;
-      expect(atomic, JSON.stringify(random.operations)).toBe(false);
-      expect(details.versionsBehindMax + 1, JSON.stringify(random.operations)).toBeLessThanOrEqual(
-        smallestK(random),
-      );
-    }
+      expect(atomic).toBe(false);
+      expect(details.versionsBehindMax + 1).toBeLessThanOrEqual(smallestK(random));
+    });
     console.log(name, tally);
     expect(Math.min(tally.atomic, tally.not, tally.stale)).toBeGreaterThan(rounds(200));
     expect(tally.more).toBeGreaterThan(rounds(20));
@@ -227,27 +227,25 @@ for (const [name, values, casShare] of [
 }
 
 test("with distinct values, every stale read matches the definition", () => {
-  const seed = chooseSeed("staleness, definition");
   let stale = 0;
-  for (let i = 0; i < rounds(3000); i++) {
-    const random = randomHistory(seed + i * 104729, {
-      operations: 4 + (i % 12),
-      processes: 1 + (i % 5),
+  const histories = drawn((draw, shorten) =>
+    randomHistory(draw, {
+      operations: shorten(between(draw, 4, 15)),
+      processes: between(draw, 1, 5),
       values: 0,
       casShare: 0,
-      infoShare: i % 3 === 0 ? 0.2 : 0,
+      infoShare: oneOf(draw, [0, 0, 0.2]),
       correct: 0.6,
-    });
+    }),
+  );
+  forAll(histories, rounds(3000), (random) => {
     const found = byDefinition(random);
     const expected = found.filter((read) => read !== null);
     const { details } = checkStaleness(random);
     expect(details.inversions).toBe(found.length - expected.length);
-    expect(
-      [...details.worst].sort((a, b) => a.invoked - b.invoked),
-      JSON.stringify(random.operations),
-    ).toEqual(expected);
+    expect([...details.worst].sort((a, b) => a.invoked - b.invoked)).toEqual(expected);
     stale += expected.length;
-  }
+  });
   expect(stale).toBeGreaterThan(rounds(1000));
 });
 

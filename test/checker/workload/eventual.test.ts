@@ -4,9 +4,9 @@ import type { History } from "../../../checker/history/operation.js";
 import { checkEcho } from "../../../checker/workload/echo.js";
 import { checkEventualCounter } from "../../../checker/workload/eventual-counter.js";
 import { checkEventualSet } from "../../../checker/workload/eventual-set.js";
-import { draws as drawsOf } from "../staleness/draws.js";
 import { historyOf, VerdictCounts } from "./random-history.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 const done = (process: number, f: string, value: Json, result: Json) =>
   [
@@ -61,10 +61,9 @@ test("eventual-set: phantom and duplicate elements are invalid", () => {
 });
 
 /** Additions, some with an unknown outcome, then two reads. The second is sometimes wrong. */
-const counting = (seed: number): History => {
-  const draws = drawsOf(seed);
+const COUNTERS = drawn((draws, shorten) => {
   let sum = 0;
-  const adds = Array.from({ length: 6 }, (_, process) => {
+  const adds = Array.from({ length: shorten(6) }, (_, process) => {
     const delta = Math.floor(draws() * 11) - 5;
     const outcome = draws();
     if (outcome < 0.7 || draws() < 0.5) sum += outcome < 0.9 ? delta : 0;
@@ -83,7 +82,7 @@ const counting = (seed: number): History => {
     ...done(10, "read", null, sum),
     ...done(11, "read", null, sum + wrong),
   ]);
-};
+});
 
 /** Tries all subsets of the additions with an unknown outcome. */
 const isPossible = ({ operations }: History): boolean => {
@@ -101,13 +100,11 @@ const isPossible = ({ operations }: History): boolean => {
 
 test("eventual-counter: valid exactly if some subset of the unknown additions explains all final reads", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("eventual-counter");
-  for (let seed = from; seed < from + rounds(3000); seed++) {
-    const history = counting(seed);
+  forAll(COUNTERS, rounds(3000), (history) => {
     const { status } = checkEventualCounter(history);
     answers.add(status);
-    expect([seed, status]).toEqual([seed, isPossible(history) ? "valid" : "invalid"]);
-  }
+    expect(status).toBe(isPossible(history) ? "valid" : "invalid");
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });
 

@@ -5,9 +5,9 @@ import { pairEvents } from "../../../checker/history/pair.js";
 import type { History } from "../../../checker/history/operation.js";
 import { checkKafka } from "../../../checker/workload/kafka.js";
 import { events, inTurn } from "../history/in-turn.js";
-import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts } from "./random-history.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 type Row = readonly [process: number, f: string, key: string | null, value: Json, result: Json];
 
@@ -98,13 +98,12 @@ test("a committed offset beyond all commits is an error if readers miss a messag
 });
 
 /** Sends and polls of one log that sometimes returns wrong offsets or skips messages. */
-const random = (seed: number): History => {
-  const draws = drawsOf(seed);
+const LOGS = drawn((draws, shorten) => {
   const errorRate = draws() < 0.5 ? 0 : 0.15;
   const log: number[] = [];
   const rows: Row[] = [];
   let next = 0;
-  for (let n = 1; n <= 8; n++) {
+  for (let n = 1; n <= shorten(8); n++) {
     const odd = draws() < errorRate;
     if (draws() < 0.6) {
       log.push(n);
@@ -118,7 +117,7 @@ const random = (seed: number): History => {
     }
   }
   return historyOf([...rows, replay(3, ...log.map((message, i) => [i, message]))]);
-};
+});
 
 /**
  * Whether there is a log that is consistent with all sends, and of which every poll returns a
@@ -157,13 +156,11 @@ const isOneLog = ({ operations }: History): boolean => {
 
 test("invalid exactly if no log explains all sends and polls", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("kafka");
-  for (let seed = from; seed < from + rounds(3000); seed++) {
-    const history = random(seed);
+  forAll(LOGS, rounds(3000), (history) => {
     const { status } = checkKafka(history);
     answers.add(status);
-    expect([seed, status === "invalid"]).toEqual([seed, !isOneLog(history)]);
-  }
+    expect(status === "invalid").toBe(!isOneLog(history));
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });
 

@@ -7,9 +7,9 @@ import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkJobs } from "../../../checker/workload/jobs.js";
 import { checkLock } from "../../../checker/workload/lock.js";
-import { chooseSeed, rounds } from "../../rounds.js";
-import { draws } from "../staleness/draws.js";
+import { rounds } from "../../rounds.js";
 import { VerdictCounts } from "./random-history.js";
+import { drawn, forAll } from "../../drawn.js";
 
 /** Times in ms. The lease is 100 ms. */
 interface Call {
@@ -166,16 +166,16 @@ function drawHolder(
 test.each([undefined, "automatic" as const])(
   "locks are invalid exactly if two holders conflict (renewal: %s)",
   (renewal) => {
-    const seed = chooseSeed("leases");
     const counts = new VerdictCounts();
-    for (let round = 0; round < rounds(6000); round++) {
-      const random = draws(seed + round);
-      const names = ["acquire", renewal ? "check-lock" : "renew", "release"];
-      const holders = [0, 1, 2].map((i) => drawHolder(random, 1 + 130 * i, names));
+    const names = ["acquire", renewal ? "check-lock" : "renew", "release"];
+    const cases = drawn((random, shorten) =>
+      Array.from({ length: shorten(3) }, (_, i) => drawHolder(random, 1 + 130 * i, names)),
+    );
+    forAll(cases, rounds(6000), (holders) => {
       const isInvalid = judgeLock(holders, renewal).status === "invalid";
-      expect(isInvalid, `seed ${seed + round}`).toBe(haveConflict(holders, renewal !== undefined));
+      expect(isInvalid).toBe(haveConflict(holders, renewal !== undefined));
       counts.add(isInvalid ? "invalid" : "valid");
-    }
+    });
     expect(counts.least("valid", "invalid")).toBeGreaterThan(rounds(600));
   },
 );
@@ -278,11 +278,9 @@ test("a job is lost only if the queue was asked for a lease and the time of a re
 });
 
 test("jobs are invalid exactly if one is lost, was never added, or has two workers", () => {
-  const seed = chooseSeed("jobs");
   const counts = new VerdictCounts();
-  for (let round = 0; round < rounds(4000); round++) {
-    const random = draws(seed + round);
-    const jobs = [1, 2].map((job) => {
+  const cases = drawn((random, shorten) =>
+    [1, 2].slice(0, shorten(2)).map((job) => {
       let added: "ok" | "fail" | "info";
       if (random() < 0.8) added = "ok" as const;
       else if (random() < 0.7) added = "info" as const;
@@ -293,7 +291,9 @@ test("jobs are invalid exactly if one is lost, was never added, or has two worke
         added,
         workers: [0, 1].map((i) => drawHolder(random, 1 + 250 * i, ["take", "renew", "complete"])),
       };
-    });
+    }),
+  );
+  forAll(cases, rounds(4000), (jobs) => {
     const calls = jobs.flatMap(({ job, added, workers }) => [
       enqueue(job, added),
       ...workers.flatMap((own, i) => workOn(job, 2 * job + i, own)),
@@ -307,8 +307,8 @@ test("jobs are invalid exactly if one is lost, was never added, or has two worke
     const { status } = checkJobs(
       pairEvents(eventsOf([...calls, ...pollEmpty([5000, 5100, 5200, 5300])], null)),
     );
-    expect(status === "invalid", `seed ${seed + round}`).toBe(isWrong);
+    expect(status === "invalid").toBe(isWrong);
     counts.add(status);
-  }
+  });
   expect(counts.least("valid", "invalid")).toBeGreaterThan(rounds(600));
 });

@@ -3,10 +3,10 @@ import { checkHistory } from "../../../checker/check-history.js";
 import type { HistoryEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkLock } from "../../../checker/workload/lock.js";
-import { chooseSeed, rounds } from "../../rounds.js";
-import { draws } from "../staleness/draws.js";
+import { rounds } from "../../rounds.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
+import { drawn, forAll } from "../../drawn.js";
 
 /** Times in ms: when the lock was asked for, granted, and released. The lease is 100 ms. */
 type Holder = readonly [
@@ -134,13 +134,13 @@ const isPossible = (holders: readonly Holder[], fencing: boolean): boolean =>
   });
 
 test("a history is invalid exactly if the holders cannot follow each other", () => {
-  const seed = chooseSeed("lock");
   const counts = new VerdictCounts();
-  for (let round = 0; round < rounds(10_000); round++) {
-    const random = draws(seed + round);
+  const cases = drawn((random, shorten) => {
     const [fencing, hasTokens] = [random() < 0.7, random() < 0.7];
-    const holders = Array.from({ length: 4 }, (_, i): Holder => {
-      const asked = 70 * i + 100 * random();
+    // With a single holder the verdict would be unknown.
+    const holders = Array.from({ length: 1 + shorten(3) }, (_, i): Holder => {
+      // Each history has a refusal that ends at 2 ms. After a release it would be a violation.
+      const asked = 2 + 70 * i + 100 * random();
       const granted = asked + 0.01 + 150 * random() ** 2;
       const token = random() < 0.9 ? 2 * i : Math.floor(8 * random());
       return [
@@ -150,9 +150,12 @@ test("a history is invalid exactly if the holders cannot follow each other", () 
         hasTokens ? token : null,
       ];
     });
+    return { fencing, holders };
+  });
+  forAll(cases, rounds(10_000), ({ fencing, holders }) => {
     const { status } = checkLock(pairEvents(eventsOf(holders, { fencing })));
-    expect(status, `seed ${seed + round}`).toBe(isPossible(holders, fencing) ? "valid" : "invalid");
+    expect(status).toBe(isPossible(holders, fencing) ? "valid" : "invalid");
     counts.add(status);
-  }
+  });
   expect(counts.least("valid", "invalid")).toBeGreaterThan(rounds(2_000));
 });

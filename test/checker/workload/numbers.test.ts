@@ -6,9 +6,9 @@ import { checkBank } from "../../../checker/workload/bank.js";
 import { checkCounter, checkPnCounter } from "../../../checker/workload/counter.js";
 import { checkUniqueIds } from "../../../checker/workload/unique-ids.js";
 import { inTurn } from "../history/in-turn.js";
-import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 const row = (process: number, f: string, value: Json, result: Json) =>
   [
@@ -16,30 +16,30 @@ const row = (process: number, f: string, value: Json, result: Json) =>
     [process, "ok", f, result],
   ] as const;
 
-const counting = (seed: number, signs: boolean, maxErrorRate: number): History => {
-  const draws = drawsOf(seed);
-  const errorRate = draws() < 0.5 ? 0 : maxErrorRate;
-  let value = 0;
-  return generateHistory({
-    draws,
-    operations: 9,
-    processes: 3,
-    info: 0.15,
-    fail: 0.05,
-    request: () => {
-      const amount = 1 + Math.floor(draws() * 4);
-      return draws() < 0.5
-        ? { f: "read", value: null }
-        : { f: "add", value: signs && draws() < 0.5 ? -amount : amount };
-    },
-    apply: (op) => {
-      const odd = draws() < errorRate;
-      if (op.f === "read") return odd ? value + Math.round(draws() * 8 - 4) : value;
-      if (!odd) value += op.value as number;
-      return op.value;
-    },
+const counters = (signs: boolean, maxErrorRate: number) =>
+  drawn((draws, shorten) => {
+    const errorRate = draws() < 0.5 ? 0 : maxErrorRate;
+    let value = 0;
+    return generateHistory({
+      draws,
+      operations: shorten(9),
+      processes: 3,
+      info: 0.15,
+      fail: 0.05,
+      request: () => {
+        const amount = 1 + Math.floor(draws() * 4);
+        return draws() < 0.5
+          ? { f: "read", value: null }
+          : { f: "add", value: signs && draws() < 0.5 ? -amount : amount };
+      },
+      apply: (op) => {
+        const odd = draws() < errorRate;
+        if (op.f === "read") return odd ? value + Math.round(draws() * 8 - 4) : value;
+        if (!odd) value += op.value as number;
+        return op.value;
+      },
+    });
   });
-};
 
 /**
  * The lowest and highest sum that this read may return, for all choices of the additions that may
@@ -71,10 +71,7 @@ for (const [name, check, signs] of [
 ] as const) {
   test(`${name}: a read is an error exactly if it is not between the lowest and highest possible sum or a grow-only counter went down, and a linearizable history is never invalid`, () => {
     const answers = new VerdictCounts();
-    const from = chooseSeed(name);
-    const wrongVerdicts: unknown[] = [];
-    for (let seed = from; seed < from + rounds(20_000); seed++) {
-      const history = counting(seed, signs, 0.3);
+    forAll(counters(signs, 0.3), rounds(20_000), (history) => {
       const verdict = check(history);
       const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
       const isPossible = (read: Operation): boolean => {
@@ -90,13 +87,10 @@ for (const [name, check, signs] of [
         );
       const wrong = reads.filter((read) => !isPossible(read) || (!signs && wentDown(read)));
       answers.add(verdict.status);
-      const reported = verdict.details.errors.map(({ invoked }) => invoked).join();
-      const isFalseAlarm = verdict.status === "invalid" && isLinearizable(history, 0, step);
-      if (reported !== wrong.map(({ invoked }) => invoked).join() || isFalseAlarm) {
-        wrongVerdicts.push({ seed, verdict });
-      }
-    }
-    expect(wrongVerdicts).toEqual([]);
+      const reported = verdict.details.errors.map(({ invoked }) => invoked);
+      expect(reported).toEqual(wrong.map(({ invoked }) => invoked));
+      if (verdict.status === "invalid") expect(isLinearizable(history, 0, step)).toBe(false);
+    });
     expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(2000));
   });
 }
@@ -146,10 +140,8 @@ const spreads = (low: number): readonly (readonly number[])[] => {
 };
 
 test("bank: a read is valid exactly if transfers can lead to it", () => {
-  const draws = drawsOf(chooseSeed("bank"));
   const answers = new VerdictCounts();
-  const wrong: unknown[] = [];
-  for (let i = 0; i < rounds(3000); i++) {
+  const reads = drawn((draws) => {
     const negative = draws() < 0.5;
     const read = [0, 1, 2].map(() => Math.floor(draws() * 5) - (draws() < 0.2 ? 2 : 0));
     if (draws() < 0.6) read[2] = 4 - read[0]! - read[1]!;
@@ -157,6 +149,9 @@ test("bank: a read is valid exactly if transfers can lead to it", () => {
     if (draws() < 0.1) names = ["a", "b", "d"];
     else names = draws() < 0.1 ? ["a", "b"] : accounts;
 
+    return { negative, read, names };
+  });
+  forAll(reads, rounds(3000), ({ negative, read, names }) => {
     const balances = Object.fromEntries(names.map((name, at) => [name, read[at]!]));
     const { status } = checkBank(historyOf([...row(0, "read", null, balances)]), {
       ...options,
@@ -168,9 +163,8 @@ test("bank: a read is valid exactly if transfers can lead to it", () => {
         spread.every((balance, at) => balance === (balances[accounts[at]!] ?? 0)),
     );
     answers.add(status);
-    if (status !== (possible ? "valid" : "invalid")) wrong.push({ balances, negative, status });
-  }
-  expect(wrong).toEqual([]);
+    expect(status).toBe(possible ? "valid" : "invalid");
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(500));
 });
 
@@ -203,28 +197,26 @@ test("bank: errors are counted by kind, and the worst one is described", () => {
 
 test("unique-ids: invalid exactly if two clients got the same id", () => {
   const answers = new VerdictCounts();
-  const wrong: unknown[] = [];
-  const from = chooseSeed("unique-ids");
-  for (let seed = from; seed < from + rounds(5000); seed++) {
-    const draws = drawsOf(seed);
+  const histories = drawn((draws, shorten) => {
     let last = 0;
-    const history = generateHistory({
+    return generateHistory({
       draws,
-      operations: 10,
+      operations: shorten(10),
       processes: 3,
       info: 0.1,
       fail: 0.1,
       request: () => ({ f: "generate", value: null }),
       apply: () => (draws() < 0.05 ? last : ++last),
     });
+  });
+  forAll(histories, rounds(5000), (history) => {
     const { status } = checkUniqueIds(history);
     const got = history.operations.filter(({ type }) => type === "ok");
     const twice = got.some((a) => got.some((b) => a !== b && a.result === b.result));
     answers.add(status);
     const withoutDuplicate = got.length === 0 ? "unknown" : "valid";
-    if (status !== (twice ? "invalid" : withoutDuplicate)) wrong.push({ seed, status });
-  }
-  expect(wrong).toEqual([]);
+    expect(status).toBe(twice ? "invalid" : withoutDuplicate);
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(750));
 });
 

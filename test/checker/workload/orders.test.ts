@@ -4,10 +4,10 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { checkCausalReverse } from "../../../checker/workload/causal-reverse.js";
 import { checkLongFork } from "../../../checker/workload/long-fork.js";
 import { checkMonotonic } from "../../../checker/workload/monotonic.js";
-import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { permutations } from "./permutations.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 type Mop = readonly [f: string, key: Json, value: Json];
 const mopsOf = (value: Json): readonly Mop[] => value as readonly Mop[];
@@ -20,42 +20,42 @@ const seenIn = (op: Operation): readonly Json[] =>
  * Four keys, each written once, and reads of all. Some reads mix older states, and some return
  * phantom values.
  */
-const random = (seed: number, maxErrorRate: number): History => {
-  const draws = drawsOf(seed);
-  const errorRate = draws() < 0.4 ? 0 : maxErrorRate;
-  const keys = ["p", "q", "r", "s"];
-  let left = [...keys];
-  const past: ReadonlySet<Json>[] = [new Set()];
-  return generateHistory({
-    draws,
-    operations: 9,
-    processes: 3,
-    info: 0.1,
-    fail: 0.05,
-    request: () => {
-      const [key] = left;
-      if (key === undefined || draws() < 0.5) {
-        return { f: "txn", value: keys.map((each) => ["r", each, null]) };
-      }
-      left = left.slice(1);
-      return { f: "txn", value: [["w", key, 1]] };
-    },
-    apply: ({ value }) => {
-      const [first] = mopsOf(value);
-      const now = past.at(-1) ?? new Set<Json>();
-      if (first?.[0] === "w") {
-        past.push(new Set([...now, first[1]]));
-        return value;
-      }
-      const odd = draws() < errorRate;
-      if (odd && draws() < 0.1) return mopsOf(value).map(([f, key]) => [f, key, 2]);
-      return mopsOf(value).map(([f, key]) => {
-        const at = odd ? past[Math.floor(draws() * past.length)] : now;
-        return [f, key, at?.has(key) === true ? 1 : null];
-      });
-    },
+const histories = (maxErrorRate: number) =>
+  drawn((draws, shorten) => {
+    const errorRate = draws() < 0.4 ? 0 : maxErrorRate;
+    const keys = ["p", "q", "r", "s"];
+    let left = [...keys];
+    const past: ReadonlySet<Json>[] = [new Set()];
+    return generateHistory({
+      draws,
+      operations: shorten(9),
+      processes: 3,
+      info: 0.1,
+      fail: 0.05,
+      request: () => {
+        const [key] = left;
+        if (key === undefined || draws() < 0.5) {
+          return { f: "txn", value: keys.map((each) => ["r", each, null]) };
+        }
+        left = left.slice(1);
+        return { f: "txn", value: [["w", key, 1]] };
+      },
+      apply: ({ value }) => {
+        const [first] = mopsOf(value);
+        const now = past.at(-1) ?? new Set<Json>();
+        if (first?.[0] === "w") {
+          past.push(new Set([...now, first[1]]));
+          return value;
+        }
+        const odd = draws() < errorRate;
+        if (odd && draws() < 0.1) return mopsOf(value).map(([f, key]) => [f, key, 2]);
+        return mopsOf(value).map(([f, key]) => {
+          const at = odd ? past[Math.floor(draws() * past.length)] : now;
+          return [f, key, at?.has(key) === true ? 1 : null];
+        });
+      },
+    });
   });
-};
 
 const writesOf = ({ operations }: History): readonly Operation[] =>
   operations.filter(({ type, value }) => type !== "fail" && mopsOf(value)[0]?.[0] === "w");
@@ -72,9 +72,7 @@ const phantomIn = (history: History, read: Operation): boolean =>
 
 test("long fork: invalid exactly if no order of the writes explains all reads", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("long-fork");
-  for (let seed = from; seed < from + rounds(4000); seed++) {
-    const history = random(seed, 0.3);
+  forAll(histories(0.3), rounds(4000), (history) => {
     const reads = history.operations.filter(isRead);
     const { status } = checkLongFork(history);
     const right =
@@ -83,16 +81,14 @@ test("long fork: invalid exactly if no order of the writes explains all reads", 
         reads.every((read) => isPrefix(order, seenIn(read))),
       );
     answers.add(status);
-    expect([seed, status === "invalid"]).toEqual([seed, !right]);
-  }
+    expect(status === "invalid").toBe(!right);
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });
 
 test("causal reverse: invalid exactly if some read is not a prefix of any order of the writes that respects real time", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("causal-reverse");
-  for (let seed = from; seed < from + rounds(4000); seed++) {
-    const history = random(seed, 0.3);
+  forAll(histories(0.3), rounds(4000), (history) => {
     const orders = permutations(writesOf(history)).filter((order) =>
       order.every((op, i) => order.slice(i + 1).every((later) => endOf(later) > op.invoked)),
     );
@@ -110,8 +106,8 @@ test("causal reverse: invalid exactly if some read is not a prefix of any order 
       return !phantomIn(history, read) && explained;
     });
     answers.add(status);
-    expect([seed, status === "invalid"]).toEqual([seed, !right]);
-  }
+    expect(status === "invalid").toBe(!right);
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(400));
 });
 
@@ -180,67 +176,65 @@ test("a key written twice, or read and written in one transaction, is not suppor
 });
 
 /** Two growing keys. Some reads return an older state, or a different one for each key. */
-const growing = (seed: number, maxErrorRate: number, same: number): History => {
-  const draws = drawsOf(seed);
-  const errorRate = draws() < 0.4 ? 0 : maxErrorRate;
-  const past: ReadonlyMap<Json, number>[] = [new Map()];
-  return generateHistory({
-    draws,
-    operations: 9,
-    processes: 3,
-    info: 0.1,
-    fail: 0.05,
-    request: () => {
-      const key = draws() < 0.5 ? "x" : "y";
-      if (draws() < 0.4) {
+const growing = (maxErrorRate: number, same: number) =>
+  drawn((draws, shorten) => {
+    const errorRate = draws() < 0.4 ? 0 : maxErrorRate;
+    const past: ReadonlyMap<Json, number>[] = [new Map()];
+    return generateHistory({
+      draws,
+      operations: shorten(9),
+      processes: 3,
+      info: 0.1,
+      fail: 0.05,
+      request: () => {
+        const key = draws() < 0.5 ? "x" : "y";
+        if (draws() < 0.4) {
+          return {
+            f: "txn",
+            value: [
+              ["add", key, 1],
+              ["r", key, null],
+            ],
+          };
+        }
         return {
           f: "txn",
-          value: [
-            ["add", key, 1],
-            ["r", key, null],
-          ],
+          value:
+            draws() < 0.2
+              ? [["r", key, null]]
+              : [
+                  ["r", "x", null],
+                  ["r", "y", null],
+                ],
         };
-      }
-      return {
-        f: "txn",
-        value:
-          draws() < 0.2
-            ? [["r", key, null]]
-            : [
-                ["r", "x", null],
-                ["r", "y", null],
-              ],
-      };
-    },
-    apply: ({ value }) => {
-      const odd = draws();
-      const moment = (): ReadonlyMap<Json, number> | undefined =>
-        odd < errorRate ? past[Math.floor(draws() * past.length)] : past.at(-1);
-      const one = moment();
-      return mopsOf(value).map(([f, key, amount]) => {
-        if (f === "add") {
-          const now = past.at(-1) ?? new Map<Json, number>();
-          past.push(new Map(now).set(key, (now.get(key) ?? 0) + 1));
-          return [f, key, amount];
-        }
-        const added = mopsOf(value).some(([other]) => other === "add");
-        let at: ReadonlyMap<Json, number> | undefined;
-        if (added) at = past.at(-1);
-        else if (draws() < same) at = one;
-        else at = moment();
+      },
+      apply: ({ value }) => {
+        const odd = draws();
+        const moment = (): ReadonlyMap<Json, number> | undefined =>
+          odd < errorRate ? past[Math.floor(draws() * past.length)] : past.at(-1);
+        const one = moment();
+        return mopsOf(value).map(([f, key, amount]) => {
+          if (f === "add") {
+            const now = past.at(-1) ?? new Map<Json, number>();
+            past.push(new Map(now).set(key, (now.get(key) ?? 0) + 1));
+            return [f, key, amount];
+          }
+          const added = mopsOf(value).some(([other]) => other === "add");
+          let at: ReadonlyMap<Json, number> | undefined;
+          if (added) at = past.at(-1);
+          else if (draws() < same) at = one;
+          else at = moment();
 
-        return [f, key, at?.get(key) ?? null];
-      });
-    },
+          return [f, key, at?.get(key) ?? null];
+        });
+      },
+    });
   });
-};
 
 for (const realTime of [false, true]) {
   test(`monotonic: invalid exactly if every order${realTime ? " that respects real time" : ""} decreases some key`, () => {
     const answers = new VerdictCounts();
-    const from = chooseSeed("monotonic");
-    for (let seed = from; seed < from + rounds(3000); seed++) {
-      const history = realTime ? growing(seed, 0.3, 0.3) : growing(seed, 1, 0);
+    forAll(realTime ? growing(0.3, 0.3) : growing(1, 0), rounds(3000), (history) => {
       const { status } = checkMonotonic(history, { realTime });
       const operations = history.operations
         .filter(({ type }) => type === "ok")
@@ -258,8 +252,8 @@ for (const realTime of [false, true]) {
         return [after];
       });
       answers.add(status);
-      expect([seed, status === "invalid"]).toEqual([seed, !right]);
-    }
+      expect(status === "invalid").toBe(!right);
+    });
     expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(100));
   });
 }

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
-import type { History, Operation } from "../../../checker/history/operation.js";
+import type { Operation } from "../../../checker/history/operation.js";
 import { checkFifoQueue } from "../../../checker/workload/queue.js";
 import { checkTotalQueue } from "../../../checker/workload/total-queue.js";
-import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 interface Shape {
   readonly maxErrorRate: number;
@@ -17,32 +17,32 @@ interface Shape {
  * Eight operations on a queue that sometimes loses, repeats or reorders elements, or wrongly seems
  * empty.
  */
-const random = (seed: number, { maxErrorRate, info, bag }: Shape): History => {
-  const draws = drawsOf(seed);
-  let items: Json[] = [];
-  const errorRate = draws() < 0.5 ? 0 : maxErrorRate;
-  return generateHistory({
-    draws,
-    operations: 8,
-    processes: 3,
-    info,
-    fail: 0.05,
-    request: (n) => (draws() < 0.5 ? { f: "enqueue", value: n } : { f: "dequeue", value: null }),
-    apply: ({ f, value }) => {
-      const odd = draws() < errorRate ? draws() : 1;
-      if (f === "enqueue") {
-        if (odd > 0.3) items = [...items, value];
-        return value;
-      }
-      if (odd < 0.2) return null;
-      if (odd < 0.4) return items[0] ?? null;
-      const at = bag || odd < 0.8 ? Math.floor(draws() * items.length) : 0;
-      const taken = items[at] ?? null;
-      items = items.toSpliced(at, 1);
-      return taken;
-    },
+const queues = ({ maxErrorRate, info, bag }: Shape) =>
+  drawn((draws, shorten) => {
+    let items: Json[] = [];
+    const errorRate = draws() < 0.5 ? 0 : maxErrorRate;
+    return generateHistory({
+      draws,
+      operations: shorten(8),
+      processes: 3,
+      info,
+      fail: 0.05,
+      request: (n) => (draws() < 0.5 ? { f: "enqueue", value: n } : { f: "dequeue", value: null }),
+      apply: ({ f, value }) => {
+        const odd = draws() < errorRate ? draws() : 1;
+        if (f === "enqueue") {
+          if (odd > 0.3) items = [...items, value];
+          return value;
+        }
+        if (odd < 0.2) return null;
+        if (odd < 0.4) return items[0] ?? null;
+        const at = bag || odd < 0.8 ? Math.floor(draws() * items.length) : 0;
+        const taken = items[at] ?? null;
+        items = items.toSpliced(at, 1);
+        return taken;
+      },
+    });
   });
-};
 
 /** The definition of a queue or a bag. A dequeue of unknown outcome may have removed an element. */
 const stepOf =
@@ -58,9 +58,7 @@ const stepOf =
 
 test("queue: the verdict agrees with trying all orders", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("queue");
-  for (let seed = from; seed < from + rounds(12_000); seed++) {
-    const history = random(seed, { maxErrorRate: 0.25, info: 0.1, bag: false });
+  forAll(queues({ maxErrorRate: 0.25, info: 0.1, bag: false }), rounds(12_000), (history) => {
     const { status } = checkFifoQueue(history);
     answers.add(status);
     const isEmpty = !history.operations.some(
@@ -70,21 +68,19 @@ test("queue: the verdict agrees with trying all orders", () => {
     if (!isLinearizable(history, [], stepOf(false))) right = "invalid";
     else if (isEmpty) right = "unknown";
 
-    expect([seed, status]).toEqual([seed, right]);
-  }
+    expect(status).toBe(right);
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(500));
 });
 
 test("total-queue: a correct bag is never invalid, and most errors of a faulty one are found", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("total-queue");
-  for (let seed = from; seed < from + rounds(4000); seed++) {
-    const history = random(seed, { maxErrorRate: 0.2, info: 0.1, bag: true });
+  forAll(queues({ maxErrorRate: 0.2, info: 0.1, bag: true }), rounds(4000), (history) => {
     const { status } = checkTotalQueue(history, { delivery: "exactly-once" });
     const right = isLinearizable(history, [], stepOf(true));
-    if (status === "invalid") expect([seed, right]).toEqual([seed, false]);
+    if (status === "invalid") expect(right).toBe(false);
     answers.add(`${status} ${right}`);
-  }
+  });
   expect(answers.least("valid true", "invalid false")).toBeGreaterThan(rounds(100));
 });
 

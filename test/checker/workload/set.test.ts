@@ -5,35 +5,35 @@ import { checkSet } from "../../../checker/workload/set.js";
 import { checkSetFull } from "../../../checker/workload/set-full.js";
 import { checkHistory } from "../../../checker/check-history.js";
 import { inTurn } from "../history/in-turn.js";
-import { draws as drawsOf } from "../staleness/draws.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 
 /** Nine operations on a set that sometimes loses, hides, invents or repeats an element. */
-const random = (seed: number, maxErrorRate: number): History => {
-  const draws = drawsOf(seed);
-  let items: Json[] = [];
-  const errorRate = draws() < 0.4 ? 0 : maxErrorRate;
-  return generateHistory({
-    draws,
-    operations: 9,
-    processes: 3,
-    info: 0.1,
-    fail: 0.05,
-    request: (n) => (draws() < 0.5 ? { f: "add", value: n } : { f: "read", value: null }),
-    apply: ({ f, value }) => {
-      const odd = draws() < errorRate ? draws() : 1;
-      if (f === "add") {
-        if (odd > 0.4) items = [...items, value];
-        return value;
-      }
-      if (odd < 0.5) return items.slice(0, -1);
-      if (odd < 0.7) return [...items, Math.floor(draws() * 12)];
-      if (odd < 0.8) return [...items, ...items.slice(0, 1)];
-      return [...items];
-    },
+const sets = (maxErrorRate: number) =>
+  drawn((draws, shorten) => {
+    let items: Json[] = [];
+    const errorRate = draws() < 0.4 ? 0 : maxErrorRate;
+    return generateHistory({
+      draws,
+      operations: shorten(9),
+      processes: 3,
+      info: 0.1,
+      fail: 0.05,
+      request: (n) => (draws() < 0.5 ? { f: "add", value: n } : { f: "read", value: null }),
+      apply: ({ f, value }) => {
+        const odd = draws() < errorRate ? draws() : 1;
+        if (f === "add") {
+          if (odd > 0.4) items = [...items, value];
+          return value;
+        }
+        if (odd < 0.5) return items.slice(0, -1);
+        if (odd < 0.7) return [...items, Math.floor(draws() * 12)];
+        if (odd < 0.8) return [...items, ...items.slice(0, 1)];
+        return [...items];
+      },
+    });
   });
-};
 
 const isRead = ({ f, type }: Operation): boolean => f === "read" && type === "ok";
 const listOf = (op: Operation): readonly Json[] => op.result as readonly Json[];
@@ -63,14 +63,12 @@ const valuesOf = (history: History): readonly Json[] => [
 
 test("set-full, linearizable: invalid exactly if some element on its own has no linearization", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("set-full");
-  for (let seed = from; seed < from + rounds(8000); seed++) {
-    const history = random(seed, 0.2);
+  forAll(sets(0.2), rounds(8000), (history) => {
     const { status } = checkSetFull(history);
     const right = valuesOf(history).every((value) => isElementLinearizable(history, value));
     answers.add(status);
-    expect([seed, status === "invalid"]).toEqual([seed, !right]);
-  }
+    expect(status === "invalid").toBe(!right);
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(800));
 });
 
@@ -98,34 +96,29 @@ const outcomesByDefinition = (history: History): readonly (readonly [Json, strin
 
 test("set-full: stable, stale, lost and never read elements match the definitions", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("set-full outcomes");
-  for (let seed = from; seed < from + rounds(6000); seed++) {
-    const history = random(seed, 0.2);
+  forAll(sets(0.2), rounds(6000), (history) => {
     const outcomes = outcomesByDefinition(history);
     const of = (...names: readonly string[]) =>
       outcomes.filter(([, outcome]) => names.includes(outcome)).map(([value]) => value);
     for (const [, outcome] of outcomes) answers.add(outcome);
     const { details } = checkSetFull(history);
-    expect([seed, details.lost, details.stale, details.neverRead, details.stableCount]).toEqual([
-      seed,
+    expect([details.lost, details.stale, details.neverRead, details.stableCount]).toEqual([
       of("lost"),
       of("stale"),
       of("never-read"),
       of("stable", "stale").length,
     ]);
-  }
+  });
   expect(answers.least("stable", "stale", "lost", "never-read")).toBeGreaterThan(rounds(200));
 });
 
 test("set: the verdict on the final read matches the definitions, and a correct set is never invalid", () => {
   const answers = new VerdictCounts();
-  const from = chooseSeed("set");
-  for (let seed = from; seed < from + rounds(6000); seed++) {
-    const history = random(seed, 0.3);
+  forAll(sets(0.3), rounds(6000), (history) => {
     const verdict = checkSet(history);
     const final = history.operations.findLast(isRead);
     answers.add(verdict.status);
-    if (final === undefined) continue;
+    if (final === undefined) return;
     const seen = listOf(final);
     const adds = history.operations.filter(({ f, type }) => f === "add" && type !== "fail");
     const lost = adds
@@ -139,14 +132,13 @@ test("set: the verdict on the final read matches the definitions, and a correct 
       (value) => !wrong.includes(value) && seen.indexOf(value) !== seen.lastIndexOf(value),
     );
     const { details } = verdict;
-    expect([seed, details.lost, numbers(details.phantoms), details.duplicated]).toEqual([
-      seed,
+    expect([details.lost, numbers(details.phantoms), details.duplicated]).toEqual([
       lost,
       numbers(wrong),
       twice,
     ]);
     expect(verdict.status === "invalid").toBe(lost.length + wrong.length + twice.length > 0);
-  }
+  });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(800));
 });
 

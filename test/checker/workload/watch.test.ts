@@ -4,10 +4,10 @@ import type { Json, OpEvent } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkWatch } from "../../../checker/workload/watch.js";
-import { chooseSeed, rounds } from "../../rounds.js";
-import { draws } from "../staleness/draws.js";
+import { rounds } from "../../rounds.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
+import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
 
 /** An operation from one time to another, by a client of its own. */
 type Row = readonly [
@@ -166,9 +166,9 @@ function isPossible({ operations }: History): boolean {
  * Five writes, of which three subscribers receive a part. `slips`: how likely each is to get
  * something wrong.
  */
-function drawRows(random: () => number, slips: number): readonly Row[] {
+function drawRows(random: Draw, shorten: Shorten, slips: number): readonly Row[] {
   const pick = (count: number): number => Math.floor(random() * count);
-  const writes = Array.from({ length: 5 }, (_, value) => {
+  const writes = Array.from({ length: shorten(5) }, (_, value) => {
     const type = (["ok", "ok", "ok", "ok", "info", "fail"] as const)[pick(6)]!;
     const [from, length] = [10 * random(), 6 * random()];
     const hasEffect = type === "ok" || (type === "info" && random() < 0.7) || random() < slips / 4;
@@ -205,15 +205,17 @@ function drawRows(random: () => number, slips: number): readonly Row[] {
 }
 
 test("a history is invalid exactly if no order of the writes explains it, and a correct one never is", () => {
-  const seed = chooseSeed("watch");
   const counts = new VerdictCounts();
-  for (let round = 0; round < rounds(4_000); round++) {
-    const slips = round % 4 === 0 ? 0 : 0.4;
-    const history = pairEvents(eventsOf(drawRows(draws(seed + round), slips)));
+  const cases = drawn((draw, shorten) => {
+    const slips = oneOf(draw, [0, 0.4, 0.4, 0.4]);
+    return { slips, rows: drawRows(draw, shorten, slips) };
+  });
+  forAll(cases, rounds(4_000), ({ slips, rows }) => {
+    const history = pairEvents(eventsOf(rows));
     const { status, witness } = checkWatch(history);
-    expect(status === "invalid", `seed ${seed + round}`).toBe(slips > 0 && !isPossible(history));
+    expect(status === "invalid").toBe(slips > 0 && !isPossible(history));
     expect(witness.length > 0).toBe(status === "invalid");
     counts.add(status);
-  }
+  });
   expect(counts.least("valid", "invalid", "unknown")).toBeGreaterThan(rounds(200));
 });

@@ -12,6 +12,7 @@ import type { Input } from "../../../../src/reference/server/protocol/protocol.j
 import type { Json, RaftConfig } from "../../../../src/reference/server/protocol/wire.js";
 import type { RaftCore } from "../../../../src/reference/server/raft/raft.js";
 import { Draws } from "../../../checker/isolation/random.js";
+import { drawsOf } from "../../../checker/linearizability/random.js";
 import { rounds } from "../../../rounds.js";
 import { loadCreateCore } from "../hunt/variants.js";
 import { raftConfig } from "./single-node.js";
@@ -124,7 +125,7 @@ class Cluster {
 
 /** @throws the property that was violated */
 function explore(seed: number, nodes: number, create = createCore): Cluster {
-  const draws = new Draws(seed);
+  const draws = new Draws(drawsOf(seed));
   const config = raftConfig({
     preVote: draws.chance(0.5),
     snapshotEvery: draws.chance(0.5) ? 4 : 1000,
