@@ -35,12 +35,7 @@ function onGroup(group: Group, child: Generator): Generator {
   const self: Generator = {
     next(context) {
       const free = context.free.filter((process) => group.inside.has(process % group.count));
-      const step = child.next({
-        time: context.time,
-        free,
-        processes: context.processes,
-        threads: group.threads,
-      });
+      const step = child.next({ ...context, free, threads: group.threads });
       if (step.kind === "op") return { kind: "op", op: step.op, next: onGroup(group, step.next) };
       return step.kind === "pending" && step.next !== undefined
         ? pendingUntil(step.until, onGroup(group, step.next))
@@ -113,12 +108,7 @@ function nextOfThreads(
 
     // The child of a busy thread is asked too, to find out whether all children are exhausted.
     const free = process === undefined ? [] : [process];
-    const step = child.next({
-      time: context.time,
-      free,
-      processes: context.processes,
-      threads: [thread],
-    });
+    const step = child.next({ ...context, free, threads: [thread] });
     if (step.kind === "op" && step.op.time <= context.time) {
       return {
         kind: "op",

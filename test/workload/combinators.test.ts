@@ -294,6 +294,23 @@ test("concurrentKeys: uses as many keys at a time as there are groups", () => {
   expect(new Set(recent.map(({ key }) => key))).toEqual(new Set(["k0", "k1", "k2"]));
 });
 
+test.each([
+  ["eachThread", (child: Generator) => eachThread(child)],
+  ["concurrentKeys", (child: Generator) => concurrentKeys(1, ["a"], () => child)],
+])("%s: the child learns the epoch, and whether the run waits for writes", (_, combine) => {
+  const child = generateObservingOps({
+    seed: 1,
+    state: null,
+    op: (_n, _random, _thread, _state, { epoch = null, wantsWrites = null }) => ({
+      f: "a",
+      value: [epoch, wantsWrites],
+    }),
+    observe: () => null,
+  });
+  const context = { time: 0, free: [0], processes: [0], epoch: 7, wantsWrites: true };
+  expect(combine(child).next(context)).toMatchObject({ op: { value: [7, true] } });
+});
+
 /** The value of each operation is the number of events received from other threads. */
 const countForeignEvents = (isOwn: (thread: number) => boolean) =>
   generateObservingOps<number>({
