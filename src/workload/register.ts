@@ -16,7 +16,6 @@ import { limit } from "./bounds.js";
 import { finalReads } from "./final-reads.js";
 import { generateObservingOps, generateOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { addLifecycles } from "./lifecycles.js";
 import { keySlots } from "./slots.js";
 import { addSpareKeys } from "./spare-keys.js";
 import { DONE_STEP, wrapStep } from "./step.js";
@@ -114,10 +113,15 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
       const ops = registerOps({ options, seed, concurrency, timeLimitMs });
       const canDelete = (deleteRate ?? 0) > 0;
       // With `opsPerKey`, the user has said how long a key lives.
-      if (opsPerKey !== undefined) return ops;
-      if (!isThorough) return canDelete ? addLifecycles(ops, canDelete) : ops;
-      const hasCas = options.cas !== false && options.mix?.cas !== 0;
-      return addLifecycles(addSpareKeys(readLatest(ops), { concurrency, hasCas }), canDelete);
+      if (opsPerKey !== undefined || !(isThorough || canDelete)) return ops;
+
+      return addSpareKeys(isThorough ? readLatest(ops) : ops, {
+        concurrency,
+        forTroubled: isThorough ? concurrency : 0,
+        atFaults: canDelete ? ["delete", "overwrite"] : ["overwrite"],
+        hasReads: options.mix?.read !== 0,
+        hasCas: options.cas !== false && options.mix?.cas !== 0,
+      });
     },
     isSessionless: true,
     readBack: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),

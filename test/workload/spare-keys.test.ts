@@ -1,11 +1,15 @@
 /**
- * A wrong reply to a client in trouble stays visible until the read-back, however long the workload
- * goes on.
+ * A wrong reply to a client in trouble, and a change during a fault, stay visible until the
+ * read-back, however long the workload goes on.
  */
 
 import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
+import { generateOps } from "../../src/workload/generate-ops.js";
+import type { Generator } from "../../src/workload/generator.js";
 import { workloads } from "../../src/workload/presets.js";
+import { addSpareKeys } from "../../src/workload/spare-keys.js";
+import { wrapStep } from "../../src/workload/step.js";
 import { isLinearizable } from "./linearizable.js";
 import { type SimulatedStore, simulateHistory, type StoreReply } from "./simulate-generator.js";
 import { atomicRegisters } from "./simulated-stores.js";
@@ -103,10 +107,72 @@ test.each(CASES)(
 );
 
 test("a long fault uses up one stock of spare keys and no more", () => {
-  expect(run(timeOut, 1)).toHaveLength(2 * concurrency);
+  const reservedForFaults = 2;
+  expect(run(timeOut, 1)).toHaveLength(2 * concurrency + reservedForFaults);
 });
 
 test("a database without compare-and-set gets none", () => {
   const sent = run(timeOut, 1, false).flatMap((events) => events.map(({ f }) => f));
   expect(new Set(sent)).toEqual(new Set(["read", "write"]));
+});
+
+const OPERATION_NS = 1e6;
+const OPERATIONS_PER_FAULT = 200;
+
+const withFaults = (child: Generator): Generator => ({
+  next(context) {
+    const epoch = Math.floor(context.time / OPERATION_NS / OPERATIONS_PER_FAULT);
+    return wrapStep(child.next({ ...context, epoch }), withFaults);
+  },
+  update: (event) => withFaults(child.update(event)),
+});
+
+/**
+ * The writes that succeed during one fault. `fails` gets the number of operations since it began.
+ */
+function listWritten(fails: (write: OpEvent, since: number) => boolean) {
+  const store: SimulatedStore = {
+    timing: () => ({ effectNs: OPERATION_NS, replyNs: 0 }),
+    apply: (op, n) =>
+      op.f === "write" && n >= OPERATIONS_PER_FAULT && fails(op, n - OPERATIONS_PER_FAULT)
+        ? { type: "info", value: op.value, error: "error: simulated" }
+        : { type: "ok", value: op.value },
+  };
+  const ops = generateOps(1, (n) => ({ f: n % 2 === 0 ? "read" : "write", key: "k", value: n }));
+  const options = { concurrency: 1, opsMax: 2 * OPERATIONS_PER_FAULT };
+  const generator = addSpareKeys(ops, {
+    concurrency: 1,
+    forTroubled: 0,
+    atFaults: ["delete", "overwrite"],
+    hasReads: true,
+    hasCas: false,
+  });
+  return simulateHistory(withFaults(generator), store, options).filter(
+    ({ f, type, time }) =>
+      f === "write" && type === "ok" && time > OPERATIONS_PER_FAULT * OPERATION_NS,
+  );
+}
+
+test("a key that cannot be deleted a second time holds up neither the workload nor the other deletes", () => {
+  const written = listWritten(({ key }) => key === "s0");
+  expect(written.filter(({ key }) => key === "k").length).toBeGreaterThan(80);
+  expect(written.filter(({ value }) => value === null)).toHaveLength(1);
+});
+
+test("an old key is deleted during a fault that begins with an outage", () => {
+  const deleted = listWritten((_, since) => since < 100).filter(({ value }) => value === null);
+  expect(deleted.map(({ key }) => key)).toEqual([expect.stringMatching(/^s[0-3]$/)]);
+});
+
+test("a database that fails every delete uses up one stock of keys in a fault, and no more", () => {
+  const keys = new Set(listWritten(({ value }) => value === null).map(({ key }) => key));
+  expect(keys).toEqual(new Set(["k", "s1", "s4", "s5", "s6", "s7"]));
+});
+
+test("a workload without reads gets spare keys too", () => {
+  const registers = workloads.register({ mix: { write: 1 } });
+  const generator = registers.generator!({ seed: 1, concurrency, isThorough: true });
+  const events = simulateHistory(generator, atomicRegisters({ seed: 1 }), { concurrency });
+  expect(new Set(events.map(({ f }) => f))).toEqual(new Set(["write"]));
+  expect(events.map(({ key }) => key)).toContain("s0");
 });
