@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
-import { countCores } from "../batch/side-by-side.js";
+import { countCores } from "../batch/scheduler.js";
 import { withOptions, type LoadedTest } from "../config/loaded-test.js";
 import { requirePlan } from "../config/plan.js";
 import { listUnpromised } from "../config/possible-faults.js";

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { Command } from "commander";
 import { formatCount, formatList, toKebabCase } from "../../checker/base/text.js";
-import { countCores } from "../batch/side-by-side.js";
+import { countCores } from "../batch/scheduler.js";
 import { HIDDEN } from "../core/secrets.js";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { isBuiltIn } from "../config/load.js";

@@ -44,7 +44,7 @@ import {
 } from "../shrink/repeat-test.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
-import { runSideBySide } from "../side-by-side.js";
+import { Scheduler } from "../scheduler.js";
 
 export interface CampaignTest {
   readonly name: string;
@@ -169,9 +169,9 @@ interface TestProgress {
   done: number;
   /** The number of this shard's seeds whose runs have begun. */
   begun: number;
-  /** The places, among the shard's seeds, of the runs that have begun and not ended. */
+  /** The positions, among the shard's seeds, of the runs that have begun and not ended. */
   readonly unfinished: Set<number>;
-  /** The unfinished places from an earlier start of the shard that have not begun again. */
+  /** The unfinished positions from an earlier start of the shard that have not begun again. */
   readonly left: number[];
   /** The runs that have ended, until they are written. */
   readonly unwritten: Ended[];
@@ -193,6 +193,15 @@ interface Ended extends EndedRun<RunOutcome> {
   readonly findings: RunOutcome["violations"];
 }
 
+/** One run of the search. */
+interface SeedJob {
+  readonly progress: TestProgress;
+  /** The position of its seed among those of the shard. */
+  readonly position: number;
+  /** The time that was left for the search when the run began. */
+  readonly leftMs: number;
+}
+
 interface ShardContext {
   readonly file: string;
   readonly append: ReturnType<typeof openShardFile>;
@@ -206,11 +215,7 @@ class ShardRun {
   readonly #append: ShardContext["append"];
   readonly #runner: Runner;
   readonly #repeats: RepeatedFailure[];
-  /**
-   * Aborted at the first violation if that ends the campaign. A real run could otherwise go on for
-   * minutes.
-   */
-  readonly #found = new AbortController();
+  readonly #scheduler: Scheduler;
   /** When the last line was written. The time since then belongs to the next one. */
   #writtenAt = performance.now();
 
@@ -223,6 +228,7 @@ class ShardRun {
     this.#file = file;
     this.#append = append;
     this.#runner = runner;
+    this.#scheduler = new Scheduler(options.jobs, options.signal);
     this.#repeats = [...(earlier?.repeats ?? [])];
     this.#progress = options.tests.map((test, i) => {
       const own = (earlier?.blocks ?? []).filter((block) => block.test === i);
@@ -279,7 +285,10 @@ class ShardRun {
   /** Returns whether the shard has done what it was asked to do. */
   async run(): Promise<boolean> {
     const { signal, failFast, budget, jobs } = this.#options;
-    await runSideBySide(jobs, () => this.#search());
+    await this.#scheduler.run(
+      () => this.#takeSeed(),
+      (job) => this.#runSeed(job),
+    );
     for (const progress of this.#progress) this.#writeBlock(progress);
     if (failFast && this.#hasViolation) return true;
     if (signal.aborted || this.#neverStarts) return false;
@@ -287,14 +296,15 @@ class ShardRun {
     // Repeat one failure of each kind, to find the trials that are needed for it.
     const findings = this.#listUnrepeated();
     const untilMs = this.#spentMs + REPEAT_SHARE * (budget.forMs ?? Infinity);
-    await runSideBySide(jobs, async () => {
-      for (let next = findings.shift(); next !== undefined; next = findings.shift()) {
+    await this.#scheduler.run(
+      () => findings.shift(),
+      ({ progress, failure }) => {
         // The findings that are still waiting get their share of the remaining time.
         const turns = 1 + Math.floor(findings.length / jobs);
         const turnEndMs = this.#spentMs + (untilMs - this.#spentMs) / turns;
-        await this.#repeat(next.progress, next.failure, turnEndMs);
-      }
-    });
+        return this.#repeat(progress, failure, turnEndMs);
+      },
+    );
     return !signal.aborted;
   }
 
@@ -337,43 +347,43 @@ class ShardRun {
     });
   }
 
-  /**
-   * Runs one seed after the other, each time for the test with the fewest so far, until the budget
-   * is used up.
-   */
-  async #search(): Promise<void> {
+  /** Takes the next seed of the test with the fewest so far, unless the budget is used up. */
+  #takeSeed(): SeedJob | undefined {
     const { budget, header, failFast } = this.#options;
+    if ((failFast && this.#hasViolation) || this.#neverStarts) return undefined;
+
+    const share = this.#listUnrepeated().length > 0 ? 1 - REPEAT_SHARE : 1;
+    const leftMs = share * (budget.forMs ?? Infinity) - this.#spentMs;
+    const [job] = this.#progress
+      .map((progress) => ({ progress, position: progress.left[0] ?? progress.begun, leftMs }))
+      .toSorted((a, b) => a.position - b.position);
     const seedsMax = budget.runs === null ? Infinity : ownedSeeds(budget.runs, header.shard);
-    const findPlace = ({ left, begun }: TestProgress): number => left[0] ?? begun;
+    if (job === undefined || job.position >= seedsMax || leftMs <= 0) return undefined;
 
-    while (!(failFast && this.#hasViolation) && !this.#neverStarts) {
-      const share = this.#listUnrepeated().length > 0 ? 1 - REPEAT_SHARE : 1;
-      const leftMs = share * (budget.forMs ?? Infinity) - this.#spentMs;
-      const [progress] = this.#progress
-        .filter((one) => findPlace(one) < seedsMax)
-        .toSorted((a, b) => findPlace(a) - findPlace(b));
-      if (progress === undefined || leftMs <= 0) return;
+    const { test, left, unfinished } = job.progress;
+    const isLaterRealRun = test.drawn && !test.simulated && job.position > 0;
+    if (isLaterRealRun && leftMs < RUN_MIN_MS / 2) return undefined;
 
-      const { test, left, unfinished, unwritten } = progress;
-      const place = findPlace(progress);
-      const isLaterRealRun = test.drawn && !test.simulated && place > 0;
-      if (isLaterRealRun && leftMs < RUN_MIN_MS / 2) return;
-      const isResumed = left.shift() !== undefined;
-      if (!isResumed) unfinished.add(progress.begun++);
+    const isResumed = left.shift() !== undefined;
+    if (!isResumed) unfinished.add(job.progress.begun++);
+    return job;
+  }
 
-      const seed = seedAt(header, place);
-      const run = test.plan({ seed, leftMs, listed: test.findListed(seed) });
-      // What an unpromised fault has broken must not be held against the database in a later run.
-      const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
-      const ended = await this.#runOnce(test, { ...run, mayShareCluster, usesLearned: test.drawn });
-      if (ended === null) return;
+  async #runSeed({ progress, position, leftMs }: SeedJob): Promise<void> {
+    const { header, failFast } = this.#options;
+    const { test, unfinished, unwritten } = progress;
+    const seed = seedAt(header, position);
+    const run = test.plan({ seed, leftMs, listed: test.findListed(seed) });
+    // What an unpromised fault has broken must not be held against the database in a later run.
+    const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
+    const ended = await this.#runOnce(test, { ...run, mayShareCluster, usesLearned: test.drawn });
+    if (ended === null) return;
 
-      unfinished.delete(place);
-      unwritten.push(ended);
-      if (failFast && this.#hasViolation) this.#found.abort();
-      const isBlockDue = performance.now() - this.#writtenAt >= BLOCK_MS;
-      if (!test.simulated || progress.done === 0 || isBlockDue) this.#writeBlock(progress);
-    }
+    unfinished.delete(position);
+    unwritten.push(ended);
+    if (failFast && this.#hasViolation) this.#scheduler.stop();
+    const isBlockDue = performance.now() - this.#writtenAt >= BLOCK_MS;
+    if (!test.simulated || progress.done === 0 || isBlockDue) this.#writeBlock(progress);
   }
 
   /**
@@ -571,7 +581,8 @@ class ShardRun {
     const about = test.drawn ? { command: like, failFast: !test.simulated } : { command, suite };
     const request = { test: planned, usesLearned, kept: isKept ? { ...about, out } : null };
 
-    const stop = test.simulated ? undefined : this.#found.signal;
+    // A simulation is not worth stopping, but a real run could go on for minutes.
+    const stop = test.simulated ? undefined : this.#scheduler.signal;
     let ended = await this.#runner.evaluate({ ...request, mayShareCluster }, "outcome", stop);
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
     if (ended?.result === null && test.drawn && !test.simulated) {
@@ -610,9 +621,9 @@ function listFindings(
   }));
 }
 
-/** Seed number `place` of this shard. */
-const seedAt = ({ seed, shard }: Pick<CampaignHeader, "seed" | "shard">, place: number): number =>
-  (seed + shard.index + place * shard.count) % 2 ** 32;
+/** The seed at this position among those of the shard. */
+const seedAt = ({ seed, shard }: RunShardOptions["header"], position: number): number =>
+  (seed + shard.index + position * shard.count) % 2 ** 32;
 
 /** How many of the first `seeds` seeds of a campaign belong to the shard. */
 const ownedSeeds = (seeds: number, { index, count }: Shard): number =>

@@ -182,9 +182,14 @@ async function runAttempt(
     };
 
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
-    const ended: RunResult[] = [];
-    const onRun = (run: RunResult): void => void ended.push(run);
-    const run = (given: RunTestOptions) => runner.run(planned, given);
+    // What the nodes have logged counts even if the trials of their cluster are repeated later.
+    const logged = new Set<string>();
+    const run = async (own?: RunTestOptions): Promise<RunResult> => {
+      const result = await runner.run(planned, { ...common, ...own });
+      const sentence = describeLogged(result.verdict);
+      if (sentence) logged.add(sentence);
+      return result;
+    };
     const runs = canShareTrials(planned)
       ? await shareTrials(run, {
           ...common,
@@ -192,17 +197,15 @@ async function runAttempt(
           canRestart: planned.test.database.isAttached !== true,
           isWanted,
           onProgress,
-          onRun,
         })
-      : [await run(common)];
+      : [await run()];
 
     const joined = joinRuns(test, runs);
     updateLatestLink(out, basename(joined.dir));
-    const logged = [...runs, ...ended].flatMap(({ verdict }) => describeLogged(verdict) ?? []);
     return {
       ...joined,
       details: [...joined.details, ...unfinished],
-      logged: [...new Set(logged)],
+      logged: [...logged],
       seed,
       tookMs: took(),
     };

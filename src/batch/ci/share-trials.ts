@@ -13,10 +13,10 @@ import { type Learned, completeObserver } from "../../core/observer.js";
 import { estimateDuration, type Trial } from "../../core/trial.js";
 import { findReached } from "../../diagnosis/outline.js";
 import type { RunResult } from "../../run/result.js";
-import { runSideBySide, countCores } from "../side-by-side.js";
+import { countCores, Scheduler } from "../scheduler.js";
 import { type TrialProgress, TrialQueue } from "./trial-queue.js";
 
-export interface Sharing {
+export interface Sharing extends Pick<RunTestOptions, "signal" | "failFast" | "observer"> {
   /** The number of clusters, or null for as many as the machine has room for. */
   readonly jobs: number | null;
   /** Whether a new cluster is a fresh one. A database that was already running stays as it is. */
@@ -24,14 +24,9 @@ export interface Sharing {
   /** Whether a trial belongs to this shard. */
   readonly isWanted: (trial: Trial) => boolean;
   readonly onProgress: (progress: TrialProgress, clusters: number) => void;
-  /** Receives the run of each cluster, even if its trials are repeated later. */
-  readonly onRun: (run: RunResult) => void;
 }
 
-/** Raises the number of clusters that run at once to `count`. */
-type Grow = (count: number) => void;
-
-/** Runs the test on a new cluster. */
+/** Runs the test on a new cluster, with these options in place of the usual ones. */
 type RunOnCluster = (options: RunTestOptions) => Promise<RunResult>;
 
 /**
@@ -44,10 +39,11 @@ type RunOnCluster = (options: RunTestOptions) => Promise<RunResult>;
  */
 export async function shareTrials(
   run: RunOnCluster,
-  options: RunTestOptions & Sharing,
+  options: Sharing,
 ): Promise<readonly RunResult[]> {
+  options.signal?.throwIfAborted();
   const shared = new SharedTest(run, options);
-  await runSideBySide(1, (grow) => shared.runClusters(grow));
+  await shared.runClusters();
 
   const isInterrupted = (): boolean => options.signal?.aborted === true;
   const counted =
@@ -64,12 +60,14 @@ export async function shareTrials(
 }
 
 interface Cluster {
-  /** Aborted if the cluster is not needed. */
-  readonly stop: AbortController;
   readonly startedMs: number;
   /** The free memory of the machine before it started. */
   readonly freeBytes: number;
   endedMs: number | null;
+  /** Whether it was stopped because it was not needed, or no longer. */
+  wasStopped: boolean;
+  /** Whether another cluster goes on in its place. */
+  isReplaced: boolean;
   /** Null while the cluster runs, and if it has failed with `error`. */
   result: RunResult | null;
   error: unknown;
@@ -78,106 +76,113 @@ interface Cluster {
 const isValid = ({ result }: Cluster): boolean => result?.verdict.status === "valid";
 const isInvalid = ({ result }: Cluster): boolean => result?.verdict.status === "invalid";
 
+/** Clusters are added one at a time, so that each shows its cost before the next one starts. */
 const GROWTH_INTERVAL_MS = 1000;
 
 class SharedTest {
   readonly clusters: Cluster[] = [];
   readonly #run: RunOnCluster;
-  readonly #options: RunTestOptions & Sharing;
+  readonly #options: Sharing;
   readonly #queue: TrialQueue<Cluster>;
   /** The patterns of the violations found so far. */
   readonly #findings = new Set<string>();
   #learned: Learned = {};
-  #growing: NodeJS.Timeout | undefined;
+  /** Its jobs are the clusters, which then take their trials from the queue. */
+  readonly #scheduler: Scheduler;
+  /** Says how many clusters should run at once. Null while the first one must stay alone. */
+  #countWanted: (() => number) | null = null;
 
-  constructor(run: RunOnCluster, options: RunTestOptions & Sharing) {
+  constructor(run: RunOnCluster, options: Sharing) {
     this.#run = run;
     this.#options = options;
     this.#queue = new TrialQueue(options.isWanted);
+    this.#scheduler = new Scheduler(1, options.signal);
+  }
+
+  /** Runs clusters side by side until none can take another trial. */
+  async runClusters(): Promise<void> {
+    const scheduler = this.#scheduler;
+    // The place of a cluster that has ended stays empty, unless that cluster is to be replaced.
+    const hasVacancy = () =>
+      this.clusters.filter(({ isReplaced }) => !isReplaced).length < scheduler.places;
+
+    const growth = setInterval(() => {
+      scheduler.growTo(Math.min(scheduler.places + 1, this.#countWanted?.() ?? 1));
+    }, GROWTH_INTERVAL_MS);
+    await scheduler
+      .run(
+        () => (hasVacancy() ? this.#addCluster() : undefined),
+        async (cluster) => this.#decideWhatFollows(await this.#runCluster(cluster)),
+      )
+      .finally(() => clearInterval(growth));
   }
 
   /**
-   * Runs trials until none is left. If a new finding has ended a cluster early, another one goes
-   * on, so that one defect does not hide the next. `grow` raises the number of clusters that run at
-   * once.
+   * If a new finding has ended a cluster early, another one goes on, so that one defect does not
+   * hide the next. With `failFast`, a violation stops all clusters instead.
    */
-  async runClusters(grow: Grow): Promise<void> {
-    for (;;) {
-      const cluster = await this.#runCluster(grow);
+  #decideWhatFollows(cluster: Cluster): void {
+    const { failFast, canRestart } = this.#options;
+    if (failFast === true && isInvalid(cluster)) this.#scheduler.stop();
 
-      const known = this.#findings.size;
-      for (const { violation } of cluster.result?.violations ?? []) {
-        this.#findings.add(violation.pattern);
-      }
-      if (this.#findings.size === known || this.#isOver || !this.#options.canRestart) return;
-
-      this.#queue.release((taken) => taken.cluster === cluster && taken.tookMs === null);
-      if (this.#queue.progress.open === 0) return;
+    const known = this.#findings.size;
+    for (const { violation } of cluster.result?.violations ?? []) {
+      this.#findings.add(violation.pattern);
     }
+    if (this.#findings.size === known || !canRestart) return;
+
+    this.#queue.release((taken) => taken.cluster === cluster && taken.tookMs === null);
+    cluster.isReplaced = this.#queue.progress.open > 0;
   }
 
-  get #isOver(): boolean {
-    const { signal, failFast } = this.#options;
-    return signal?.aborted === true || (failFast === true && this.clusters.some(isInvalid));
-  }
-
-  /**
-   * Starts a cluster, which takes trials for as long as it can. `grow` is null if it must stay
-   * alone.
-   */
-  async #runCluster(grow: Grow | null): Promise<Cluster> {
-    const {
-      jobs: _jobs,
-      isWanted: _isWanted,
-      canRestart: _canRestart,
-      onProgress,
-      onRun,
-      ...options
-    } = this.#options;
-    const stop = new AbortController();
+  #addCluster(): Cluster {
     const cluster: Cluster = {
-      stop,
       startedMs: performance.now(),
       freeBytes: process.availableMemory(),
       endedMs: null,
+      wasStopped: false,
+      isReplaced: false,
       result: null,
       error: null,
     };
     this.clusters.push(cluster);
+    return cluster;
+  }
 
-    let growing: NodeJS.Timeout | undefined;
+  /** Starts a cluster, which takes trials for as long as it can. */
+  async #runCluster(cluster: Cluster): Promise<Cluster> {
+    const { jobs, observer, onProgress } = this.#options;
+    const unneeded = new AbortController();
+    const signal = AbortSignal.any([unneeded.signal, this.#scheduler.signal]);
+
     let startMs: number | undefined;
     const pickTrial = async (trials: readonly Trial[]): Promise<number | null> => {
       startMs ??= performance.now() - cluster.startedMs;
       const index = this.#queue.pick(cluster, trials, performance.now());
-      const { progress } = this.#queue;
 
       // The other clusters start when the first has measured the failover, which they all need.
-      const needsFailover = trials.some((one) => one.measuresFailover);
-      if (grow !== null && this.#growing === undefined && !needsFailover) {
-        growing = this.#keepGrowing(grow, trials, startMs);
-        this.#growing = growing;
+      if (!trials.some((one) => one.measuresFailover)) {
+        if (jobs === null) this.#countWanted ??= this.#watchDemand(trials, startMs);
+        else this.#scheduler.growTo(jobs);
       }
 
-      if (!this.#queue.hasTaken(cluster)) stop.abort();
-      onProgress(progress, this.clusters.filter(isRunning).length);
+      if (!this.#queue.hasTaken(cluster)) unneeded.abort();
+      onProgress(this.#queue.progress, this.clusters.filter(isRunning).length);
       return index;
     };
 
     try {
       cluster.result = await this.#run({
-        ...options,
-        signal: stop.signal,
+        signal,
         pickTrial,
         learned: this.#learned,
         observer: {
-          ...completeObserver(options.observer),
+          ...completeObserver(observer),
           learned: (facts) => {
             this.#learned = { ...this.#learned, ...facts };
           },
         },
       });
-      onRun(cluster.result);
     } catch (error) {
       cluster.error = error;
       // What this cluster found about unusual data is in no verdict, so the next one must find it
@@ -185,35 +190,25 @@ class SharedTest {
       this.#learned = { failover: this.#learned.failover };
     }
 
-    clearInterval(growing);
     cluster.endedMs = performance.now();
-    if (options.failFast === true && isInvalid(cluster)) {
-      for (const other of this.clusters.filter(isRunning)) other.stop.abort();
-    }
+    cluster.wasStopped = signal.aborted;
     return cluster;
   }
 
   /**
-   * Adds one cluster at a time, so that each shows its cost before the next one starts. `startMs`
-   * is how long the first one took to start.
+   * Returns a function that says how many clusters are both useful and affordable. `startMs` is how
+   * long the first one took to start.
    */
-  #keepGrowing(grow: Grow, trials: readonly Trial[], startMs: number): NodeJS.Timeout {
-    const { jobs } = this.#options;
-    if (jobs !== null) grow(jobs);
-
+  #watchDemand(trials: readonly Trial[], startMs: number): () => number {
     const countAffordable = watchMachine(this.clusters);
-    return setInterval(() => {
-      // A cluster that started after the others were stopped would run all remaining trials.
-      if (jobs !== null || this.#isOver) return;
-
+    return () => {
       const { open, meanMs } = this.#queue.progress;
       // A cluster is worth starting only if there is at least as much work for it as its start
       // takes.
       const trialMs = meanMs ?? estimateDuration(trials) / trials.length;
       const useful = open * Math.min(1, trialMs / startMs);
-      const wanted = Math.round(Math.min(useful, countAffordable()));
-      grow(Math.min(this.clusters.length + 1, wanted));
-    }, GROWTH_INTERVAL_MS);
+      return Math.round(Math.min(useful, countAffordable()));
+    };
   }
 
   /**
@@ -221,7 +216,7 @@ class SharedTest {
    * verdict run again on a single cluster.
    */
   async settle(): Promise<Cluster[]> {
-    const needed = this.clusters.filter((one) => isInvalid(one) || !one.stop.signal.aborted);
+    const needed = this.clusters.filter((one) => isInvalid(one) || !one.wasStopped);
     for (const { result } of this.clusters.filter((one) => !needed.includes(one))) {
       if (result !== null) rmSync(result.dir, { recursive: true, force: true });
     }
@@ -241,7 +236,7 @@ class SharedTest {
       "The trials without a verdict run again on a single cluster. --jobs 1 does that from the start.",
     );
     this.#queue.release(({ cluster }) => undecided.includes(cluster));
-    return [...valid, await this.#runCluster(null)];
+    return [...valid, await this.#runCluster(this.#addCluster())];
   }
 
   /**
@@ -255,7 +250,7 @@ class SharedTest {
     this.#options.observer?.note?.(`${describeMissed(missed)} These trials run once more.`);
     this.#queue.release(({ trial }) => missed.some(({ id }) => trial.aims?.includes(id)));
     // A trial that every cluster runs is not in the queue.
-    return this.#queue.progress.open === 0 ? [] : [await this.#runCluster(null)];
+    return this.#queue.progress.open === 0 ? [] : [await this.#runCluster(this.#addCluster())];
   }
 }
 

@@ -13,8 +13,8 @@ import {
   formatTaskCommand,
 } from "./sweep-plan.js";
 import { openResults } from "../results-file.js";
-import { type RunRequest, withRunner } from "../runner.js";
-import { runSideBySide } from "../side-by-side.js";
+import { type Runner, type RunRequest, withRunner } from "../runner.js";
+import { Scheduler } from "../scheduler.js";
 
 export interface RunSweepOptions {
   readonly dir: string;
@@ -34,27 +34,31 @@ export interface RunSweepOptions {
 export function runSweep(options: RunSweepOptions): Promise<void> {
   const { dir, tasks, jobs, signal, onEnd } = options;
   const append = openResults(join(dir, SWEEP_FILES.done));
+
+  const runTask = async (runner: Runner, task: SweepTask): Promise<void> => {
+    const began = performance.now();
+    const ended = await runner.evaluate(toRequest(options, task), "figures");
+    if (ended === null) return;
+    // A repetition for its report has a result already, which a failure must not replace.
+    if (options.withReports === true && ended.result === null) return;
+
+    const done = {
+      ...task,
+      tookMs: Math.round(performance.now() - began),
+      dir: ended.dir === null ? null : basename(ended.dir),
+      result: ended.result,
+      error: ended.error ?? undefined,
+    };
+    append(done);
+    onEnd(done);
+  };
+
   const queue = [...tasks];
   return withRunner({ label: dir, signal }, (runner) =>
-    runSideBySide(jobs, async () => {
-      for (let task = queue.shift(); task !== undefined; task = queue.shift()) {
-        const began = performance.now();
-        const ended = await runner.evaluate(toRequest(options, task), "figures");
-        if (ended === null) return;
-
-        // A repetition for its report has a result already, which a failure must not replace.
-        if (options.withReports === true && ended.result === null) continue;
-        const done = {
-          ...task,
-          tookMs: Math.round(performance.now() - began),
-          dir: ended.dir === null ? null : basename(ended.dir),
-          result: ended.result,
-          error: ended.error ?? undefined,
-        };
-        append(done);
-        onEnd(done);
-      }
-    }),
+    new Scheduler(jobs, signal).run(
+      () => queue.shift(),
+      (task) => runTask(runner, task),
+    ),
   );
 }
 

@@ -21,10 +21,7 @@ interface Store {
 }
 
 /** Returns the trials that each cluster has run. */
-async function share(
-  { stops = {}, misses }: Store,
-  options: Partial<RunTestOptions & Sharing> = {},
-) {
+async function share({ stops = {}, misses }: Store, options: Partial<Sharing> = {}) {
   const runOnCluster = async ({ pickTrial, observer, learned }: RunTestOptions) => {
     const done: string[] = [];
     let trials = learned?.failover === undefined ? [MEASUREMENT, ...TRIALS] : TRIALS;
@@ -63,7 +60,7 @@ async function share(
     } as unknown as RunResult;
   };
 
-  const sharing = { jobs: 1, canRestart: true, isWanted: () => true, onProgress() {}, onRun() {} };
+  const sharing = { jobs: 1, canRestart: true, isWanted: () => true, onProgress() {} };
   const runs = await shareTrials(runOnCluster, { ...sharing, ...options });
   return runs.map(({ verdict }) => verdict.because).join(" ");
 }
@@ -83,12 +80,15 @@ test("after each new finding that stops a cluster, another one runs the remainin
   expect(await share({ stops: { d: "crash" } })).toBe("mabcd");
 });
 
-test.each([{ failFast: true }, { canRestart: false }, { signal: AbortSignal.abort() }])(
-  "with %j none does",
-  async (options) => {
-    expect(await share({ stops: { a: "crash" } }, options)).toBe("ma");
-  },
-);
+test.each([{ failFast: true }, { canRestart: false }])("with %j none does", async (options) => {
+  expect(await share({ stops: { a: "crash" } }, options)).toBe("ma");
+});
+
+test("after an interruption none does", async () => {
+  const interruption = new AbortController();
+  const options = { signal: interruption.signal, onProgress: () => interruption.abort() };
+  expect(await share({ stops: { a: "crash" } }, options)).toBe("ma");
+});
 
 test("data that a cluster failed with is tried again if that cluster ends without a verdict", async () => {
   const leftOut: unknown[] = [];
@@ -105,7 +105,6 @@ test("data that a cluster failed with is tried again if that cluster ends withou
     canRestart: true,
     isWanted: () => true,
     onProgress() {},
-    onRun() {},
   });
 
   expect(leftOut).toEqual([undefined, ["large values"], undefined]);

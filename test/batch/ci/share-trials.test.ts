@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Validity } from "../../../checker/verdict.js";
-import { shareTrials } from "../../../src/batch/ci/share-trials.js";
+import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
 import type { RunTestOptions } from "../../../src/config/run-test-options.js";
 import type { RunResult } from "../../../src/run/result.js";
 
@@ -17,10 +17,7 @@ type Fate = Validity | "slow" | "crashes" | "never starts";
 /**
  * Returns the runs that count, each as its verdict and its trials. Only valid ones take several.
  */
-async function share(
-  fates: readonly Fate[],
-  options: RunTestOptions & { jobs?: number | null } = {},
-) {
+async function share(fates: readonly Fate[], options: Partial<Sharing> = {}) {
   const waiting = [...fates];
   const runOnCluster = async ({ pickTrial, signal }: RunTestOptions): Promise<RunResult> => {
     const fate = waiting.shift()!;
@@ -46,7 +43,7 @@ async function share(
     } as unknown as RunResult;
   };
 
-  const sharing = { jobs: 2, isWanted: () => true, onProgress() {}, canRestart: true, onRun() {} };
+  const sharing = { jobs: 2, isWanted: () => true, onProgress() {}, canRestart: true };
   const runs = await shareTrials(runOnCluster, { ...sharing, ...options });
   return runs.map(({ verdict }) => `${verdict.status} ${verdict.because}`.trim()).join(", ");
 }
@@ -89,9 +86,18 @@ test("a test fails to run if the repetition of its trials crashes too", async ()
 
 test("nothing is repeated after a single cluster or an interruption", async () => {
   expect(await share(["unknown", "valid"], { jobs: null })).toBe("unknown a");
-  expect(await share(["valid", "unknown", "valid"], { signal: AbortSignal.abort() })).toBe(
-    "valid ac, unknown b",
-  );
+
+  const interruption = new AbortController();
+  const onProgress: Sharing["onProgress"] = ({ done }) => {
+    if (done === 2) interruption.abort();
+  };
+  const options = { signal: interruption.signal, onProgress };
+  expect(await share(["valid", "unknown", "valid"], options)).toBe("unknown ac, unknown b");
+});
+
+test("no cluster starts after an interruption", async () => {
+  const signal = AbortSignal.abort(new Error("interrupted"));
+  await expect(share(["valid"], { signal })).rejects.toEqual(new Error("interrupted"));
 });
 
 test("with failFast, a violation stops a cluster that is starting, and no other verdict does", async () => {
@@ -128,7 +134,6 @@ test("the directories of the runs that count remain, and no others", async () =>
       canRestart: true,
       isWanted: () => true,
       onProgress() {},
-      onRun() {},
     });
     expect(readdirSync(out)).toEqual(["trial-0", "trial-1", "trial-2"]);
   } finally {
