@@ -55,40 +55,17 @@ export interface ObservingOptions<State> {
  * was read.
  */
 export const generateObservingOps = <State>(spec: ObservingOptions<State>): Generator =>
-  generateObservingOpsFrom(spec, spec.state, 0);
-
-function generateObservingOpsFrom<State>(
-  spec: ObservingOptions<State>,
-  state: State,
-  n: number,
-): Generator {
-  const self: Generator = {
-    next(context) {
-      const process = chooseProcess(context.free, spec.seed, n);
-      if (process === undefined) return PENDING_STEP;
-
-      const random = (label: string): number => draw(spec.seed, n, label);
-      const thread = process % context.processes.length;
-      const { f, key = null, value = null } = spec.op(n, random, thread, state, context);
-      return {
-        kind: "op",
-        op: { process, f, key, value, time: context.time },
-        next: generateObservingOpsFrom(spec, state, n + 1),
-      };
+  generateOpsFrom(
+    {
+      ...spec,
+      op: (n, random, thread, state, context) => [
+        spec.op(n, random, thread, state, context),
+        state,
+      ],
     },
-    update(event) {
-      const after = spec.observe(state, event);
-      return Object.is(after, state) ? self : generateObservingOpsFrom(spec, after, n);
-    },
-  };
-  return self;
-}
-
-/** Draws the process of operation n. Returns undefined if none is free. */
-function chooseProcess(free: readonly number[], seed: number, n: number): number | undefined {
-  if (free.length <= 1) return free[0];
-  return free[uniformIndex(draw(seed, n, "each/process"), free.length)];
-}
+    spec.state,
+    0,
+  );
 
 export interface StatefulOptions<State> {
   readonly seed: number;
@@ -107,28 +84,32 @@ export interface StatefulOptions<State> {
  * written.
  */
 export const generateStatefulOps = <State>(spec: StatefulOptions<State>): Generator =>
-  generateStatefulOpsFrom(spec, spec.state, 0);
+  generateOpsFrom({ ...spec, observe: (state) => state }, spec.state, 0);
 
-function generateStatefulOpsFrom<State>(
-  spec: StatefulOptions<State>,
-  state: State,
-  n: number,
-): Generator {
+/** The general form, in which both operations and events can replace the state. */
+interface Spec<State> extends Omit<ObservingOptions<State>, "op"> {
+  readonly op: (...given: Parameters<ObservingOptions<State>["op"]>) => readonly [Op, State];
+}
+
+/** The generator whose next operation has the number `n`. */
+function generateOpsFrom<State>(spec: Spec<State>, state: State, n: number): Generator {
   const self: Generator = {
     next(context) {
-      const process = chooseProcess(context.free, spec.seed, n);
-      if (process === undefined) return PENDING_STEP;
+      const { free, processes, time } = context;
+      if (free.length === 0) return PENDING_STEP;
 
       const random = (label: string): number => draw(spec.seed, n, label);
-      const thread = process % context.processes.length;
-      const [{ f, key = null, value = null }, after] = spec.op(n, random, thread, state);
-      return {
-        kind: "op",
-        op: { process, f, key, value, time: context.time },
-        next: generateStatefulOpsFrom(spec, after, n + 1),
-      };
+      const chosen = free.length === 1 ? 0 : uniformIndex(random("each/process"), free.length);
+      const process = free[chosen]!;
+      const thread = process % processes.length;
+      const [{ f, key = null, value = null }, after] = spec.op(n, random, thread, state, context);
+      const next = generateOpsFrom(spec, after, n + 1);
+      return { kind: "op", op: { process, f, key, value, time }, next };
     },
-    update: () => self,
+    update(event) {
+      const after = spec.observe(state, event);
+      return Object.is(after, state) ? self : generateOpsFrom(spec, after, n);
+    },
   };
   return self;
 }

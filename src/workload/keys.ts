@@ -39,7 +39,7 @@ export function onKey(key: string, child: Generator): Generator {
   return self;
 }
 
-/** Consecutive keys without an operation after which the child is considered broken. */
+/** The child counts as broken after so many keys in a row without an operation. */
 const EMPTY_KEYS_MAX = 1000;
 
 /**
@@ -59,29 +59,28 @@ export const concurrentKeys = (
 
     const threads = threadsOf(context);
     const count = context.processes.length;
-    const groups = Math.max(1, Math.floor(threads.length / groupSize));
-    const parts = Array.from({ length: groups }, (_, g) =>
-      threads.slice(g * groupSize, g === groups - 1 ? threads.length : (g + 1) * groupSize),
+    const length = Math.max(1, Math.floor(threads.length / groupSize));
+    const groups = Array.from({ length }, (_, g) =>
+      threads.slice(g * groupSize, g === length - 1 ? threads.length : (g + 1) * groupSize),
     );
-    const fresh = (g: number, i: number): Generator | null => {
+    const startKey: StartKey = (g, i) => {
       const key = keyAt(keys, i);
-      return key === null ? null : onThreadSet(parts[g]!, count, onKey(key, child(key)));
+      return key === null ? null : onThreadSet(groups[g]!, count, onKey(key, child(key)));
     };
 
-    return concurrentKeysFrom(
-      fresh,
-      Array.from({ length: groups }, () => null),
-      0,
-      0,
-    );
+    const unstarted = groups.map(() => null);
+    return concurrentKeysFrom(startKey, unstarted, 0, 0);
   });
+
+/** Returns the generator of group g for the i-th key, or null if there is no such key. */
+type StartKey = (g: number, i: number) => Generator | null;
 
 /**
  * `work[g]` is the generator of group g, or null before its first key. `taken` counts the keys that
  * were taken so far. `turn` is the group that is asked first.
  */
 function concurrentKeysFrom(
-  fresh: (g: number, i: number) => Generator | null,
+  startKey: StartKey,
   work: readonly (Generator | null)[],
   taken: number,
   turn: number,
@@ -96,10 +95,10 @@ function concurrentKeysFrom(
         const g = (turn + k) % work.length;
 
         // The group takes fresh keys until one has an operation, or there are no more.
-        let current = after[g] ?? fresh(g, used++);
+        let current = after[g] ?? startKey(g, used++);
         let step: GeneratorStep = current?.next(context) ?? DONE_STEP;
         for (let empty = 0; step.kind === "done"; empty++) {
-          const following = fresh(g, used);
+          const following = startKey(g, used);
           if (following === null) break;
           if (empty > EMPTY_KEYS_MAX) {
             throw new RangeError(`concurrentKeys: ${empty} keys in a row had no operation`);
@@ -112,7 +111,11 @@ function concurrentKeysFrom(
         after[g] = current ?? emptyGenerator;
         if (step.kind === "op" && step.op.time <= context.time) {
           after[g] = step.next;
-          return { kind: "op", op: step.op, next: concurrentKeysFrom(fresh, after, used, g + 1) };
+          return {
+            kind: "op",
+            op: step.op,
+            next: concurrentKeysFrom(startKey, after, used, g + 1),
+          };
         }
         if (step.kind === "done") exhausted++;
         else until = earlierTime(until, step.kind === "op" ? step.op.time : step.until);
@@ -120,18 +123,16 @@ function concurrentKeysFrom(
       }
 
       if (exhausted === work.length) return DONE_STEP;
-      const same = after.every((generator, g) => generator === work[g]);
-      return pendingUntil(until, same ? undefined : concurrentKeysFrom(fresh, after, used, turn));
+      const isUnchanged = after.every((generator, g) => generator === work[g]);
+      return pendingUntil(
+        until,
+        isUnchanged ? undefined : concurrentKeysFrom(startKey, after, used, turn),
+      );
     },
     update(event) {
-      let after: (Generator | null)[] | null = null;
-      for (const [g, current] of work.entries()) {
-        const next = current?.update(event) ?? null;
-        if (next === current) continue;
-        after ??= [...work];
-        after[g] = next;
-      }
-      return after === null ? self : concurrentKeysFrom(fresh, after, taken, turn);
+      const after = work.map((current) => current?.update(event) ?? null);
+      const isUnchanged = after.every((generator, g) => generator === work[g]);
+      return isUnchanged ? self : concurrentKeysFrom(startKey, after, taken, turn);
     },
   };
   return self;

@@ -1,6 +1,5 @@
 /** Combinators that interleave the operations of several generators. */
 
-import type { OpEvent } from "../../checker/history/event.js";
 import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
 import { draw } from "../../checker/base/random.js";
 import { DONE_STEP, earlierTime, emptyGenerator, pendingUntil } from "./step.js";
@@ -22,29 +21,21 @@ export function mix(seed: number, choices: readonly Weighted[]): Generator {
   return mixFrom(seed, 0, choices);
 }
 
+/** `n` counts the operations so far, and seeds the next draw. */
 function mixFrom(seed: number, n: number, choices: readonly Weighted[]): Generator {
   if (choices.length === 0) return emptyGenerator;
   const self: Generator = {
     next: (context) => nextOfMix(seed, n, choices, context),
     update(event) {
-      const after = updateChildren(choices, event);
-      return after === choices ? self : mixFrom(seed, n, after);
+      const after = choices.map(([weight, child]): Weighted => [weight, child.update(event)]);
+      const isUnchanged = after.every(([, child], i) => child === choices[i]![1]);
+      return isUnchanged ? self : mixFrom(seed, n, after);
     },
   };
   return self;
 }
 
-function updateChildren(choices: readonly Weighted[], event: OpEvent): readonly Weighted[] {
-  let after: Weighted[] | null = null;
-  for (const [i, [weight, child]] of choices.entries()) {
-    const next = child.update(event);
-    if (next === child) continue;
-    after ??= [...choices];
-    after[i] = [weight, next];
-  }
-  return after ?? choices;
-}
-
+/** Asks the children in a random order until one has an operation that is due. */
 function nextOfMix(
   seed: number,
   n: number,
@@ -52,7 +43,7 @@ function nextOfMix(
   context: GeneratorContext,
 ): GeneratorStep {
   const unasked = new Set(choices.keys());
-  // The successors of the children; null for an exhausted one.
+  // These are the successors of the children, with null for an exhausted one.
   const after: (Weighted | null)[] = [...choices];
   let until: number | null = null;
 
@@ -74,14 +65,15 @@ function nextOfMix(
 
   const left = after.filter((choice) => choice !== null);
   if (left.length === 0) return DONE_STEP;
-  const same = left.length === choices.length && left.every((choice, i) => choice === choices[i]);
-  return pendingUntil(until, same ? undefined : mixFrom(seed, n, left));
+  const isUnchanged = after.every((choice, i) => choice === choices[i]);
+  return pendingUntil(until, isUnchanged ? undefined : mixFrom(seed, n, left));
 }
 
-/** Draws one of the indexes with a probability proportional to its weight. */
+/** Maps `u`, a uniform draw from 0 to 1, to one of the indexes, in proportion to their weights. */
 function drawIndex(choices: readonly Weighted[], indexes: ReadonlySet<number>, u: number): number {
   let sum = 0;
   for (const i of indexes) sum += choices[i]![0];
+
   let target = u * sum;
   let last = 0;
   for (const i of indexes) {

@@ -1,6 +1,6 @@
 /** Sets the rate of operations. */
 
-import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
+import type { Generator } from "./generator.js";
 import { wrapStep, pendingUntil } from "./step.js";
 
 /**
@@ -18,13 +18,21 @@ export function pace(opsPerSecond: number, child: Generator): Generator {
   return paceFrom(null, 0, 1e9 / opsPerSecond, child);
 }
 
+/** `n` operations have been issued, the first of them at `startNs`. */
 function paceFrom(startNs: number | null, n: number, gapNs: number, child: Generator): Generator {
   const self: Generator = {
     next(context) {
       const start = startNs ?? context.time;
-      return nextWhenDue(start + Math.round(n * gapNs), context, child, (next, issued) =>
-        issued === null ? paceFrom(startNs, n, gapNs, next) : paceFrom(start, n + 1, gapNs, next),
-      );
+      const due = start + Math.round(n * gapNs);
+      if (context.time < due) return pendingUntil(due);
+
+      const step = child.next(context);
+      if (step.kind !== "op") return wrapStep(step, (next) => paceFrom(startNs, n, gapNs, next));
+
+      // An operation keeps a time of its own only if that is later.
+      const time = step.op.time === context.time ? due : Math.max(due, step.op.time);
+      const next = paceFrom(start, n + 1, gapNs, step.next);
+      return { kind: "op", op: { ...step.op, time }, next };
     },
     update(event) {
       const after = child.update(event);
@@ -32,26 +40,4 @@ function paceFrom(startNs: number | null, n: number, gapNs: number, child: Gener
     },
   };
   return self;
-}
-
-/**
- * The child's next step, but not before `due`. `successor` receives the time at which the operation
- * is issued, or null if there was no operation. The operation's time is `due`, or the child's own
- * time if that is later.
- */
-function nextWhenDue(
-  due: number,
-  context: GeneratorContext,
-  child: Generator,
-  successor: (next: Generator, issued: number | null) => Generator,
-): GeneratorStep {
-  if (context.time < due) return pendingUntil(due);
-  const step = child.next(context);
-  if (step.kind !== "op") return wrapStep(step, (next) => successor(next, null));
-  const time = step.op.time === context.time ? due : Math.max(due, step.op.time);
-  return {
-    kind: "op",
-    op: { ...step.op, time },
-    next: successor(step.next, Math.max(time, context.time)),
-  };
 }

@@ -1,6 +1,7 @@
 /** Replaces some operations of a generator. */
 
 import type { Generator, Invocation } from "./generator.js";
+import { wrapStep } from "./step.js";
 
 /** Returns the fields to change, or null to keep the operation. Process and time stay the same. */
 export type Replacement = (
@@ -14,14 +15,8 @@ export type Replacement = (
 export function replaceOps(child: Generator, replace: Replacement): Generator {
   const self: Generator = {
     next(context) {
-      const step = child.next(context);
-      if (step.kind === "op") {
-        const op = { ...step.op, ...replace(step.op) };
-        return { kind: "op", op, next: replaceOps(step.next, replace) };
-      }
-      return step.kind === "pending" && step.next !== undefined
-        ? { ...step, next: replaceOps(step.next, replace) }
-        : step;
+      const step = wrapStep(child.next(context), (next) => replaceOps(next, replace));
+      return step.kind === "op" ? { ...step, op: { ...step.op, ...replace(step.op) } } : step;
     },
     update(event) {
       const after = child.update(event);

@@ -6,6 +6,7 @@
 
 import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
 import {
+  wrapStep,
   DONE_STEP,
   earlierTime,
   emptyGenerator,
@@ -21,13 +22,14 @@ export function onThreadSet(
   child: Generator,
 ): Generator {
   if (threads.length === 0) return emptyGenerator;
-  const inside = new Set(threads);
-  return onGroup({ threads, inside, count }, child);
+  return onGroup({ threads, inside: new Set(threads), count }, child);
 }
 
 interface Group {
   readonly threads: readonly number[];
+  /** The same threads, for quick lookups. */
   readonly inside: ReadonlySet<number>;
+  /** The number of all threads, also those outside of the group. */
   readonly count: number;
 }
 
@@ -36,10 +38,7 @@ function onGroup(group: Group, child: Generator): Generator {
     next(context) {
       const free = context.free.filter((process) => group.inside.has(process % group.count));
       const step = child.next({ ...context, free, threads: group.threads });
-      if (step.kind === "op") return { kind: "op", op: step.op, next: onGroup(group, step.next) };
-      return step.kind === "pending" && step.next !== undefined
-        ? pendingUntil(step.until, onGroup(group, step.next))
-        : step;
+      return wrapStep(step, (next) => onGroup(group, next));
     },
     update(event) {
       if (!group.inside.has(event.process % group.count)) return self;
@@ -65,50 +64,46 @@ export const eachThread = (child: Generator | ((thread: number) => Generator)): 
 
 interface ThreadList {
   readonly threads: readonly number[];
+  /** The number of all threads, also those that are not listed. */
   readonly count: number;
   /** For each thread, its index in `threads` and in the children. */
   readonly position: ReadonlyMap<number, number>;
 }
 
-function eachThreadFrom(list: ThreadList, children: readonly Generator[], n: number): Generator {
+/** `turn` is the index of the child that is asked first. */
+function eachThreadFrom(list: ThreadList, children: readonly Generator[], turn: number): Generator {
   const self: Generator = {
-    next: (context) => nextOfThreads(list, children, n, context),
+    next: (context) => nextOfThreads(list, children, turn, context),
     update(event) {
       const i = list.position.get(event.process % list.count);
-      const child = i === undefined ? undefined : children[i];
-      if (i === undefined || child === undefined) return self;
-      const after = child.update(event);
-      return after === child ? self : eachThreadFrom(list, children.with(i, after), n);
+      if (i === undefined) return self;
+      const after = children[i]!.update(event);
+      return after === children[i] ? self : eachThreadFrom(list, children.with(i, after), turn);
     },
   };
   return self;
 }
 
-/**
- * The step of the first child that has an operation for its thread. Starts with a different child
- * each time.
- */
+/** Returns the step of the first child, from `turn` on, that has an operation for its thread. */
 function nextOfThreads(
   list: ThreadList,
   children: readonly Generator[],
-  n: number,
+  turn: number,
   context: GeneratorContext,
 ): GeneratorStep {
-  const freeOf = new Map(context.free.map((process) => [process % list.count, process]));
+  const freeByThread = new Map(context.free.map((process) => [process % list.count, process]));
   let until: number | null = null;
   let exhausted = 0;
   let after: readonly Generator[] = children;
 
   for (let k = 0; k < children.length; k++) {
-    const i = (n + k) % children.length;
-    const thread = list.threads[i];
-    const child = children[i];
-    if (thread === undefined || child === undefined) continue;
-    const process = freeOf.get(thread);
+    const i = (turn + k) % children.length;
+    const thread = list.threads[i]!;
+    const process = freeByThread.get(thread);
 
     // The child of a busy thread is asked too, to find out whether all children are exhausted.
     const free = process === undefined ? [] : [process];
-    const step = child.next({ ...context, free, threads: [thread] });
+    const step = children[i]!.next({ ...context, free, threads: [thread] });
     if (step.kind === "op" && step.op.time <= context.time) {
       return {
         kind: "op",
@@ -123,5 +118,5 @@ function nextOfThreads(
   }
 
   if (exhausted === children.length) return DONE_STEP;
-  return pendingUntil(until, after === children ? undefined : eachThreadFrom(list, after, n));
+  return pendingUntil(until, after === children ? undefined : eachThreadFrom(list, after, turn));
 }
