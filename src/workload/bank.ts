@@ -1,5 +1,6 @@
 /** Transfers between accounts, whose total must never change. */
 
+import { isObject } from "../../checker/base/json.js";
 import { uniformIndex } from "../../checker/base/random.js";
 import type { Json } from "../../checker/history/event.js";
 import { option, integer, ON_OFF, type Values } from "../option.js";
@@ -42,6 +43,7 @@ const accountsOf = ({ accounts }: AccountOptions): readonly string[] =>
 const bankOps = (config: AccountOptions, seed: number): Generator =>
   generateOps(seed, (_, random) => {
     if (random("f") < 0.5) return op("read");
+
     const from = uniformIndex(random("from"), config.accounts);
     const to = (from + 1 + uniformIndex(random("to"), config.accounts - 1)) % config.accounts;
     return op("transfer", {
@@ -87,17 +89,9 @@ function parseTransfer(value: Json): {
   readonly to: string;
   readonly amount: number;
 } {
-  if (
-    value !== null &&
-    typeof value === "object" &&
-    "from" in value &&
-    "to" in value &&
-    "amount" in value
-  ) {
-    const { from, to, amount } = value;
-    if (typeof from === "string" && typeof to === "string" && typeof amount === "number") {
-      return { from, to, amount };
-    }
+  const { from, to, amount } = isObject(value) ? value : {};
+  if (typeof from === "string" && typeof to === "string" && typeof amount === "number") {
+    return { from, to, amount };
   }
   throw new Error(`invalid transfer: ${JSON.stringify(value)} (expected { from, to, amount })`);
 }

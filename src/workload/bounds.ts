@@ -31,6 +31,7 @@ export function limit(count: number, child: Generator): Generator {
 export const timeLimit = (ns: number, child: Generator): Generator =>
   timeLimitFrom(null, ns, child);
 
+/** `startNs` is null until the first call of `next`. */
 function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Generator {
   const self: Generator = {
     next(context) {
@@ -43,6 +44,7 @@ function timeLimitFrom(startNs: number | null, ns: number, child: Generator): Ge
       if (step.kind === "op" && step.op.time < end) {
         return wrapStep(step, (next) => timeLimitFrom(start, ns, next));
       }
+
       // An operation after the end is not issued, so the child stays unchanged.
       const next = step.kind === "op" ? child : (step.next ?? child);
       const until = step.kind === "op" ? end : earlierTime(step.until, end);

@@ -55,7 +55,7 @@ const defineCycles = (name: "list-append" | "rw-register", operations: string, f
         ? [`--set workload.min-txn-length=${min} is more than workload.max-txn-length=${max}`]
         : [],
     create(given) {
-      // As Elle: fewer keys when all are equally likely.
+      // Like Elle, the workload uses fewer keys when all are equally likely.
       const {
         keyCount = given.keyDist === "uniform" ? 3 : 10,
         maxTxnLength = Math.max(4, given.minTxnLength),
@@ -115,9 +115,9 @@ function cycleOps(isList: boolean, config: CycleOptions, seed: number): Generato
 
         const writes = slot.writes + 1;
         steps.push(isList ? ["append", key, writes] : ["w", key, writes]);
-        const full = writes >= config.maxWritesPerKey;
-        slots = slots.with(at, full ? { key: next, writes: 0 } : { key: slot.key, writes });
-        if (full) next++;
+        const isFull = writes >= config.maxWritesPerKey;
+        slots = slots.with(at, isFull ? { key: next, writes: 0 } : { key: slot.key, writes });
+        if (isFull) next++;
       }
       return [txn(steps), { slots, next }];
     },
@@ -131,8 +131,8 @@ function cycleOps(isList: boolean, config: CycleOptions, seed: number): Generato
 function slotDistribution({ keyDist, keyCount }: CycleOptions): (u: number) => number {
   if (keyDist === "uniform") return (u) => uniformIndex(u, keyCount);
   if (keyDist === "zipf") return zipf(keyCount, 1);
-  // Slot i has a probability proportional to 2^-i, because -log2(1 - u) is at least i with
-  // probability 2^-i.
+
+  // -log2(1 - u) is at least i with probability 2^-i. `total` cuts off the slots that do not exist.
   const total = 1 - 2 ** -keyCount;
   return (u) => Math.min(keyCount - 1, Math.floor(-Math.log2(1 - u * total)));
 }

@@ -7,6 +7,7 @@ import { pace } from "./pacing.js";
 import { inSequence } from "./sequence.js";
 import { eachThread } from "./threads.js";
 
+/** A node that refuses at once would otherwise fill the history with failed attempts. */
 const ATTEMPTS_PER_SECOND = 10;
 
 /**
@@ -25,8 +26,8 @@ export function finalReads(
   nodes = concurrency,
 ): Generator {
   return eachThread((thread) => {
-    const sharing = Math.ceil((concurrency - (thread % nodes)) / nodes);
-    const own = keys.filter((_, i) => i % sharing === Math.floor(thread / nodes));
+    const threadsAtNode = Math.ceil((concurrency - (thread % nodes)) / nodes);
+    const own = keys.filter((_, i) => i % threadsAtNode === Math.floor(thread / nodes));
     return inSequence(own.map((key) => retryUntilOk({ f: "read", key, value: null })));
   });
 }

@@ -14,7 +14,7 @@ export type JobRequest = { readonly owner: number; readonly leaseMs: number; rea
 const ENQUEUE_SHARE = 0.4;
 /** The share of jobs that outlast several leases. All jobs of the first worker do. */
 const LONG_SHARE = 0.02;
-/** Ends the final phase of a queue that never becomes empty. */
+/** A worker drains about so many jobs at most, in case the queue never becomes empty. */
 const DRAINED_JOBS_MAX = 500;
 
 export const jobs = defineWorkload("jobs", {
@@ -66,6 +66,7 @@ function planWork(
   const held = last && findHeldJob(last);
   if (held !== null) {
     const isLong = thread === 0 || random("long") < LONG_SHARE;
+    // A long job takes 2 to 8 leases, and any other is over almost at once.
     const workLeases = isLong ? 2 + 6 * random("work") : 0.02 * random("work");
     const leftMs = last!.op.f === "take" ? leaseMs * workLeases : last!.memory;
     const step = planLease(leftMs, { leaseMs, random, renews });
@@ -95,10 +96,13 @@ function planDrain(
 
   const returnMs = settings.leaseMs + settings.redeliveryMs;
   const isEmpty = last?.op.f === "take" && last.done.type === "ok";
+  // A job takes two turns. The other turns are for waiting until abandoned jobs have returned.
   const turnsMax = 2 * DRAINED_JOBS_MAX + (3 * returnMs) / DRAIN_INTERVAL_MS;
-  if ((isEmpty && last.memory > returnMs) || id / concurrency > turnsMax) return null;
+  const isDrained = isEmpty && last.memory > returnMs;
+  if (isDrained || id / concurrency > turnsMax) return null;
 
   const afterMs = last === null || last.op.f === "complete" ? 0 : DRAIN_INTERVAL_MS;
+  // The owners are negative, so that they differ from those of the trials.
   return { op: take(-1 - id, settings), afterMs, memory: isEmpty ? last.memory + afterMs : 0 };
 }
 

@@ -8,6 +8,7 @@ import type { Generator } from "./generator.js";
 import { readOf, shuffle, txn, txnWorkload } from "./micro-ops.js";
 import { type WorkloadParts, defineWorkload } from "./workload.js";
 
+/** Returns what the definitions of both workloads share. `size` is the default size of a group. */
 const describeGroups = (size: number) => ({
   operations: "single writes, reads of several keys",
   options: {
@@ -41,6 +42,7 @@ export const causalReverse = defineWorkload("causal-reverse", {
  * group.
  */
 const CURRENT_GROUP_READS = 0.8;
+/** Reads are the majority, because an anomaly shows only in reads that overlap with a write. */
 const WRITE_SHARE = 0.4;
 
 /**

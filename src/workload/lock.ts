@@ -34,18 +34,19 @@ const READ_AGAIN_SHARE = 0.75;
  */
 const IDLE_READ_SHARE = 0.05;
 
-// The final phase must outlast a lease.
+/** The length is limited because the final phase must outlast a lease. */
 export const LEASE = option("length of a lease, ms", integer({ min: 10, max: 5000 }), {
   default: 2000,
 });
 /**
- * Clients wait through a whole fault, because a reply that comes after its lease is among the
- * things to test.
+ * The timeout of a client, in leases. Clients wait through a whole fault, because a reply that
+ * comes after its lease is among the things to test.
  */
 export const TIMEOUT_LEASES = 6;
 /** The wait before the next attempt after an error, as from a node that refuses connections. */
 export const FAILED_WAIT_MS = 20;
 
+/** The methods that a client needs for each kind of renewal. */
 const METHODS = {
   off: ["acquireLock", "releaseLock", "read"],
   manual: ["acquireLock", "renewLock", "releaseLock"],
@@ -119,7 +120,7 @@ const ROLES = [
 ];
 
 /** How often per lease a holder asks whether it was notified of a loss. */
-const CHECKS = 20;
+const CHECKS_PER_LEASE = 20;
 
 interface Renewing {
   readonly leaseMs: number;
@@ -170,7 +171,7 @@ function planHolderTurn(
     f === "acquire" ? leaseMs * (least + (most - least) * random("work")) : last.memory;
 
   if (isAutomatic) {
-    const afterMs = Math.min(leftMs, leaseMs / CHECKS);
+    const afterMs = Math.min(leftMs, leaseMs / CHECKS_PER_LEASE);
     const op = leftMs > afterMs ? { ...release, f: "check-lock" } : release;
     return { op, afterMs, memory: leftMs - afterMs };
   }
@@ -184,6 +185,7 @@ function planHolderTurn(
  * Share of the steps of a holder that come after its lease, when the lock or job may be another's.
  */
 const LATE_SHARE = 0.03;
+/** A holder renews early enough that one renewal may fail. */
 const RENEWALS_PER_LEASE = 3;
 
 /**
@@ -231,9 +233,8 @@ const lockOps = (
     state: Array.from({ length: concurrency }, () => ({ key: "", owner: 0, next: "acquire" })),
     op(n, random, thread, attempts) {
       const { key, owner, next } = attempts[thread]!;
-      if (next === "read" || (next === "release" && random("again") < READ_AGAIN_SHARE)) {
-        return { f: "read", key: `${key}data` };
-      }
+      const readsAgain = next === "release" && random("again") < READ_AGAIN_SHARE;
+      if (next === "read" || readsAgain) return { f: "read", key: `${key}data` };
       if (next === "release" && random("abandon") >= ABANDON_SHARE) {
         return { f: "release", key, value: { owner } };
       }

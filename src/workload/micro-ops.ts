@@ -1,6 +1,6 @@
 /** Shared code of workloads whose operations are lists of reads and writes. */
 
-import type { Json } from "../../checker/history/event.js";
+import { isArray, type Json } from "../../checker/base/json.js";
 import { retryUntilOk } from "./final-reads.js";
 import type { Op, Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
@@ -10,6 +10,7 @@ import type { MicroOp } from "../../checker/base/micro-op.js";
 import { probeWith, resultAt } from "./txn.js";
 import type { WorkloadParts, TxnMapping } from "./workload.js";
 
+/** `step` is the kind of step with which the transactions of `generate` write. */
 export const txnWorkload = (
   step: "w" | "append" | "add",
   generate: (seed: number) => Generator,
@@ -44,6 +45,7 @@ export const microOpMapping: TxnMapping = {
     }),
 };
 
+/** A step as the history has it. */
 type RecordedStep =
   | Exclude<MicroOp, readonly ["scan", ...Json[]]>
   | readonly ["scan", readonly [string, string], null];
@@ -57,7 +59,7 @@ export const txn = (steps: readonly MicroOp[]): Op => ({
 });
 export const readOf = (key: string): MicroOp => ["r", key, null];
 
-/** Keys per final transaction. */
+/** The number of keys that one transaction of the read-back reads. */
 const FINAL_KEYS = 8;
 
 /**
@@ -78,9 +80,9 @@ export function finalTxnReads(keys: readonly string[], concurrency: number): Gen
 
 /** The keys that the steps of a transaction name. */
 function txnKeys(value: Json): readonly string[] {
-  if (!Array.isArray(value)) return [];
-  return (value as readonly Json[]).flatMap((step) => {
-    const key = Array.isArray(step) ? (step as readonly Json[])[1] : null;
+  if (!isArray(value)) return [];
+  return value.flatMap((step) => {
+    const key = isArray(step) ? step[1] : null;
     return typeof key === "string" ? [key] : [];
   });
 }

@@ -20,8 +20,9 @@ export const monotonic = defineWorkload("monotonic", {
 const monotonicOps = (keyCount: number, seed: number): Generator =>
   generateOps(seed, (_, random) => {
     const keys = shuffle(keyCount, random).map((i) => `c${i}`);
-    const [first = "c0"] = keys;
+    const first = keys[0]!;
     if (random("f") < 0.5) return txn([["add", first, 1], readOf(first)]);
-    const count = 2 + uniformIndex(random("count"), Math.max(1, keyCount - 1));
+
+    const count = 2 + uniformIndex(random("count"), keyCount - 1);
     return txn(keys.slice(0, count).map(readOf));
   });

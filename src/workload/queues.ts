@@ -67,8 +67,9 @@ const queueMapping: TxnMapping = {
   result: (f, value, done) => (f === "dequeue" ? resultAt(done, 0) : value),
 };
 
-/** Maximum number of final dequeues per thread. */
+/** A thread gives up after so many final dequeues, in case the queue never becomes empty. */
 const DRAIN_MAX = 100_000;
+
 /** Every thread dequeues until the queue is empty. */
 const finalDrain = (): Generator =>
   eachThread(untilResult(limit(DRAIN_MAX, repeatOp(op("dequeue"))), (value) => value === null));

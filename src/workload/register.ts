@@ -8,6 +8,7 @@
  * the ratio over all threads is 60 : 25 : 15.
  */
 
+import { isArray } from "../../checker/base/json.js";
 import { uniformIndex, deriveSeed } from "../../checker/base/random.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
@@ -184,12 +185,12 @@ function registerOps(plan: RegisterOpsOptions): Generator {
         op: (n, random, thread, current, { wantsWrites = false }) => {
           const usual = thread < writers ? WRITER_MIX : READER_MIX;
           const mix = given ?? (wantsWrites ? MOSTLY_WRITES : usual);
-          const u = random("f");
-          if (u < mix.read) return read;
+          const drawn = random("f");
+          if (drawn < mix.read) return read;
 
           // A cas needs a value to replace.
           const canCas = current !== null && options.cas !== false;
-          if (u >= mix.read + mix.write && canCas) {
+          if (drawn >= mix.read + mix.write && canCas) {
             return cas(expectedValue(plan, random, current), newValue(plan, n, random));
           }
           const isDelete = random("delete") < (options.deleteRate ?? 0);
@@ -218,7 +219,7 @@ const GENERATIONS_MAX = 40;
 /**
  * A later write of a key covers a lost one, or one that a replica missed. So a key is retired after
  * some operations and some time, and as soon as a fault begins or ends: what was written just
- * before and during a fault stays as it is.
+ * before and during a fault stays as it is. `life` is null until the key is first asked.
  */
 function shortLived(
   child: Generator,
@@ -248,7 +249,7 @@ function shortLived(
   return self;
 }
 
-/** The limit for one key. Each write with an unknown outcome may double the search for its key. */
+/** Each write with an unknown outcome may double the checker's search for its key. */
 const UNKNOWN_WRITES_MAX = 20;
 
 /** A key with many writes of unknown outcome is retired when the next fault begins or ends. */
@@ -272,7 +273,7 @@ function longLived(child: Generator, unknownWrites = 0, epoch?: number): Generat
 /**
  * Sends every other read to the key of the latest acknowledged write, even if that key is retired.
  * A new leader, a deposed one and a node that has just come back are most likely to miss that
- * write.
+ * write. `isDue` says whether the next read is one of those.
  */
 function readLatest(child: Generator, key: string | null = null, isDue = false): Generator {
   const self: Generator = {
@@ -302,7 +303,7 @@ const cas = (from: Json, to: Json): Op => ({ f: "cas", key: null, value: [from, 
 const newValue = (plan: RegisterOpsOptions, n: number, random: Random): number =>
   plan.options.values === undefined ? n : uniformIndex(random("value"), plan.options.values);
 
-/** Usually the value that was last seen, so that some cas succeed. */
+/** A cas usually expects the value that was last seen, so that some succeed. */
 const expectedValue = (plan: RegisterOpsOptions, random: Random, current: Json): Json =>
   plan.options.values !== undefined && random("blind") < RANDOM_CAS
     ? uniformIndex(random("expected"), plan.options.values)
@@ -311,9 +312,7 @@ const expectedValue = (plan: RegisterOpsOptions, random: Random, current: Json):
 /** The value of the key after the latest successful operation; null while it is unknown. */
 function lastSeen(known: Json, event: OpEvent): Json {
   if (event.type !== "ok") return known;
-  if (event.f === "cas") {
-    return Array.isArray(event.value) ? ((event.value as readonly Json[])[1] ?? known) : known;
-  }
-  // Null after a read of an empty key, or if the store does not return what was written.
+  if (event.f === "cas") return isArray(event.value) ? (event.value[1] ?? known) : known;
+  // The value is null after a read of an empty key, or if the store does not return what it wrote.
   return event.value ?? known;
 }

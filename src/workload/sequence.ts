@@ -22,6 +22,7 @@ export const andThen = (...parts: readonly Generator[]): Generator => inSequence
 export const inSequence = (parts: readonly Generator[]): Generator =>
   andThenFrom(parts, 0, parts[0]);
 
+/** `head` is what has become of `parts[i]`, the current generator. */
 function andThenFrom(
   parts: readonly Generator[],
   i: number,
@@ -40,8 +41,9 @@ function andThenFrom(
         step = current.next(context);
       }
 
-      // If pending, remember that the head is exhausted, so that events reach its successor.
-      return step.kind === "pending" && step.next === undefined && at > i
+      // Even a pending step must record that the head is exhausted, so that events reach the next.
+      const hasMovedOn = at > i;
+      return hasMovedOn && step.kind === "pending" && step.next === undefined
         ? pendingUntil(step.until, andThenFrom(parts, at, current))
         : wrapStep(step, (next) => andThenFrom(parts, at, next));
     },
@@ -59,6 +61,7 @@ function andThenFrom(
  */
 export const phases = (...parts: readonly Generator[]): Generator => phasesFrom(parts, false);
 
+/** `isStarted` says whether the first of the parts has begun. */
 function phasesFrom(parts: readonly Generator[], isStarted: boolean): Generator {
   const [head, ...rest] = parts;
   if (head === undefined) return emptyGenerator;

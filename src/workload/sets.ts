@@ -30,14 +30,14 @@ export const eventualSet = defineSet(
 
 /** The set is stored in parts, because every addition rewrites one part. */
 const PARTS = 16;
-/** Share of reads. Low, because a read returns the whole set. */
-const SET_READS = 0.1;
+/** Reads are rare, because each returns the whole set. */
+const READ_SHARE = 0.1;
 
 /** Adds 0, 1, 2, ... with occasional reads. */
 const setOps = (seed: number): Generator =>
-  generateOps(seed, (n, random) => (random("f") < SET_READS ? op("read") : op("add", n)));
+  generateOps(seed, (n, random) => (random("f") < READ_SHARE ? op("read") : op("add", n)));
 
-/** Consecutive elements that share a part, so that concurrent additions conflict. */
+/** So many consecutive elements share a part, so that concurrent additions conflict. */
 const ELEMENTS_PER_GROUP = 4;
 const partOf = (element: Json): string =>
   `set${typeof element === "number" ? Math.floor(element / ELEMENTS_PER_GROUP) % PARTS : 0}`;

@@ -19,7 +19,7 @@ export interface Turn<Memory> {
 
 export interface TurnContext<Memory> {
   readonly thread: number;
-  /** Differs for every turn of every thread. */
+  /** A number that differs for every turn of every thread. */
   readonly id: number;
   readonly random: Random;
   /** The thread's previous turn, with its completion and duration. Null before its first. */
@@ -46,7 +46,7 @@ export function takeTurns<Memory>(
     turn: decide({ thread: id % concurrency, id, random: (label) => draw(seed, id, label), last }),
   });
 
-  const from = (states: readonly ThreadState<Memory>[]): Generator => ({
+  const continueFrom = (states: readonly ThreadState<Memory>[]): Generator => ({
     next({ time, free }) {
       if (states.every(({ turn }) => turn === null)) return DONE_STEP;
 
@@ -59,21 +59,21 @@ export function takeTurns<Memory>(
 
       const dueOf = (process: number): number | null => timed[process % concurrency]!.dueNs ?? null;
       const dueNs = free.map(dueOf).reduce(earlierTime, null);
-      if (dueNs === null || dueNs > time) return pendingUntil(dueNs, from(timed));
+      if (dueNs === null || dueNs > time) return pendingUntil(dueNs, continueFrom(timed));
 
       const process = free.find((one) => dueOf(one) === dueNs)!;
       const { f, key = null, value = null } = timed[process % concurrency]!.turn!.op;
-      return { kind: "op", op: { process, f, key, value, time }, next: from(timed) };
+      return { kind: "op", op: { process, f, key, value, time }, next: continueFrom(timed) };
     },
     update(event) {
       const thread = event.process % concurrency;
       const state = states[thread]!;
       if (event.type === "invoke") {
-        return from(states.with(thread, { ...state, invokedNs: event.time }));
+        return continueFrom(states.with(thread, { ...state, invokedNs: event.time }));
       }
       const last = { ...state.turn!, done: event, tookMs: (event.time - state.invokedNs!) / 1e6 };
-      return from(states.with(thread, plan(state.id + concurrency, last)));
+      return continueFrom(states.with(thread, plan(state.id + concurrency, last)));
     },
   });
-  return from(Array.from({ length: concurrency }, (_, thread) => plan(thread, null)));
+  return continueFrom(Array.from({ length: concurrency }, (_, thread) => plan(thread, null)));
 }

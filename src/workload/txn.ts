@@ -3,13 +3,13 @@
  * results back.
  */
 
-import type { Json } from "../../checker/history/event.js";
+import { isArray, type Json } from "../../checker/base/json.js";
 import type { Probe } from "./workload.js";
 
 /** The value that step `at` found; null if there is no such step. */
 export function resultAt(done: readonly Json[], at: number): Json {
   const step = done[at] ?? null;
-  return Array.isArray(step) ? ((step as readonly Json[])[2] ?? null) : null;
+  return isArray(step) ? (step[2] ?? null) : null;
 }
 
 /**

@@ -81,6 +81,7 @@ const MARKER_KEY = `${WATCHED_PREFIX}End`;
 const CATCH_UP_NS = 20e9;
 /** The operations per second in the final phase. */
 const CATCH_UP_RATE = 50;
+/** The marker is written again after this time, and then after twice as long each time. */
 const FIRST_REWRITE_NS = 0.5e9;
 
 interface MarkerState {
