@@ -1,4 +1,4 @@
-/** What the experiments keep of a run, computed from its history and verdict. */
+/** What sweeps and campaigns keep of a run, computed from its history and verdict. */
 
 import { rmSync } from "node:fs";
 import type { PlannedTest } from "../config/loaded-test.js";
@@ -14,12 +14,12 @@ import { hideSecrets } from "../core/secrets.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
 export const EVALUATIONS = {
-  /** For `kvtest sweep`. */
+  /** `kvtest sweep` compares figures, whatever the database claims. */
   figures: {
     checkers: ["linearizable", "fresh", "converges", "statistics", "not-vacuous"],
     evaluate: measureRun,
   },
-  /** For `kvtest campaign`. The claims decide. */
+  /** `kvtest campaign` needs only the verdicts of the claims. */
   outcome: { checkers: [], evaluate: summarizeOutcome },
 } as const satisfies {
   readonly [name: string]: {
@@ -34,10 +34,10 @@ export type EvaluationResult<Name extends EvaluationName> = ReturnType<
 >;
 
 export interface EndedRun<Result> {
-  /** Null if the run failed, for the reason in `error`. */
+  /** The result is null if the run failed, for the reason in `error`. */
   readonly result: Result | null;
   readonly error: string | null;
-  /** Null for runs in memory, and for failed ones. */
+  /** The run directory. Runs in memory and failed runs have none. */
   readonly dir: string | null;
   /** Processor time of a run in memory, duration of any other. */
   readonly costMs: number;
@@ -45,6 +45,7 @@ export interface EndedRun<Result> {
   readonly thrown?: string;
 }
 
+/** Cuts an error down to what fits into a line of results. */
 export const shortenError = (text: string): string =>
   text.split("\n").slice(0, 3).join(" ").slice(0, 300);
 
@@ -91,12 +92,15 @@ export async function evaluateTest(
   };
 }
 
+/** Reads a run directory. Throws if its configuration, verdict or history cannot be read. */
 export async function readRun(dir: string): Promise<JudgedHistory> {
   const config = readConfig(dir);
   if (!config.ok) throw new Error(config.problems.join("; "));
+
   const verdict = readVerdict(dir);
   const file = findHistory(dir);
   if (verdict === null || !file.ok) throw new Error(`${dir}: no verdict or no history`);
+
   const read = await readHistoryFile(file.value, { allowTruncatedTail: true });
   if (!read.ok) throw new Error(`${dir}: cannot read the history`);
   return { config: config.value, history: read.history, verdict };

@@ -22,6 +22,8 @@ export function openResults(file: string): (line: object) => void {
   const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
   const length = bytes.lastIndexOf("\n") + 1;
   if (length < bytes.length) truncateSync(file, length);
+
+  // The next checksum continues from that of the last whole line.
   let { sum } = splitLine(bytes.toString("utf8", 0, length).split("\n").at(-2) ?? "");
 
   return (line) => {
@@ -50,6 +52,7 @@ export function readResults<Line>(file: string, schema: z.ZodType<Line>) {
 const checksum = (previous: string, json: string): string =>
   createHash("sha256").update(previous).update(json).digest("hex").slice(0, 16);
 
+/** Takes the checksum out of a line. It is empty if the line has none. */
 function splitLine(text: string): { readonly json: string; readonly sum: string } {
   const [, start, sum = ""] = /^(.*),"sum":"(\w+)"}\r?$/s.exec(text) ?? [];
   return { json: start === undefined ? text : `${start}}`, sum };

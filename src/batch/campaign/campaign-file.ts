@@ -57,7 +57,7 @@ const failureSchema = violation.extend({
   /** The command that repeats the run. */
   command: z.string(),
   costMs: z.number(),
-  /** From the start of its shard to the end of the run. */
+  /** The time from the start of its shard to the end of the run. */
   foundAfterMs: z.number(),
   /** The folder of a real run that was kept, relative to the file; null: none. */
   dir: z
@@ -91,6 +91,7 @@ const blockSchema = z.object({
   error: z.string().nullable(),
   /** Processor time of simulated runs, duration of real ones. */
   costMs: z.number(),
+  /** The time of the shard since its previous line. */
   tookMs: z.number(),
   exercised,
   /** For each valid run of the checklist, the trials that it has tested. */
@@ -133,7 +134,7 @@ export const knownFailureSchema = z.object({
   test: z.string(),
   checker: z.string(),
   seed: countSchema,
-  /** In another campaign, the same seed has another place in the checklist. */
+  /** The part of the checklist that failed. In another campaign, its seed would get another. */
   listed: checklistRunSchema.optional(),
   commit: z.string().nullable(),
 });

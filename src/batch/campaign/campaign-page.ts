@@ -55,7 +55,7 @@ export function renderCampaign(report: CampaignReport): string {
   return renderExperimentPage({
     kind: "campaign",
     startedAt: header.startedAt,
-    tested: tests.length === 1 ? (tests[0]?.name ?? "") : formatCount(tests.length, "test"),
+    tested: tests.length === 1 ? tests[0]!.name : formatCount(tests.length, "test"),
     settings: formatCount(runs, "run"),
     faults: Object.keys(sumExercised(tests.map(({ exercised }) => exercised)).faults),
     status,
@@ -181,7 +181,7 @@ function describeCampaign(report: CampaignReport): string {
 
   const listed = tests.flatMap(({ checklist }) => checklist?.workloads ?? []);
   if (status === "valid" && listed.length > 0) {
-    sentences.push(`The runs covered ${countPairs(listed)}.`);
+    sentences.push(`The runs covered ${describePairs(listed)}.`);
   }
   if (status === "unknown" && judged > 0) {
     sentences.push(`No claim was violated in ${formatCount(judged, "run")}.`);
@@ -203,6 +203,7 @@ const listFindings = ({ violations, stalls, apart }: TestReport): readonly Viola
   ...apart.map((found) => ({ ...found, title: `not promised, ${found.title}` })),
 ];
 
+/** Formats counts by name, the greatest first: `12 kill, 3 pause`. */
 const listCounts = (counts: Exercised["faults"]): string =>
   Object.entries(counts)
     .toSorted(([, a], [, b]) => b - a)
@@ -212,7 +213,7 @@ const listCounts = (counts: Exercised["faults"]): string =>
 const sumSituations = (tests: readonly TestReport[]) =>
   sumReached(tests.map(({ exercised }) => exercised.reached));
 
-/** What the runs did to the database, as labels and texts. */
+/** Describes what the runs did to the database, as labels and texts. */
 function describeRuns(tests: readonly TestReport[]): readonly (readonly [string, string])[] {
   const all = sumExercised(tests.map(({ exercised }) => exercised));
   const { workloads, nodes, faults, idle, restarts, operations, succeeded } = all;
@@ -274,16 +275,16 @@ function describeFailovers({ failovers, failoversMs, missedFailovers }: Exercise
   return parts.join("; ");
 }
 
-function countPairs(workloads: readonly WorkloadCoverage[]): string {
+function describePairs(workloads: readonly WorkloadCoverage[]): string {
   const covered = workloads.flatMap((one) => one.covered).length;
   const all = covered + workloads.flatMap((one) => one.missing).length;
   return `${formatNumber(covered)} of ${formatCount(all, "pair")} of a workload and a trial`;
 }
 
-const countCovered = ({ covered, missing }: WorkloadCoverage): string =>
+const formatCovered = ({ covered, missing }: WorkloadCoverage): string =>
   `${covered.length} of ${covered.length + missing.length}`;
 
-/** Sentences about the workloads and the trials that were never tested. */
+/** Returns sentences about the workloads and the trials that were never tested. */
 function describeGaps(workloads: readonly WorkloadCoverage[]): readonly string[] {
   const tested = new Set(workloads.flatMap(({ covered }) => covered));
   const trials = new Set(
@@ -319,12 +320,12 @@ function renderChecklist({ name, checklist }: TestReport, id: string): Html | nu
   const table = renderExperimentTable(
     `Checklist of ${name}`,
     [{ title: "Workload" }, { title: "Covered", isNumber: true }, { title: "Trials" }],
-    begun.map((one) => [one.workload, countCovered(one), nameTrials(one)]),
+    begun.map((one) => [one.workload, formatCovered(one), nameTrials(one)]),
   );
   return renderSection(
     id,
     `Checklist of ${name}`,
-    html`The runs covered ${countPairs(workloads)}, with <code>${cluster}</code>. ${CHECKLIST_NOTE}`,
+    html`The runs covered ${describePairs(workloads)}, with <code>${cluster}</code>. ${CHECKLIST_NOTE}`,
     html`${describeGaps(workloads).map((text) => html`<p>${text}</p>`)}${begun.length === 0 ? null : table}`,
   );
 }
@@ -377,6 +378,7 @@ export function formatProgress(
   return parts.join("; ");
 }
 
+/** A sentence names at most this many items, and counts the others. */
 const LISTED_MAX = 5;
 
 const listSome = (items: readonly string[]): string =>
@@ -384,7 +386,7 @@ const listSome = (items: readonly string[]): string =>
     ? formatList(items)
     : `${items.slice(0, LISTED_MAX).join(", ")} and ${items.length - LISTED_MAX} others`;
 
-/** Computing time: `42 s`, `12 min`, `3.4 h`. */
+/** Formats computing time: `42 s`, `12 min`, `3.4 h`. */
 function formatCost(ms: number): string {
   if (ms < 120_000) return formatDuration(ms);
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`;
@@ -401,25 +403,14 @@ function renderTestsTable(tests: readonly TestReport[]): Html {
     { title: "Unknown", isNumber: true },
     { title: "Failed", isNumber: true },
   ];
-  return renderExperimentTable("Tests", columns, tests.map(testCells));
+  return renderExperimentTable("Tests", columns, tests.map(listCells));
 }
 
-function testCells(test: TestReport): readonly Content[] {
-  const {
-    name,
-    judged,
-    invalid,
-    interval,
-    costMs,
-    runs,
-    vacuous,
-    unknown,
-    failed,
-    error,
-    expected,
-  } = test;
+function listCells(test: TestReport): readonly Content[] {
+  const { judged, invalid, interval, vacuous, unknown, failed } = test;
 
-  const isKnown = expected === "invalid";
+  // A test of a known bug is meant to find violations.
+  const isKnown = test.expected === "invalid";
   let state: "valid" | "unknown" | "invalid" = "invalid";
   if (judged === 0 || (isKnown && invalid === 0)) state = "unknown";
   else if (invalid === 0 || isKnown) state = "valid";
@@ -438,14 +429,14 @@ function testCells(test: TestReport): readonly Content[] {
   }
 
   return [
-    html`${name}${isKnown ? html`<small>known bug</small>` : null}`,
+    html`${test.name}${isKnown ? html`<small>known bug</small>` : null}`,
     html`<span class="verdict ${state}">${renderVerdictIcon(state)} ${words}</span>`,
     violationRate,
-    invalid === 0 ? NONE : formatCost(costMs / invalid),
-    formatNumber(runs),
+    invalid === 0 ? NONE : formatCost(test.costMs / invalid),
+    formatNumber(test.runs),
     vacuous === 0 ? NONE : formatNumber(vacuous),
     unknown === 0 ? NONE : formatNumber(unknown),
-    failed === 0 ? NONE : html`${formatNumber(failed)}<small>${error}</small>`,
+    failed === 0 ? NONE : html`${formatNumber(failed)}<small>${test.error}</small>`,
   ];
 }
 
@@ -468,7 +459,7 @@ function renderViolation(
     html`<p>${simplest.cause}</p>${simplest.picture.length === 0 ? null : renderDiagram(simplest.picture)}`;
   const howToRepeat =
     quickest &&
-    html`<p class="note">To repeat it, ${formatCost(quickest.costMs)}:${reportLink(quickest.dir)}</p>
+    html`<p class="note">To repeat it, ${formatCost(quickest.costMs)}:${renderReportLink(quickest.dir)}</p>
 <pre tabindex="0">${quickest.command}</pre>`;
   const shortestRepetition =
     shortest &&
@@ -486,7 +477,7 @@ function renderViolation(
   );
 }
 
-const reportLink = (dir: string | null): Html | null =>
+const renderReportLink = (dir: string | null): Html | null =>
   dir === null ? null : html` <a href="${dir}/report.html">report</a>`;
 
 const renderHistoryTable = ({ tests, commits }: CampaignReport): Html =>
@@ -521,9 +512,9 @@ function formatChecklist({ checklist }: TestReport): readonly string[] {
   if (checklist === null) return [];
   const { cluster, workloads } = checklist;
   const begun = workloads.filter(({ covered }) => covered.length > 0);
-  const counts = begun.map((one) => `${one.workload} ${countCovered(one)}`);
+  const counts = begun.map((one) => `${one.workload} ${formatCovered(one)}`);
   return [
-    `    checklist: ${countPairs(workloads)}, with ${cluster}`,
+    `    checklist: ${describePairs(workloads)}, with ${cluster}`,
     ...(begun.length === 0 ? [] : [`      Trials covered: ${counts.join(", ")}.`]),
     ...describeGaps(workloads).map((text) => `      ${text}`),
   ];

@@ -5,7 +5,13 @@ import { formatList } from "../../diagnosis/format.js";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDifference, isSameFailure } from "./campaign.js";
 import { measureCoverage, type WorkloadCoverage } from "./checklist.js";
-import { type Exercised, NO_RECOVERY, sumExercised, UNPROMISED } from "./run-outcome.js";
+import {
+  type Exercised,
+  isViolation,
+  NO_RECOVERY,
+  sumExercised,
+  UNPROMISED,
+} from "./run-outcome.js";
 import { shortCommit } from "./program-state.js";
 import type {
   CampaignBlock,
@@ -148,6 +154,7 @@ export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
 interface Campaign {
   readonly header: CampaignHeader;
   readonly files: readonly ShardFile[];
+  /** The file that counts for each shard, by its index. */
   readonly byShard: ReadonlyMap<number, ShardFile>;
 }
 
@@ -158,22 +165,17 @@ const byStart = (a: { header: CampaignHeader }, b: { header: CampaignHeader }): 
 function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
   const groups: ShardFile[][] = [];
   for (const file of files) {
-    const group = groups.find(
-      ([first]) => first !== undefined && findDifference(first.header, file.header) === null,
-    );
+    const group = groups.find(([first]) => findDifference(first!.header, file.header) === null);
     if (group === undefined) groups.push([file]);
     else group.push(file);
   }
 
   return groups
-    .flatMap((group): readonly Campaign[] => {
-      const [first] = group.toSorted(byStart);
-      if (first === undefined) return [];
-
+    .map((group): Campaign => {
       // If a shard was run twice, the file with more violations counts, or else the first one.
       const ranked = group.toSorted((a, b) => countViolations(b) - countViolations(a));
       const byShard = new Map(ranked.toReversed().map((file) => [file.header.shard.index, file]));
-      return [{ header: first.header, files: group, byShard }];
+      return { header: group.toSorted(byStart)[0]!.header, files: group, byShard };
     })
     .toSorted(byStart);
 }
@@ -183,6 +185,7 @@ function countViolations({ header, blocks, known }: ShardFile): number {
   return sumOf(mustPass, "invalid") + known.filter(({ status }) => status === "invalid").length;
 }
 
+/** Describes what keeps a campaign from being complete. `earlier` has the campaigns before it. */
 function findProblems(
   { header, files, byShard }: Campaign,
   earlier: readonly Campaign[],
@@ -255,24 +258,24 @@ function reportTest(
   commits: readonly string[],
 ): TestReport {
   const byCampaign = campaigns.map((campaign) => blocksOf(campaign, test.name));
-  const blocks = byCampaign.at(-1) ?? [];
+  const blocks = byCampaign.at(-1)!;
   const invalid = sumOf(blocks, "invalid");
   const valid = sumOf(blocks, "valid");
   const costMs = sumOf(blocks, "costMs");
   const judged = invalid + valid;
 
-  const latest = campaigns.at(-1);
-  const index = latest?.header.tests.findIndex(({ name }) => name === test.name);
-  const repeats = [...(latest?.byShard.values() ?? [])].flatMap((file) =>
+  const latest = campaigns.at(-1)!;
+  const index = latest.header.tests.findIndex(({ name }) => name === test.name);
+  const repeats = [...latest.byShard.values()].flatMap((file) =>
     file.repeats.filter((one) => one.test === index),
   );
 
-  const refutedBy = (title: string, of: readonly CampaignBlock[]): number =>
-    of.reduce((sum, { refuted }) => sum + (refuted[title] ?? 0), 0);
+  const countRuns = (title: string, among: readonly CampaignBlock[]): number =>
+    among.reduce((sum, { refuted }) => sum + (refuted[title] ?? 0), 0);
   const failures = blocks.flatMap((block) => block.failures);
   const reportViolation = (title: string, checker: string): ViolationReport => {
-    const violated = refutedBy(title, blocks);
-    const affectedCommits = commits.filter((_, i) => refutedBy(title, byCampaign[i] ?? []) > 0);
+    const violated = countRuns(title, blocks);
+    const affectedCommits = commits.filter((_, i) => countRuns(title, byCampaign[i]!) > 0);
     const same = failures.filter((failure) => failure.title === title);
 
     // The failure that recurred most often is listed first.
@@ -321,12 +324,12 @@ function reportTest(
     exercised: sumExercised(blocks.map(({ exercised }) => exercised)),
     inconclusive: blocks.find(({ inconclusive }) => inconclusive !== null)?.inconclusive ?? null,
     thrown: blocks.flatMap(({ thrown }) => thrown ?? []),
-    violations: kinds.filter(({ checker }) => checker !== NO_RECOVERY && checker !== UNPROMISED),
+    violations: kinds.filter(isViolation),
     apart: kinds.filter(({ checker }) => checker === UNPROMISED),
     stalls: kinds.find(({ checker }) => checker === NO_RECOVERY) ?? null,
     history: commits.map((_, i) => {
-      const of = byCampaign[i] ?? [];
-      return { violated: sumOf(of, "invalid"), judged: sumOf(of, "invalid") + sumOf(of, "valid") };
+      const violated = sumOf(byCampaign[i]!, "invalid");
+      return { violated, judged: violated + sumOf(byCampaign[i]!, "valid") };
     }),
   };
 }
@@ -352,11 +355,11 @@ export function listKnownFailures({
     ),
   );
 
-  const open = known.filter(
+  const unfixed = known.filter(
     (one) => one.status !== "valid" && !found.some((other) => isSameFailure(one, other)),
   );
   return [
-    ...open.map(({ test, checker, seed, listed, commit }) => ({
+    ...unfixed.map(({ test, checker, seed, listed, commit }) => ({
       test,
       checker,
       seed,

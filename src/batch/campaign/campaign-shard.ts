@@ -1,10 +1,11 @@
 /**
- * Which shard of a campaign this process is: from --shard, or from the environment of a scheduler.
+ * Which shard of a campaign this process is: from --shard, or from the environment of its job.
  */
 
 import { type Shard, SHARDS_MAX } from "./campaign-file.js";
 
-interface Scheduler {
+/** A service that starts the same command as several parallel jobs. */
+interface JobRunner {
   readonly name: string;
   /** The environment variable with the index of this job. */
   readonly index: string;
@@ -12,8 +13,8 @@ interface Scheduler {
   readonly count: string | null;
 }
 
-/** Some count from 0 and others from 1. The index modulo the number of shards is right for both. */
-const SCHEDULERS: readonly Scheduler[] = [
+/** Some services count from 0 and others from 1. The index modulo the count is right for both. */
+const JOB_RUNNERS: readonly JobRunner[] = [
   { name: "Slurm", index: "SLURM_ARRAY_TASK_ID", count: "SLURM_ARRAY_TASK_COUNT" },
   { name: "GitLab", index: "CI_NODE_INDEX", count: "CI_NODE_TOTAL" },
   { name: "Buildkite", index: "BUILDKITE_PARALLEL_JOB", count: "BUILDKITE_PARALLEL_JOB_COUNT" },
@@ -22,6 +23,7 @@ const SCHEDULERS: readonly Scheduler[] = [
 ];
 
 const SHARDS = "KVTEST_SHARDS";
+/** The only shard of a campaign that is not divided. */
 const WHOLE: Shard = { index: 0, count: 1 };
 
 /**
@@ -42,9 +44,10 @@ export function readShard(
     return WHOLE;
   }
 
-  const scheduler = SCHEDULERS.find(({ index }) => isSet(env[index]));
-  if (scheduler === undefined) return WHOLE;
-  const { name, index: indexName, count: countName } = scheduler;
+  const runner = JOB_RUNNERS.find(({ index }) => isSet(env[index]));
+  if (runner === undefined) return WHOLE;
+
+  const { name, index: indexName, count: countName } = runner;
   const countFrom = isSet(env[SHARDS]) || countName === null ? SHARDS : countName;
   const readNumber = (variable: string): number =>
     isSet(env[variable]) ? Number(env[variable]) : Number.NaN;

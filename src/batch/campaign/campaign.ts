@@ -32,7 +32,7 @@ import {
 import type { Checklist, ChecklistRun } from "./checklist.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
-import { NO_RECOVERY, type RunOutcome, sumExercised, UNPROMISED } from "./run-outcome.js";
+import { isViolation, type RunOutcome, sumExercised, UNPROMISED } from "./run-outcome.js";
 import { findShortestSeries } from "../shrink/fewer-trials.js";
 import {
   type Attempt,
@@ -83,9 +83,9 @@ export interface RunShardOptions {
   readonly unknownMax: number;
   /** Failures of earlier campaigns, which are repeated first. */
   readonly known: readonly KnownFailure[];
-  /** Number of parallel runs. */
+  /** The number of runs at once. */
   readonly jobs: number;
-  /** Stop at the first violation, without repeating it. */
+  /** Whether the shard stops at the first violation, without repeating it. */
   readonly failFast: boolean;
   readonly signal: AbortSignal;
   /** Called for each line of results. `spentMs` is the time of the shard so far. */
@@ -97,7 +97,7 @@ export interface RunShardOptions {
  * work, besides the real runs in progress.
  */
 const BLOCK_MS = 10_000;
-/** Kept failures of each kind in a block, and kept folders of real runs for each kind. */
+/** Of each kind of failure, a block records so many, and a shard keeps the folders of so many. */
 const FAILURES_MAX = 4;
 /** The share of the time for repeating the findings, if there are any. */
 const REPEAT_SHARE = 0.2;
@@ -113,12 +113,12 @@ export async function runShard(
 ): Promise<{ readonly file: string } | { readonly problem: string }> {
   const { out, header, tests, budget, unknownMax, signal } = options;
   const file = join(out, shardFileName(header.shard));
-  const complete = { ...header, tests: tests.map(describeTest) };
+  const fullHeader = { ...header, tests: tests.map(describeTest) };
 
   const earlier = existsSync(file) ? readShardFile(file) : null;
   if (earlier !== null) {
     if ("problem" in earlier) return earlier;
-    const difference = findDifference(earlier.header, hideInOptions(complete));
+    const difference = findDifference(earlier.header, hideInOptions(fullHeader));
     if (difference !== null) {
       return { problem: `${file} belongs to another campaign: ${difference}` };
     }
@@ -128,7 +128,7 @@ export async function runShard(
   }
 
   const append = openShardFile(file);
-  if (earlier === null) append(complete);
+  if (earlier === null) append(fullHeader);
   append({ kind: "begin", budget, unknownMax });
 
   const isFinished = await withRunner({ label: file, signal }, async (runner) => {
@@ -163,24 +163,28 @@ export function findDifference(a: CampaignHeader, b: CampaignHeader): string | n
   );
 }
 
+/** How far a shard has got with one test. */
 interface TestProgress {
   readonly test: CampaignTest;
-  /** The number of runs that are written. */
-  done: number;
+  /** The number of runs that are in the file. */
+  written: number;
   /** The number of this shard's seeds whose runs have begun. */
   begun: number;
   /** The positions, among the shard's seeds, of the runs that have begun and not ended. */
   readonly unfinished: Set<number>;
   /** The unfinished positions from an earlier start of the shard that have not begun again. */
-  readonly left: number[];
+  readonly toResume: number[];
   /** The runs that have ended, until they are written. */
   readonly unwritten: Ended[];
+  /** The time that its blocks in the file account for. */
   tookMs: number;
-  /** Runs that ended without a result. */
+  /** The number of runs that ended without a result since the shard last started. */
   failed: number;
+  /** The failures that are in the file. */
   readonly failures: CampaignFailure[];
 }
 
+/** A run that has ended, with what the file records about it. */
 interface Ended extends EndedRun<RunOutcome> {
   readonly seed: number;
   readonly listed: ChecklistRun | undefined;
@@ -208,6 +212,7 @@ interface ShardContext {
   readonly runner: Runner;
 }
 
+/** One start of a shard. It searches for failures, seed by seed, and then repeats what it found. */
 class ShardRun {
   readonly #options: RunShardOptions;
   readonly #file: string;
@@ -235,10 +240,10 @@ class ShardRun {
       const { begun = 0, unfinished = [] } = own.at(-1) ?? {};
       return {
         test,
-        done: begun - unfinished.length,
+        written: begun - unfinished.length,
         begun,
         unfinished: new Set(unfinished),
-        left: [...unfinished],
+        toResume: [...unfinished],
         unwritten: [],
         tookMs: own.reduce((sum, { tookMs }) => sum + tookMs, 0),
         failed: 0,
@@ -247,6 +252,7 @@ class ShardRun {
     });
   }
 
+  /** The time that the shard has spent, in all of its starts. */
   get #spentMs(): number {
     const writtenMs = [...this.#progress, ...this.#repeats].reduce(
       (sum, { tookMs }) => sum + tookMs,
@@ -284,16 +290,16 @@ class ShardRun {
 
   /** Returns whether the shard has done what it was asked to do. */
   async run(): Promise<boolean> {
-    const { signal, failFast, budget, jobs } = this.#options;
+    const { signal, budget, jobs } = this.#options;
     await this.#scheduler.run(
       () => this.#takeSeed(),
       (job) => this.#runSeed(job),
     );
     for (const progress of this.#progress) this.#writeBlock(progress);
-    if (failFast && this.#hasViolation) return true;
+    if (this.#hasFailedFast) return true;
     if (signal.aborted || this.#neverStarts) return false;
 
-    // Repeat one failure of each kind, to find the trials that are needed for it.
+    // One failure of each kind is repeated, to find the trials that are needed for it.
     const findings = this.#listUnrepeated();
     const untilMs = this.#spentMs + REPEAT_SHARE * (budget.forMs ?? Infinity);
     await this.#scheduler.run(
@@ -308,19 +314,21 @@ class ShardRun {
     return !signal.aborted;
   }
 
-  get #hasViolation(): boolean {
+  /** Whether a violation has ended the shard, because of `failFast`. */
+  get #hasFailedFast(): boolean {
+    if (!this.#options.failFast) return false;
     return this.#progress.some(
       ({ test, failures, unwritten }) =>
         test.expected === "valid" &&
-        [...failures, ...unwritten.flatMap(({ findings }) => findings)].some(
-          ({ checker }) => checker !== NO_RECOVERY && checker !== UNPROMISED,
-        ),
+        [...failures, ...unwritten.flatMap(({ findings }) => findings)].some(isViolation),
     );
   }
 
+  /** Whether every run so far has failed, so that more are pointless. */
   get #neverStarts(): boolean {
     return this.#progress.every(
-      ({ test, done, failed }) => test.drawn && failed === done && failed >= FAILED_STARTS_MAX,
+      ({ test, written, failed }) =>
+        test.drawn && failed === written && failed >= FAILED_STARTS_MAX,
     );
   }
 
@@ -349,30 +357,30 @@ class ShardRun {
 
   /** Takes the next seed of the test with the fewest so far, unless the budget is used up. */
   #takeSeed(): SeedJob | undefined {
-    const { budget, header, failFast } = this.#options;
-    if ((failFast && this.#hasViolation) || this.#neverStarts) return undefined;
+    const { budget, header } = this.#options;
+    if (this.#hasFailedFast || this.#neverStarts) return undefined;
 
     const share = this.#listUnrepeated().length > 0 ? 1 - REPEAT_SHARE : 1;
     const leftMs = share * (budget.forMs ?? Infinity) - this.#spentMs;
     const [job] = this.#progress
-      .map((progress) => ({ progress, position: progress.left[0] ?? progress.begun, leftMs }))
+      .map((progress) => ({ progress, position: progress.toResume[0] ?? progress.begun, leftMs }))
       .toSorted((a, b) => a.position - b.position);
-    const seedsMax = budget.runs === null ? Infinity : ownedSeeds(budget.runs, header.shard);
+    const seedsMax = budget.runs === null ? Infinity : countOwnSeeds(budget.runs, header.shard);
     if (job === undefined || job.position >= seedsMax || leftMs <= 0) return undefined;
 
-    const { test, left, unfinished } = job.progress;
+    const { test, toResume, unfinished } = job.progress;
+    // A real run needs time for its first trial. Only the first seed gets a run in any case.
     const isLaterRealRun = test.drawn && !test.simulated && job.position > 0;
     if (isLaterRealRun && leftMs < RUN_MIN_MS / 2) return undefined;
 
-    const isResumed = left.shift() !== undefined;
+    const isResumed = toResume.shift() !== undefined;
     if (!isResumed) unfinished.add(job.progress.begun++);
     return job;
   }
 
   async #runSeed({ progress, position, leftMs }: SeedJob): Promise<void> {
-    const { header, failFast } = this.#options;
     const { test, unfinished, unwritten } = progress;
-    const seed = seedAt(header, position);
+    const seed = seedAt(this.#options.header, position);
     const run = test.plan({ seed, leftMs, listed: test.findListed(seed) });
     // What an unpromised fault has broken must not be held against the database in a later run.
     const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
@@ -381,9 +389,11 @@ class ShardRun {
 
     unfinished.delete(position);
     unwritten.push(ended);
-    if (failFast && this.#hasViolation) this.#scheduler.stop();
+    if (this.#hasFailedFast) this.#scheduler.stop();
+
+    // The first block is written at once, so that the user sees that the campaign works.
     const isBlockDue = performance.now() - this.#writtenAt >= BLOCK_MS;
-    if (!test.simulated || progress.done === 0 || isBlockDue) this.#writeBlock(progress);
+    if (!test.simulated || progress.written === 0 || isBlockDue) this.#writeBlock(progress);
   }
 
   /**
@@ -406,7 +416,7 @@ class ShardRun {
     const isOver = (): boolean => signal.aborted || this.#spentMs >= untilMs;
     const tries = TRIES[test.simulated ? "simulated" : "real"];
     const like = formatLikeCommand(drawn.test);
-    const made = new Map<readonly Trial[], readonly Attempt[]>();
+    const attemptsBySeries = new Map<readonly Trial[], readonly Attempt[]>();
     const reproduces = async (written: readonly Trial[]): Promise<boolean> => {
       const attempts = await repeatTest(
         { ...drawn.test, written },
@@ -419,7 +429,7 @@ class ShardRun {
           isEnough: ({ all }) => all >= tries || (all > 0 && isOver()),
         },
       );
-      made.set(written, attempts);
+      attemptsBySeries.set(written, attempts);
       return findHit(attempts) !== undefined;
     };
     const series = await findShortestSeries({
@@ -428,18 +438,18 @@ class ShardRun {
       isOver,
     });
 
-    const everyAttempt = [...made.values()].flat();
-    const attempts = series === null ? everyAttempt : made.get(series)!;
-    const shown = findHit(attempts)?.dir;
-    removeFolders(everyAttempt.filter((one) => one.dir !== shown));
+    const everyAttempt = [...attemptsBySeries.values()].flat();
+    const attempts = series === null ? everyAttempt : attemptsBySeries.get(series)!;
+    const hitDir = findHit(attempts)?.dir;
+    removeFolders(everyAttempt.filter((one) => one.dir !== hitDir));
     if (signal.aborted) return;
 
     const shortest =
-      series !== null && shown
+      series !== null && hitDir
         ? {
             trials: series.map(({ name }) => name),
             of: trials.length,
-            command: `${like} ${quoteArgument(relative(".", shown))}`,
+            command: appendDirectory(like, hitDir),
           }
         : null;
     const index = this.#progress.findIndex((one) => one.test === test);
@@ -461,7 +471,7 @@ class ShardRun {
     if (ended.length === 0) return;
 
     const tookMs = this.#takeTime();
-    progress.done += ended.length;
+    progress.written += ended.length;
     progress.tookMs += tookMs;
 
     const test = this.#progress.indexOf(progress);
@@ -477,6 +487,7 @@ class ShardRun {
     this.#options.onProgress(block, this.#spentMs);
   }
 
+  /** Returns the content of a block, and records its failures in `progress`. */
   #summarize(
     progress: TestProgress,
     ended: readonly Ended[],
@@ -485,7 +496,7 @@ class ShardRun {
     const judged = ended.flatMap(({ result, findings }) =>
       findings[0]?.checker === UNPROMISED ? [] : (result ?? []),
     );
-    const counted = (status: RunOutcome["status"]): number =>
+    const countWith = (status: RunOutcome["status"]): number =>
       judged.filter((one) => one.status === status).length;
     const vacuous = judged.filter((one) => one.vacuous !== null).length;
 
@@ -501,7 +512,7 @@ class ShardRun {
       })),
     );
 
-    // Keep the first failure of each kind, and the quickest of the others.
+    // A block has the first failure of each kind, and the quickest of the others.
     const kinds = [...new Set(failures.map(({ title }) => title))].map(
       (title) => [title, failures.filter((failure) => failure.title === title)] as const,
     );
@@ -515,15 +526,15 @@ class ShardRun {
 
     const failed = ended.find(({ error }) => error !== null);
     const failedIn = failed && progress.test.drawn ? `, in ${hideInCommand(failed.command)}` : "";
-    const open = ended.find(({ result }) => result?.status === "unknown");
+    const undecided = ended.find(({ result }) => result?.status === "unknown");
     progress.failed += ended.length - outcomes.length;
     return {
       runs: ended.length,
-      valid: counted("valid"),
-      invalid: counted("invalid"),
+      valid: countWith("valid"),
+      invalid: countWith("invalid"),
       unpromised: outcomes.length - judged.length,
       vacuous,
-      unknown: counted("unknown") - vacuous,
+      unknown: countWith("unknown") - vacuous,
       failed: ended.length - outcomes.length,
       error: failed === undefined ? null : `${failed.error}${failedIn}`,
       costMs: Math.round(ended.reduce((sum, { costMs }) => sum + costMs, 0)),
@@ -533,7 +544,9 @@ class ShardRun {
           ? { workload: listed.workload, trials: [...result.trials] }
           : [],
       ),
-      inconclusive: open?.result ? { because: open.result.because, command: open.command } : null,
+      inconclusive: undecided?.result
+        ? { because: undecided.result.because, command: undecided.command }
+        : null,
       thrown: ended.flatMap(({ thrown }) => thrown ?? []),
       refuted: Object.fromEntries(kinds.map(([title, same]) => [title, same.length])),
       failures: this.#keepFolders(progress, ended, kept),
@@ -595,7 +608,7 @@ class ShardRun {
         seed: planned.test.seed,
         listed,
         command,
-        like: ended.dir && `${like} ${quoteArgument(relative(".", ended.dir))}`,
+        like: ended.dir && appendDirectory(like, ended.dir),
         endedMs: this.#spentMs,
         findings: listFindings(test, run, ended.result),
       }
@@ -603,6 +616,13 @@ class ShardRun {
   }
 }
 
+const appendDirectory = (command: string, dir: string): string =>
+  `${command} ${quoteArgument(relative(".", dir))}`;
+
+/**
+ * Lists what a run has found. If it had faults that the database does not promise to survive, its
+ * findings are marked as such, unless one was proven before the first of those faults.
+ */
 function listFindings(
   { drawn }: CampaignTest,
   { unpromised = [] }: CampaignRun,
@@ -612,6 +632,7 @@ function listFindings(
   // of its own.
   const found = drawn && result?.stall ? [result.stall] : (result?.violations ?? []);
   if (unpromised.length === 0) return found;
+
   if (result !== null && result.beforeHazards.length > 0) return result.beforeHazards;
   return found.map((one) => ({
     ...one,
@@ -626,5 +647,5 @@ const seedAt = ({ seed, shard }: RunShardOptions["header"], position: number): n
   (seed + shard.index + position * shard.count) % 2 ** 32;
 
 /** How many of the first `seeds` seeds of a campaign belong to the shard. */
-const ownedSeeds = (seeds: number, { index, count }: Shard): number =>
+const countOwnSeeds = (seeds: number, { index, count }: Shard): number =>
   Math.max(0, Math.ceil((seeds - index) / count));

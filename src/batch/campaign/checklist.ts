@@ -42,8 +42,8 @@ export const checklistRunSchema = z.object({
 export type ChecklistRun = Readonly<z.output<typeof checklistRunSchema>>;
 
 /**
- * The baseline of a run and the check of its history should take a small part of the time, and no
- * workload should wait long for its turn.
+ * The time for the trials of one run. Its baseline and the check of its history should take a small
+ * part of that, and no workload should wait long for its turn.
  */
 const RUN_MS = 20_000;
 
@@ -66,10 +66,10 @@ export function orderChecklist(
     addTo(kinds, workload.kind, workload);
   }
 
-  // Each trial of a kind is assigned to one of its workloads. `isShare` selects either those pairs
-  // or all the others.
-  const listRuns = (isShare: boolean): readonly ChecklistRun[] =>
-    takeTurns(
+  // Each trial of a kind is assigned to one of its workloads. `isAssigned` selects either those
+  // pairs or all the others.
+  const listRuns = (isAssigned: boolean): readonly ChecklistRun[] =>
+    interleave(
       [...kinds].map(([kind, members]) => {
         const all = new Map(
           members.flatMap(({ trials }) => trials.map((one) => [one.name, one] as const)),
@@ -78,12 +78,12 @@ export function orderChecklist(
           (a, b) => Number(b.isFullSpeed) - Number(a.isFullSpeed),
         );
 
-        return takeTurns(
+        return interleave(
           members.map(({ name: workload, options, trials }, member) => {
             const own = order
-              .filter((_, i) => (i % members.length === member) === isShare)
+              .filter((_, i) => (i % members.length === member) === isAssigned)
               .flatMap(({ name }) => trials.filter((one) => one.name === name));
-            return divide(own).map((names) => ({
+            return divideIntoRuns(own).map((names) => ({
               workload,
               ...(options && { options }),
               trials: names,
@@ -96,15 +96,15 @@ export function orderChecklist(
   return [...listRuns(true), ...listRuns(false).flatMap((run) => [null, run])];
 }
 
-/** The first item of each list, then the second of each, and so on. */
-const takeTurns = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
+/** Returns the first item of each list, then the second of each, and so on. */
+const interleave = <T>(lists: readonly (readonly T[])[]): readonly T[] =>
   lists
     .flatMap((list) => list.map((item, turn) => ({ item, turn })))
     .toSorted((a, b) => a.turn - b.turn)
     .map(({ item }) => item);
 
-/** The names of the trials for each run. A run takes trials until its time is full. */
-function divide(trials: Workload["trials"]): readonly string[][] {
+/** Returns the names of the trials for each run. A run takes trials until its time is full. */
+function divideIntoRuns(trials: Workload["trials"]): readonly string[][] {
   const runs: string[][] = [];
   let leftMs = 0;
   for (const { name, forMs } of trials) {

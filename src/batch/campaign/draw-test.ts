@@ -54,8 +54,9 @@ export interface DrawnTest {
   readonly setting: Setting;
 }
 
+/** If so many drawn tests in a row are refused, the given options are to blame. */
 const ATTEMPTS_MAX = 100;
-/** Attempts that keep what is spread evenly over the seeds. Later ones draw everything again. */
+/** So many attempts keep the choices that are spread over the seeds. Later ones draw those too. */
 const EVEN_ATTEMPTS = 10;
 
 /** What a campaign asks of the test of one seed. */
@@ -235,16 +236,18 @@ class Draft {
     this.#inherited = source.options;
   }
 
+  /** Draws the cluster, the workload, the load and the faults, and plans the test. */
   complete(): ParseResult<DrawnTest> {
     const problems: string[] = [];
     const cluster = this.#drawCluster(problems);
     if (cluster === null) return { ok: false, problems };
-    const calm = this.#drawWorkload(cluster);
-    if (!calm.ok) return calm;
-    this.#drawLoad(calm.value);
-    const problem = this.#drawFaults(calm.value);
+    const faultless = this.#drawWorkload(cluster);
+    if (!faultless.ok) return faultless;
+    this.#drawLoad(faultless.value);
+    const problem = this.#drawFaults(faultless.value);
     if (problem !== null) return { ok: false, problems: [problem] };
 
+    // Only `planTest` works out which kinds of faults "all" or the named trials stand for.
     const { nemesis: named, trials } = this.#options;
     const isExpanded = named === "all" || (named === undefined && trials !== undefined);
     const planned = isExpanded ? planTest(this.#load()) : planOnCluster(this.#load(), cluster);
@@ -282,7 +285,7 @@ class Draft {
     if (!this.#bringsWorkload(cluster) && !this.#has("workload")) {
       return { cluster: options, sizes: this.#sizes, tests: this.#listWorkloads(cluster) };
     }
-    const only = this.#planCalm(cluster);
+    const only = this.#planWithoutFaults(cluster);
     return only.ok ? { cluster: options, sizes: this.#sizes, tests: [only.value.test] } : null;
   }
 
@@ -293,6 +296,7 @@ class Draft {
     });
   }
 
+  /** Whether this option has a value, be it given, drawn or inherited. */
   #has(name: string): boolean {
     const field = toField(name);
     const isSet = (written: string): boolean =>
@@ -351,15 +355,15 @@ class Draft {
     return cluster;
   }
 
-  /** The test so far, without faults. */
-  #planCalm(cluster: PlanContext, more?: Setting): ParseResult<PlannedTest> {
+  /** Plans the test as far as it is drawn, with `more` options. */
+  #planWithoutFaults(cluster: PlanContext, more?: Setting): ParseResult<PlannedTest> {
     return planOnCluster(
       { ...this.#source, options: withoutFaults(this.#load(more).options) },
       cluster,
     );
   }
 
-  /** A program with workloads of its own has no way to say which it supports. */
+  /** Whether the workload is the user's or the database's own, so that none can be drawn. */
   #bringsWorkload({ database }: PlanContext): boolean {
     return this.#source.workload !== undefined || database.workloads !== undefined;
   }
@@ -371,7 +375,7 @@ class Draft {
   #listWorkloads(cluster: PlanContext): readonly TestSpec[] {
     const tests = remember(WORKLOADS_OF, this.#source, this.#options, () =>
       [...WORKLOADS.keys()].flatMap((workload) => {
-        const planned = this.#planCalm(cluster, { workload });
+        const planned = this.#planWithoutFaults(cluster, { workload });
         return planned.ok && expectsSomething(planned.value.test) ? planned.value.test : [];
       }),
     );
@@ -385,11 +389,11 @@ class Draft {
     return decisive.length > 0 ? decisive : tests;
   }
 
-  /** Returns the test so far, without faults. */
+  /** Draws the workload and its options. Returns the test so far, without faults. */
   #drawWorkload(cluster: PlanContext): ParseResult<PlannedTest> {
     const { database } = cluster;
     this.#subject = this.#options;
-    if (this.#bringsWorkload(cluster)) return this.#planCalm(cluster);
+    if (this.#bringsWorkload(cluster)) return this.#planWithoutFaults(cluster);
 
     const tests = this.#has("workload") ? [] : this.#listWorkloads(cluster);
     const { listed } = this.#request;
@@ -402,22 +406,22 @@ class Draft {
     const name = this.#options["workload"] ?? String(this.#inherited["workload"]);
     // A delete is a write of null, and a definition does not say whether its store reads that back
     // as absent. The checklist calls a workload covered, so none of its operations is left out.
-    const kept = [
+    const undrawn = [
       ...(database.info.name === REFERENCE ? [] : ["deleteRate"]),
       ...(listed === undefined ? [] : ["mix"]),
     ];
     const options = Object.entries(WORKLOADS.get(name)?.options ?? {}).filter(
-      ([option]) => !kept.includes(option),
+      ([option]) => !undrawn.includes(option),
     );
     const drawn = options.flatMap(([option, schema]) =>
       readMeta(schema).drawn ? [[option, readMeta(schema).drawn]] : [],
     );
     this.#choose(Object.fromEntries(drawn), this.#pick, WORKLOAD_PREFIX);
-    return this.#planCalm(cluster);
+    return this.#planWithoutFaults(cluster);
   }
 
   #drawLoad({ test, database }: PlannedTest): void {
-    // Draws uniformly on a logarithmic scale.
+    // This draws uniformly on a logarithmic scale.
     const between = (low: number, high: number, label: string): number =>
       low * (high / low) ** this.#pick(label);
 

@@ -66,11 +66,10 @@ export function listOpenQuestions(report: CampaignReport): readonly string[] {
 export function judgeCampaign(report: CampaignReport): Validity {
   if (hasViolation(report)) return "invalid";
 
-  const isOpen = report.tests.some(
+  const hasOpenTest = report.tests.some(
     ({ expected, judged, invalid, failed }) =>
       judged === 0 || failed > 0 || (expected === "invalid" && invalid === 0),
   );
-  return isOpen || report.problems.length > 0 || listOpenQuestions(report).length > 0
-    ? "unknown"
-    : "valid";
+  const isIncomplete = report.problems.length > 0 || listOpenQuestions(report).length > 0;
+  return hasOpenTest || isIncomplete ? "unknown" : "valid";
 }

@@ -105,6 +105,10 @@ export const NO_RECOVERY = "completed";
  */
 export const UNPROMISED = "unpromised";
 
+/** Whether a finding refutes a claim. */
+export const isViolation = ({ checker }: { readonly checker: string }): boolean =>
+  checker !== NO_RECOVERY && checker !== UNPROMISED;
+
 export interface RunOutcome {
   readonly status: RunVerdict["status"];
   /**
@@ -113,7 +117,7 @@ export interface RunOutcome {
    */
   readonly vacuous: string | null;
   readonly because: string;
-  /** One for each distinct defect. */
+  /** There is one violation for each distinct defect. */
   readonly violations: readonly FoundViolation[];
   /** The violations that were proven before the first fault that a database may not survive. */
   readonly beforeHazards: readonly FoundViolation[];
@@ -132,16 +136,17 @@ export interface RunOutcome {
 
 const PICTURE_COLUMNS = 80;
 
-export function summarizeOutcome({ config, history, verdict }: JudgedHistory): RunOutcome {
+export function summarizeOutcome(run: JudgedHistory): RunOutcome {
+  const { history, verdict } = run;
+  const isUnknown = verdict.status === "unknown";
   const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
-  const coverage = claimed.find((one) => isEvidence(one) && one.status === "unknown");
-  const incomplete = claimed.find(
+  const missingEvidence = claimed.find((one) => isEvidence(one) && one.status === "unknown");
+  const notRecovered = claimed.find(
     // The name of the checker determines the type of its details.
     ({ checker, details }) =>
       checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
   );
 
-  const trials = listTrials(history);
   const violations = describeViolations(history, verdict);
   const hazard = history.faults.find(({ f }) =>
     Object.values(HAZARDOUS).some(({ kind }) => kind === f),
@@ -149,33 +154,30 @@ export function summarizeOutcome({ config, history, verdict }: JudgedHistory): R
 
   return {
     stall:
-      incomplete === undefined || verdict.status !== "unknown"
+      notRecovered === undefined || !isUnknown
         ? null
         : {
             checker: NO_RECOVERY,
             title: "no recovery after the faults",
             symptoms: [NO_RECOVERY],
-            cause: incomplete.because,
+            cause: notRecovered.because,
             picture: [],
-            trial: trials.length - 1,
+            trial: listTrials(history).length - 1,
           },
-    exercised: measureExercised({ config, history, verdict }),
+    exercised: measureExercised(run),
     trials: listEffectiveFamilies(history),
     status: verdict.status,
-    vacuous:
-      verdict.status === "unknown" && coverage?.status === "unknown" ? coverage.because : null,
+    vacuous: isUnknown ? (missingEvidence?.because ?? null) : null,
     because: verdict.because,
     violations,
-    beforeHazards:
-      hazard === undefined
-        ? violations
-        : findViolationsBefore(hazard.index, { config, history, verdict }),
+    beforeHazards: hazard === undefined ? violations : findViolationsBefore(hazard.index, run),
   };
 }
 
 function describeViolations(history: History, verdict: RunVerdict): readonly FoundViolation[] {
   if (verdict.status !== "invalid") return [];
 
+  // A violation shows in the trial of its last operation, or in the last trial if it has none.
   const findTrial = ({ operations }: Violation): number => {
     const index = operations.length === 0 ? Infinity : operations.reduce((a, b) => Math.max(a, b));
     return Math.max(
@@ -195,6 +197,7 @@ function describeViolations(history: History, verdict: RunVerdict): readonly Fou
   }));
 }
 
+/** Finds the violations that the history proves before the event with the index `end`. */
 function findViolationsBefore(
   end: number,
   { config, history, verdict }: JudgedHistory,
@@ -211,6 +214,7 @@ function findViolationsBefore(
 const fieldOf = (value: Json | undefined, name: string): Json | undefined =>
   isObject(value) ? value[name] : undefined;
 
+/** Lists the ends of the faults that took effect, or of those that did not. */
 const listEnded = (history: History, isEffective: boolean) =>
   history.faults.filter(
     ({ phase, value }) => phase === "end" && fieldOf(value, "effective") === isEffective,
@@ -218,8 +222,10 @@ const listEnded = (history: History, isEffective: boolean) =>
 
 function listEffectiveFamilies(history: History): readonly string[] {
   const effective = new Set(listEnded(history, true).map(({ fault }) => fault));
-  const families = new Map<string, boolean>();
   const untested = new Set(readRunRecord(history)?.untested?.map(({ what }) => what));
+
+  // A family counts only if all of its trials do.
+  const families = new Map<string, boolean>();
   for (const { name, family = name, faults } of listTrials(history)) {
     const isTested = !untested.has(name) && faults.every((id) => effective.has(id));
     families.set(family, families.get(family) !== false && isTested);
@@ -238,6 +244,7 @@ function measureExercised({ config, history, verdict }: JudgedHistory): Exercise
     .filter(({ f }) => f === "failover")
     .map(({ value }) => fieldOf(value, "ms"));
   const failovers = waits.filter((ms) => typeof ms === "number");
+
   const outcomes = columnsOf(history).type.filter((_, row) => markLoad(history)[row] === 1);
   return {
     workloads: { [config.workload.name]: 1 },
@@ -255,6 +262,7 @@ function measureExercised({ config, history, verdict }: JudgedHistory): Exercise
   };
 }
 
+/** The kinds of faults that stop nodes and start them again. */
 const RESTARTING: readonly string[] = FAULT_KINDS.filter(
   (kind) => definitionOf(kind).stopsNodes === true,
 );

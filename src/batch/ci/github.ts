@@ -17,6 +17,7 @@ export function formatAnnotations(
   return results.flatMap((result) => {
     const { name, index, outcome, because, flaky, attempts } = result;
     if (outcome === "pass" && !flaky) return [];
+
     const line = tests[index]?.line ?? null;
     const place = `file=${escapeProperty(file)}${line === null ? "" : `,line=${line}`}`;
 
@@ -39,8 +40,10 @@ const escapeProperty = (text: string): string =>
   escapeMessage(text).replaceAll(":", "%3A").replaceAll(",", "%2C");
 
 const OUTCOME_LABELS = { pass: "passed", fail: "failed", unknown: "unknown" } as const;
+/** A longer reason is cut off, so that the table stays readable. */
 const CELL_MAX = 400;
 
+/** Formats the job summary: a table of the tests, and then the details of each. */
 export function formatSummary(suite: string, results: readonly TestResult[]): string {
   const rows = results.map(({ name, outcome, flaky, attempts, because }) => {
     const seconds = attempts.reduce((sum, { tookMs }) => sum + tookMs, 0) / 1000;

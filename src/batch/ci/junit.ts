@@ -45,16 +45,11 @@ function formatTestCase(
   });
 
   const text = escapeText([because, "", ...(attempts.at(-1)?.details ?? [])].join("\n").trimEnd());
-  let last: string[];
-  if (outcome === "pass") last = [];
-  else if (outcome === "fail") {
-    last = [`      <failure type="failed" message="${escapeAttribute(because)}">${text}</failure>`];
-  } else {
-    last = [`      <error type="unknown" message="${escapeAttribute(because)}">${text}</error>`];
-  }
+  const [tag, type] = outcome === "fail" ? ["failure", "failed"] : ["error", "unknown"];
+  const problem = `      <${tag} type="${type}" message="${escapeAttribute(because)}">${text}</${tag}>`;
 
   const { outcomes = "", untested = [], reached = null } = attempts.at(-1)?.outline ?? {};
-  const out = [
+  const output = [
     ...(expect.length === 0 ? [] : [`expected: ${expect.join("; ")}`]),
     ...(outcomes === "" ? [] : [`load: ${outcomes}`]),
     ...listSituationLines(reached),
@@ -65,9 +60,9 @@ function formatTestCase(
   const logged = listLogged(attempts).join("\n");
   return [
     `    <testcase classname="${escapeAttribute(suite)}" name="${escapeAttribute(name)}" time="${formatSeconds(attempts)}">`,
-    ...last,
+    ...(outcome === "pass" ? [] : [problem]),
     ...earlier,
-    `      <system-out>${escapeText(out)}</system-out>`,
+    `      <system-out>${escapeText(output)}</system-out>`,
     ...(logged === "" ? [] : [`      <system-err>${escapeText(logged)}</system-err>`]),
     "    </testcase>",
   ].join("\n");

@@ -33,7 +33,9 @@ export type MatcherOptions = Pick<
   "stepsMax" | "model" | "workload" | "initial" | "map" | "mapRecord"
 >;
 
+/** Every matcher accepts these options, because they say how the history is read. */
 const OPTIONS_OF_READING = ["initial", "map", "mapRecord"];
+/** These options have an effect only on the matcher of one claim. */
 const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = {
   linearizable: ["model", "stepsMax"],
 };
@@ -90,7 +92,7 @@ function explain(checked: { readonly history: History; readonly verdict: RunVerd
 
 const COLUMNS = 100;
 
-/** The verdict, with each defect and its diagram as the reason, as the command line prints them. */
+/** Returns the verdict with the defects and their diagrams, as the command line prints them. */
 function illustrate(verdict: RunVerdict, violations: readonly IllustratedViolation[]): RunVerdict {
   if (violations.length === 0) return verdict;
   const lines = ["", "", ...formatFindings(violations, COLUMNS, true), ...listUndecided(verdict)];
@@ -104,14 +106,14 @@ function illustrate(verdict: RunVerdict, violations: readonly IllustratedViolati
 function matchClaim(
   claim: ClaimName | null,
   [verb, what]: readonly [string, string],
-  isNot: boolean,
-  [given, options]: readonly [unknown, MatcherOptions | undefined],
+  { isNot = false }: Context,
+  [given, options = {}]: readonly [unknown, MatcherOptions | undefined],
 ): MatcherResult {
   const accepted = [
     ...(OPTIONS_OF_CLAIM[claim ?? "linearizable"] ?? []),
     ...(claim === null ? ["workload"] : []),
   ];
-  for (const [name, value] of Object.entries(options ?? {})) {
+  for (const [name, value] of Object.entries(options)) {
     if (value !== undefined && !accepted.includes(name) && !OPTIONS_OF_READING.includes(name)) {
       throw new TypeError(
         `the option ${name} has no effect on this matcher (expected ${accepted.join(" or ") || "none"})`,
@@ -119,7 +121,7 @@ function matchClaim(
     }
   }
 
-  const verdict = decideClaim(load(given, options ?? {}), claim, options ?? {});
+  const verdict = decideClaim(load(given, options), claim, options);
   return toResult(verdict, `the history ${verb}`, what, isNot);
 }
 
@@ -141,6 +143,7 @@ function toResult(
 const isRunResult = (given: unknown): given is RunResult =>
   typeof given === "object" && given !== null && "verdict" in given && "dir" in given;
 
+/** What the test framework gives a matcher as `this`. */
 interface Context {
   readonly isNot?: boolean;
 }
@@ -166,27 +169,21 @@ export const matchers = {
         this.isNot === true,
       );
     }
-    return matchClaim(null, ["is", "valid"], this.isNot === true, [given, options]);
+    return matchClaim(null, ["is", "valid"], this, [given, options]);
   },
   /**
    * Expects a sequential order of the operations that respects real time and explains all results.
    */
   toBeLinearizable(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("linearizable", ["is", "linearizable"], this.isNot === true, [
-      given,
-      options,
-    ]);
+    return matchClaim("linearizable", ["is", "linearizable"], this, [given, options]);
   },
   /** Expects that no read returned a value that was provably overwritten before. */
   toHaveFreshReads(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("fresh", ["has", "fresh reads only"], this.isNot === true, [given, options]);
+    return matchClaim("fresh", ["has", "fresh reads only"], this, [given, options]);
   },
   /** Expects that the replicas agree in the end. The history needs `dump` operations. */
   toConverge(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("converges", ["shows that", "its replicas converge"], this.isNot === true, [
-      given,
-      options,
-    ]);
+    return matchClaim("converges", ["shows that", "its replicas converge"], this, [given, options]);
   },
   /** Expects a limit, written as in a suite: "p99 < 50ms during partition", "stale reads < 1 %". */
   toMeetLimit(this: Context, given: unknown, limit: string): MatcherResult {

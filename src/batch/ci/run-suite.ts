@@ -42,7 +42,7 @@ export interface TestResult {
   readonly index: number;
   readonly expected: "valid" | "invalid";
   readonly expect: readonly string[];
-  /** Outcome of the last attempt. */
+  /** The outcome of the last attempt. */
   readonly outcome: TestOutcome;
   readonly because: string;
   /** Whether it passed after an earlier attempt had not. */
@@ -131,19 +131,11 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
 
     const last = attempts.at(-1);
     if (last === undefined || (options.signal.aborted && !countsIfInterrupted(last))) break;
+
     const { outcome, because } = last;
     const flaky = outcome === "pass" && attempts.length > 1;
-    const { name, expected } = test;
-    const result: TestResult = {
-      name,
-      index,
-      expected,
-      expect: test.expect,
-      outcome,
-      because,
-      flaky,
-      attempts,
-    };
+    const { name, expected, expect } = test;
+    const result: TestResult = { name, index, expected, expect, outcome, because, flaky, attempts };
     results.push(result);
     options.observer.end(result);
     if (options.failFast && outcome === "fail") break;
@@ -151,6 +143,7 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
   return results;
 }
 
+/** The width of the counterexamples in the details of an attempt. */
 const DETAIL_COLUMNS = 90;
 
 interface AttemptInput extends Omit<SelectedTest, "index"> {

@@ -52,10 +52,8 @@ export async function shareTrials(
     counted.push(...(await shared.repeatMissed(counted)));
   }
 
-  const failed = counted.some(isInvalid)
-    ? undefined
-    : counted.find(({ result }) => result === null);
-  if (failed !== undefined) throw failed.error;
+  const failed = counted.find(({ result }) => result === null);
+  if (failed !== undefined && !counted.some(isInvalid)) throw failed.error;
   return counted.flatMap(({ result }) => result ?? []);
 }
 
@@ -64,7 +62,7 @@ interface Cluster {
   /** The free memory of the machine before it started. */
   readonly freeBytes: number;
   endedMs: number | null;
-  /** Whether it was stopped because it was not needed, or no longer. */
+  /** Whether it was stopped, because there was no trial for it or the test was over. */
   wasStopped: boolean;
   /** Whether another cluster goes on in its place. */
   isReplaced: boolean;
@@ -79,6 +77,7 @@ const isInvalid = ({ result }: Cluster): boolean => result?.verdict.status === "
 /** Clusters are added one at a time, so that each shows its cost before the next one starts. */
 const GROWTH_INTERVAL_MS = 1000;
 
+/** The clusters of one test, and what they share: the open trials, findings and measurements. */
 class SharedTest {
   readonly clusters: Cluster[] = [];
   readonly #run: RunOnCluster;
@@ -216,6 +215,7 @@ class SharedTest {
    * verdict run again on a single cluster.
    */
   async settle(): Promise<Cluster[]> {
+    // A cluster that was stopped proves nothing, unless it has found a violation.
     const needed = this.clusters.filter((one) => isInvalid(one) || !one.wasStopped);
     for (const { result } of this.clusters.filter((one) => !needed.includes(one))) {
       if (result !== null) rmSync(result.dir, { recursive: true, force: true });

@@ -111,6 +111,7 @@ function renderSuite(suite: FinishedSuite): string {
   });
 }
 
+/** Returns the sentences under the title of the page. */
 function explainResult(results: readonly TestResult[], isInterrupted: boolean): string {
   const listNames = (outcome: TestOutcome): string =>
     formatList([
@@ -164,6 +165,7 @@ const renderLink = (dir: string | null, text: string): Html | null =>
 function renderEvidence({ name, because, attempts }: TestResult, id: string): Html {
   const last = attempts.at(-1)!;
   const { outline } = last;
+  // A test can also pass with an unknown verdict, or with the violation that it expects.
   const isClean = last.outcome === "pass" && last.verdict === "valid" && outline !== undefined;
   const untested = new Set(
     outline?.untested.map(({ what, why }) => `${formatList(what)} (${why})`),

@@ -13,10 +13,12 @@ export interface TrialProgress {
   readonly remaining: readonly string[];
 }
 
+/** A trial that a cluster has taken. */
 interface Taken<Cluster> {
   readonly cluster: Cluster;
   readonly trial: Trial;
   readonly beganMs: number;
+  /** How long the trial took, or null until it is done. */
   tookMs: number | null;
 }
 

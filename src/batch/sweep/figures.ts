@@ -88,6 +88,7 @@ export interface MeasuredRun extends RunFigures {
   readonly dir: string | null;
 }
 
+/** A longer reason is cut off, since every run has a line in the file of results. */
 const BECAUSE_MAX = 300;
 
 export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
@@ -120,12 +121,14 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
   };
 }
 
+/** Returns the share of the due operations that were sent, or null if that is not known. */
 function measureSent({ ok, fail, info, unsent }: Figures): number | null {
   if (unsent === null) return null;
   const due = ok + fail + info + unsent;
   return due === 0 ? null : 1 - unsent / due;
 }
 
+/** Selects what a sweep keeps of the figures of either reads or writes. */
 const selectFigures = (
   all: KindFigures,
   trials: readonly RecordedTrial[],

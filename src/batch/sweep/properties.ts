@@ -30,7 +30,7 @@ export interface SettingRuns {
   readonly guarantees: readonly Guarantees[];
 }
 
-/** All settings get the same properties, in the same order. */
+/** Returns the properties of each setting. All get the same ones, in the same order. */
 export function judgeProperties(
   plan: SweepPlan,
   settings: readonly SettingRuns[],
@@ -60,8 +60,9 @@ export function judgeProperties(
 }
 
 /**
- * Without `--expect`, each run expects what its setting promises. All settings are then measured by
- * stale reads and lost writes, and by the check of their workload unless that has registers.
+ * Lists the properties that a setting needs to be recommended. Without `--expect`, each run expects
+ * what its setting promises. All settings are then measured by stale reads and lost writes, and by
+ * the check of their workload unless that has registers.
  */
 function listExpected(plan: SweepPlan, rows: readonly Score[]): readonly string[] {
   const hasRegisters = rows.some(({ name }) => name === STALE);
@@ -118,7 +119,7 @@ export function formatProperty(property: Property): string {
 export const measureHarm = ({ name, count = 0, total = 1 }: Property): number =>
   name === STALE ? count / total : count;
 
-/** Null unless the setting guarantees the property under each choice of faults. */
+/** Returns why the setting guarantees the property under each choice of faults, or else null. */
 function findGuarantee(name: string, { guarantees }: SettingRuns): string | null {
   const needed = findNeeded(name);
   if (needed === null || needed === "limit") return null;
@@ -146,5 +147,6 @@ function findNeeded(name: string): "fresh" | "durable" | "linearizable" | "limit
   return isModel(name) ? "linearizable" : null;
 }
 
+/** Whether a row of the scorecard is about consistency models. */
 const isModel = (name: string): boolean =>
   name.split(", ").every((model) => parseConsistencyName(model).kind !== "problem");

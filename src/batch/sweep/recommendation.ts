@@ -38,14 +38,16 @@ export function recommendSetting(summary: SweepSummary): Recommendation {
   const { settings, finished, planned } = summary;
   const working = settings.filter(({ works }) => works);
   const intact = working.filter(
-    (one) => one.invalid === null && count(one, "violated") + count(one, "not measured") === 0,
+    (one) =>
+      one.invalid === null &&
+      countExpected(one, "violated") + countExpected(one, "not measured") === 0,
   );
-  const candidates = keepLeast(intact, (one) => count(one, "not seen"));
+  const candidates = keepLeast(intact, (one) => countExpected(one, "not seen"));
   const chosen = chooseBest(candidates);
   if (chosen === undefined) return recommendNone(summary);
 
   const goal = describeGoal(settings[0]);
-  const isGuaranteed = count(chosen, "not seen") === 0;
+  const isGuaranteed = countExpected(chosen, "not seen") === 0;
   const sentences = [
     isGuaranteed
       ? describeGuarantees(chosen)
@@ -81,15 +83,17 @@ export function recommendSetting(summary: SweepSummary): Recommendation {
 /** Explains why no setting can be recommended, and names the one that comes closest. */
 function recommendNone(summary: SweepSummary): Recommendation {
   const { settings } = summary;
-  const isViolated = settings.every((one) => count(one, "violated") > 0);
-  const isInvalid = settings.every((one) => one.invalid !== null || count(one, "violated") > 0);
+  const isViolated = settings.every((one) => countExpected(one, "violated") > 0);
+  const isInvalid = settings.every(
+    (one) => one.invalid !== null || countExpected(one, "violated") > 0,
+  );
   let title = "No recommendation";
   if (isViolated) title = `No setting gives ${describeGoal(settings[0])}`;
   else if (isInvalid) title = "No setting is valid";
 
   const working = settings.filter(({ works }) => works);
-  const leastViolated = keepLeast(working, (one) => count(one, "violated"));
-  const closest = chooseBest(keepLeast(leastViolated, sumAmounts));
+  const leastViolated = keepLeast(working, (one) => countExpected(one, "violated"));
+  const closest = chooseBest(keepLeast(leastViolated, sumHarm));
   const [problem] = settings.flatMap(({ problems }) => problems);
   const ending = problem === undefined ? "." : `: ${problem}`;
   const sentences = [
@@ -133,17 +137,19 @@ function listNotes({ settings, faults, finished, planned }: SweepSummary): reado
 const expectedOf = ({ properties }: SettingSummary): readonly Property[] =>
   properties.filter((one) => one.isExpected);
 
-const count = (setting: SettingSummary, state: Property["state"]): number =>
+/** Counts the expected properties of a setting that are in this state. */
+const countExpected = (setting: SettingSummary, state: Property["state"]): number =>
   expectedOf(setting).filter((one) => one.state === state).length;
 
-/** A lost write weighs as much as all reads being stale. */
-const sumAmounts = (setting: SettingSummary): number =>
+/** In this sum, a lost write weighs as much as all reads being stale. */
+const sumHarm = (setting: SettingSummary): number =>
   expectedOf(setting).reduce((sum, one) => sum + measureHarm(one), 0);
 
 /** The time for a read and a write. */
 const latencyOf = ({ read, write }: SettingSummary): number =>
   (read.latency?.p50.ms ?? 0) + (write.latency?.p50.ms ?? Number.POSITIVE_INFINITY);
 
+/** Keeps the settings for which `measure` is least. */
 function keepLeast(
   settings: readonly SettingSummary[],
   measure: (setting: SettingSummary) => number,
@@ -152,6 +158,7 @@ function keepLeast(
   return settings.filter((one) => measure(one) <= least);
 }
 
+/** Chooses the fastest of the settings that survive the most trials. */
 function chooseBest(settings: readonly SettingSummary[]): SettingSummary | undefined {
   const mostAvailable = keepLeast(
     settings,
@@ -182,7 +189,7 @@ function describeGuarantees(setting: SettingSummary): string {
   return `${nameOf(setting)} ${claims.join(", and ")}${reasons === "" ? "" : `: ${reasons}`}.`;
 }
 
-/** What the runs showed of a violated property. */
+/** Describes what the runs showed of a violated property. */
 function describeFinding(property: Property): string {
   const { name, detail } = property;
   if (name === STALE) return `${formatProperty(property)} of reads were stale`;
@@ -240,7 +247,7 @@ function groupByReason(
   });
 }
 
-/** A setting whose clients are busy sends less, which flatters its latency. */
+/** Warns if the clients of one setting were too busy to keep up, which flatters its latency. */
 function describeUnequalLoad(settings: readonly SettingSummary[]): readonly string[] {
   const sentBy = ({ read, write }: SettingSummary): number =>
     Math.min(read.sent ?? 1, write.sent ?? 1);

@@ -25,8 +25,8 @@ export function chooseTimeLimit(
   const losesMajority = (setting: Setting, limit: Setting): boolean =>
     planFamilies(databases, { ...fixed, ...setting, ...limit }, seed).includes(MAJORITY_LOST);
   const limits: readonly Setting[] = [{}, ...LONGER_LIMITS.map((timeLimit) => ({ timeLimit }))];
-  const able = settings.filter((setting) => losesMajority(setting, limits.at(-1)!));
-  return limits.find((limit) => able.every((setting) => losesMajority(setting, limit)))!;
+  const canLoseMajority = settings.filter((setting) => losesMajority(setting, limits.at(-1)!));
+  return limits.find((limit) => canLoseMajority.every((setting) => losesMajority(setting, limit)))!;
 }
 
 /**
@@ -41,6 +41,8 @@ export function equalizeTrials(
 ): readonly Setting[] {
   const listFamilies = (setting: Setting): readonly string[] =>
     planFamilies(databases, { ...fixed, ...setting }, seed);
+
+  // The result is empty if the settings of the group already have the same trials.
   const chooseTrials = (group: readonly Setting[]): string => {
     const own = group.map(listFamilies);
     const wanted = [...new Set(own.flat())].sort();
@@ -63,11 +65,13 @@ export function equalizeTrials(
   });
 }
 
+/** Lists the families of the trials that a setting would have. */
 function planFamilies(databases: Databases, setting: Setting, seed: number): readonly string[] {
   const planned = planSetting(databases, setting, seed);
   return planned.ok ? createPlan(planned.value).known.map(({ name, family = name }) => family) : [];
 }
 
+/** Returns the same text for settings that are meant to have the same trials. */
 const nameGroup = (setting: Setting): string =>
   JSON.stringify(
     Object.entries(setting).filter(([field]) => isAboutFaults(field) || field === "timeLimit"),

@@ -31,9 +31,10 @@ export interface SweepAxis {
  */
 export type Setting = { readonly [field: string]: string };
 
+/** A field with this prefix stands for `--set NAME`. */
 const SET = "set ";
 
-/** The options of its test. `db` is not among them. */
+/** Returns the options of the test of a setting. `db` is not among them. */
 export function toOptions(setting: Setting): GivenOptions {
   const entries = Object.entries(setting).filter(([field]) => field !== "db");
   const set = entries
@@ -45,7 +46,7 @@ export function toOptions(setting: Setting): GivenOptions {
   return { ...Object.fromEntries(options), set: Object.fromEntries(set) };
 }
 
-/** The setting as arguments of `kvtest run`, for people to copy. */
+/** Formats the setting as arguments of `kvtest run`, for people to copy. */
 export const formatArguments = (setting: Setting): string =>
   formatOptions({ db: setting["db"], ...toOptions(setting) })
     .map(quoteArgument)
@@ -131,7 +132,7 @@ export const planSetting = (
 
 const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
 
-/** Upper limit, so that a typing error does not start a sweep that takes a week. */
+/** The number of settings is limited, so that a typing error does not start a week of runs. */
 export const SETTINGS_MAX = 10_000;
 
 /**
@@ -180,7 +181,10 @@ export function parseValues(
   return [...new Set(all)];
 }
 
-/** Every combination of values; the first flag varies slowest. Without axes: one empty setting. */
+/**
+ * Lists every combination of values, with the first flag varying slowest. Without axes, there is
+ * one empty setting.
+ */
 export function combineSettings(axes: readonly SweepAxis[]): readonly Setting[] {
   return axes.reduce<readonly Setting[]>(
     (settings, { flag, values }) =>
@@ -189,7 +193,7 @@ export function combineSettings(axes: readonly SweepAxis[]): readonly Setting[] 
   );
 }
 
-/** `read-quorum 1, write-quorum 2`; "as given" for an empty setting. */
+/** Formats a setting like `read-quorum 1, write-quorum 2`, and an empty one as "as given". */
 export const formatSetting = (setting: Setting): string =>
   Object.entries(setting)
     .map(([flag, value]) =>
@@ -214,7 +218,7 @@ const SELF_EXPLANATORY: readonly string[] = [
   "isolation",
 ];
 
-/** `R=1 W=2 partition`: the read quorum comes first, as in R + W > N, and the faults last. */
+/** Formats a setting like `R=1 W=2 partition`. */
 export const formatSettingShort = (setting: Setting): string =>
   Object.entries(setting)
     .toSorted(([a], [b]) => rankOf(a) - rankOf(b))
@@ -227,6 +231,7 @@ export const formatSettingShort = (setting: Setting): string =>
     })
     .join(" ") || "this setting";
 
+/** The read quorum comes first, as in R + W > N, and the faults come last. */
 const rankOf = (flag: string): number => {
   if (flag === "readQuorum") return 0;
   if (flag === "nemesis") return 3;

@@ -17,7 +17,7 @@ import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
 import { hideInOptions } from "../../core/secrets.js";
 
-/** Means over the runs. */
+/** The percentiles of the runs of a setting, averaged by their numbers of samples. */
 export interface MeanLatency {
   readonly p50: LatencyValue;
   readonly p99: LatencyValue;
@@ -29,7 +29,7 @@ export interface MeanLatency {
 interface KindSummary {
   readonly ok: number;
   readonly throughput: number | null;
-  /** Without faults: from the runs that had none, or else from the time between faults. */
+  /** The latency in the runs without faults, or else in the time between faults. */
   readonly latency: MeanLatency | null;
   /** The share of the due operations that its clients could send outside faults. */
   readonly sent: number | null;
@@ -214,8 +214,8 @@ function nameDimension(key: string, described: readonly Described[]): string {
 
 function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindSummary {
   const figuresOf = (some: readonly MeasuredRun[]) => some.flatMap((run) => run[kind] ?? []);
-  const calm = runs.filter(({ faults }) => faults === 0);
-  const usual = figuresOf(calm.length > 0 ? calm : runs);
+  const faultless = runs.filter(({ faults }) => faults === 0);
+  const usual = figuresOf(faultless.length > 0 ? faultless : runs);
   return {
     ok: figuresOf(runs).reduce((sum, { ok }) => sum + ok, 0),
     throughput: meanOf(usual.map(({ throughput }) => throughput)),
@@ -283,7 +283,7 @@ function explainFailure({ error }: FailedRun): string {
   return truncate(`it ended with an error: ${reason}.`, ERROR_LENGTH_MAX);
 }
 
-/** A run is also unknown if nothing is expected of it. */
+/** Says why a run is unknown, and what to do. It is also unknown if nothing is expected of it. */
 function explainUnknown({ problem, scorecard, advice }: MeasuredRun): string {
   const open = scorecard.find(({ isExpected, status }) => isExpected && status === "unknown");
   const reason =
@@ -310,7 +310,7 @@ function summarizeDatacenters(runs: readonly MeasuredRun[]): SettingSummary["dat
   }));
 }
 
-/** Samples that a median and a 99th percentile need, as in a single run. */
+/** A median and a 99th percentile need so many samples, as in a single run. */
 const SAMPLES_MIN = { p50: 10, p99: 100 } as const;
 
 function meanLatency(latencies: readonly (MeanLatency | null)[]): MeanLatency | null {

@@ -42,7 +42,7 @@ interface Figure {
   readonly of: (setting: SettingSummary) => Value | null;
   /** What the table says of a setting without a value. Default: "not measured". */
   readonly explainGap?: (setting: SettingSummary) => string | undefined;
-  /** A second, dashed line. */
+  /** Returns the value for a second, dashed line. */
   readonly p99?: Figure["of"];
   readonly colour: string;
 }
@@ -142,6 +142,7 @@ const propertyFigure = (
 
 /** More lines than colours would look alike. */
 const LINES_MAX = CHART_COLOURS.length;
+/** With more columns, the cells of a grid are too narrow for their text on a phone. */
 const GRID_COLUMNS_MAX = 7;
 
 type Drawing = Extract<TopLevelSpec, { readonly layer: unknown }>;
@@ -151,6 +152,7 @@ function drawFigure(figure: Figure, report: SweepReport, width: number): Drawing
   const valuesOf = ({ key }: Dimension): readonly string[] => [
     ...new Set(settings.map(({ setting }) => setting[key]!)),
   ];
+  // The write quorum goes on the x axis, if it varies.
   const numeric = dimensions
     .filter((one) => valuesOf(one).every((value) => /^\d+(\.\d+)?$/.test(value)))
     .sort((a, b) => Number(b.key === "writeQuorum") - Number(a.key === "writeQuorum"));
@@ -158,11 +160,11 @@ function drawFigure(figure: Figure, report: SweepReport, width: number): Drawing
   if (x === undefined) return drawBars(figure, settings);
 
   const columns = valuesOf(x).length;
-  if (y !== undefined && dimensions.length === 2 && columns <= GRID_COLUMNS_MAX) {
-    return drawGrid(figure, report, [x, y], width / columns);
-  }
-  if (columns > 2 && settings.length / columns <= LINES_MAX) return drawLines(figure, settings, x);
-  return drawBars(figure, settings);
+  const fitsGrid = y !== undefined && dimensions.length === 2 && columns <= GRID_COLUMNS_MAX;
+  if (fitsGrid) return drawGrid(figure, report, [x, y], width / columns);
+
+  const fitsLines = columns > 2 && settings.length / columns <= LINES_MAX;
+  return fitsLines ? drawLines(figure, settings, x) : drawBars(figure, settings);
 }
 
 function drawGrid(

@@ -46,7 +46,9 @@ export interface SweepPlan {
 
 /** One run of the plan. */
 export interface SweepTask {
+  /** The index of its setting in the plan. */
   readonly setting: number;
+  /** Which of the runs of that setting it is, from 0. */
   readonly repeat: number;
 }
 
@@ -59,16 +61,16 @@ export interface FinishedTask<Result = unknown> extends SweepTask {
   readonly error?: string;
 }
 
-const setting = z.record(z.string().regex(/^(?:[A-Za-z]+|set [\w.-]+)$/), z.string());
-const plan = z.object({
+const settingSchema = z.record(z.string().regex(/^(?:[A-Za-z]+|set [\w.-]+)$/), z.string());
+const planSchema = z.object({
   format: z.literal(1),
   id: z.string(),
   version: z.string(),
   startedAt: z.string(),
   command: z.string(),
-  fixed: setting,
+  fixed: settingSchema,
   axes: z.array(z.string()),
-  settings: z.array(setting).min(1),
+  settings: z.array(settingSchema).min(1),
   repeat: z.int().positive(),
   seed: z.int().nonnegative(),
 });
@@ -85,19 +87,20 @@ const finishedTask = <Result>(result: z.ZodType<Result>) =>
     error: z.string().exactOptional(),
   });
 
+/** Creates the folder of a new sweep in `out`, and writes its plan. */
 export function createSweep(
   out: string,
-  of: Omit<SweepPlan, "format" | "id" | "startedAt">,
+  draft: Omit<SweepPlan, "format" | "id" | "startedAt">,
 ): { dir: string; plan: SweepPlan } {
   const startedAt = new Date();
   const id = createDirectory(
     out,
-    formatRunId(startedAt, ["sweep", ...of.axes.map((axis) => axis.replace(/^set /, ""))]),
+    formatRunId(startedAt, ["sweep", ...draft.axes.map((axis) => axis.replace(/^set /, ""))]),
   );
   const dir = join(out, id);
   mkdirSync(join(dir, SWEEP_FILES.runs));
 
-  const whole: SweepPlan = { format: 1, id, startedAt: startedAt.toISOString(), ...of };
+  const whole: SweepPlan = { format: 1, id, startedAt: startedAt.toISOString(), ...draft };
   writePlan(dir, whole);
   return { dir, plan: whole };
 }
@@ -118,7 +121,7 @@ export function readPlan(dir: string): SweepPlan | { readonly problem: string } 
   }
 
   try {
-    const parsed = plan.safeParse(JSON.parse(readInput(file)));
+    const parsed = planSchema.safeParse(JSON.parse(readInput(file)));
     if (parsed.success) return parsed.data;
     const issues = parsed.error.issues.map(({ path, message }) => `${path.join(".")}: ${message}`);
     return { problem: `${file}: ${issues.join("; ")}` };
@@ -128,8 +131,8 @@ export function readPlan(dir: string): SweepPlan | { readonly problem: string } 
 }
 
 /**
- * The finished tasks with results of this form. Skips damaged lines. If a task was repeated, the
- * last result counts.
+ * Reads the finished tasks with results of this form. Skips damaged lines. If a task was repeated,
+ * the last result counts.
  */
 export function readFinished<Result>(
   dir: string,
@@ -165,8 +168,8 @@ export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean =>
 const taskId = ({ setting, repeat }: SweepTask): string => `${setting} ${repeat}`;
 
 /**
- * The runs without a result, including failed ones. Repetitions are the outer loop, so that an
- * interrupted sweep covers every setting, and a temporarily slow machine affects all settings
+ * Lists the runs without a result, including failed ones. Repetitions are the outer loop, so that
+ * an interrupted sweep covers every setting, and a temporarily slow machine affects all settings
  * alike.
  */
 export function remainingTasks(

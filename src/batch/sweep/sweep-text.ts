@@ -22,6 +22,7 @@ interface SweepTable {
 
 const MISSING = "-";
 
+/** The legend has those of these entries whose words are in the table. */
 const MEANINGS: readonly (readonly [words: readonly string[], meaning: string])[] = [
   [["guaranteed", "ruled out"], "the setting does not allow a violation"],
   [["yes", "not seen"], "these runs had no violation, which is no guarantee"],
@@ -70,7 +71,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   };
 }
 
-/** The last column continues on further lines where it does not fit. */
+/** Formats the table for a terminal. The last column wraps where it does not fit. */
 export function formatSweepTable(summary: SweepSummary, columns: number): readonly string[] {
   const { head, rows, legend } = tabulateSweep(summary);
   const usedWidth =
@@ -85,6 +86,7 @@ export function formatSweepTable(summary: SweepSummary, columns: number): readon
   return [...formatTable(lines), "", ...notes];
 }
 
+/** The last column keeps this width even if the table is then wider than the terminal. */
 const LAST_COLUMN_MIN = 20;
 
 /**
