@@ -34,12 +34,8 @@ import { readVersion, ProgramError } from "../cluster/installed-program.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { Encoding } from "./encoding.js";
-import {
-  checkDefinition,
-  findEndpoint,
-  listEndpoints,
-  type ReachableCluster,
-} from "./preflight/check-definition.js";
+import { checkDefinition } from "./preflight/check-definition.js";
+import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
 import type { TriedShapes } from "./preflight/try-shapes.js";
 import {
   type ChosenPrograms,

@@ -7,7 +7,7 @@ import { NodeFiles, type NodeFilesOptions } from "../cluster/node-files.js";
 import { NodeStartError, SlowStart } from "../cluster/node.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { listLogs, readEnd } from "../directory/node-logs.js";
-import type { ReachableCluster } from "./preflight/check-definition.js";
+import type { ReachableCluster } from "./reachable-cluster.js";
 import { createExternalProgram } from "./definition-program.js";
 import { createHostProgram } from "./host-program.js";
 import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";

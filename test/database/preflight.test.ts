@@ -5,7 +5,7 @@ import { stringify } from "yaml";
 import type { DataCoverage } from "../../checker/run/run-record.js";
 import { SHAPE_NAMES } from "../../checker/shapes.js";
 import { withOptions } from "../../src/config/loaded-test.js";
-import type { ReachableCluster } from "../../src/database/preflight/check-definition.js";
+import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import {
   type DatabaseClient,

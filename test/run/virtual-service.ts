@@ -16,7 +16,7 @@ import { completeObserver, type RunObserver } from "../../src/core/observer.js";
 import type { Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient } from "../../src/database/definition.js";
-import type { ReachableCluster } from "../../src/database/preflight/check-definition.js";
+import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import { run } from "../../src/run/run.js";
 import { freshDir } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";

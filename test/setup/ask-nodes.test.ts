@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import type { ReachableCluster } from "../../src/database/preflight/check-definition.js";
+import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import {
   askNodes,
   chooseNodes,

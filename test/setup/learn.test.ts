@@ -1,8 +1,6 @@
 import { expect, test } from "vitest";
-import {
-  inspectCluster,
-  type ReachableCluster,
-} from "../../src/database/preflight/check-definition.js";
+import { inspectCluster } from "../../src/database/preflight/check-definition.js";
+import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
 import { serveInMemory } from "../database/http-store.js";

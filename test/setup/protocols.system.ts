@@ -27,11 +27,8 @@ import {
   type DatabaseDefinition,
   DefiniteError,
 } from "../../src/database/definition.js";
-import {
-  findEndpoint,
-  inspectCluster,
-  type ReachableCluster,
-} from "../../src/database/preflight/check-definition.js";
+import { inspectCluster } from "../../src/database/preflight/check-definition.js";
+import { findEndpoint, type ReachableCluster } from "../../src/database/reachable-cluster.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import type { Pasted } from "../../src/setup/init/curl.js";
 import { learnReplies } from "../../src/setup/init/learn.js";

@@ -5,10 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import {
-  inspectCluster,
-  type ReachableCluster,
-} from "../../database/preflight/check-definition.js";
+import { inspectCluster } from "../../database/preflight/check-definition.js";
+import type { ReachableCluster } from "../../database/reachable-cluster.js";
 import { DefinitionError, type PreflightResult } from "../../database/preflight/preflight.js";
 import { NodeStartError } from "../../cluster/node.js";
 import { OWN_PREFIX } from "../../core/client.js";

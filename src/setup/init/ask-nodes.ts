@@ -15,7 +15,7 @@ import {
   findEndpoint,
   listEndpoints,
   type ReachableCluster,
-} from "../../database/preflight/check-definition.js";
+} from "../../database/reachable-cluster.js";
 import type { Mistake } from "../../database/preflight/corrections.js";
 import { lacksValue } from "../../database/templates/template-client.js";
 import { FOLLOWER } from "../../database/templates/template.js";

@@ -1,0 +1,40 @@
+/** Says where the clients of a definition reach the nodes of its cluster. */
+
+import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
+import { findNodeAt } from "../cluster/node-definition.js";
+import type { Endpoint } from "../core/endpoint.js";
+import type { TestCluster } from "../core/test-cluster.js";
+import type { DatabaseDefinition } from "./definition.js";
+
+export type ReachableCluster = TestCluster & {
+  endpointOf(node: string, client?: string): Endpoint;
+  /** The boundary of client programs. Without one they have the files of kvtest. */
+  readonly boundary?: SharedBoundary;
+  /**
+   * Says how the boundary or a full disk may have caused a failure with this message. Returns null
+   * if nothing points to them.
+   */
+  explainFiles?(message: string): string | null;
+};
+
+/** Where a client reaches each node. Give `client` for one that has links of its own. */
+export const listEndpoints = (cluster: ReachableCluster, client?: string): readonly Endpoint[] =>
+  cluster.nodes.map(({ name }) => cluster.endpointOf(name, client));
+
+/** The node that a URL names: by its address, its name, or its port on this machine. */
+export function findEndpoint(
+  cluster: ReachableCluster,
+  definition: DatabaseDefinition,
+  url: URL,
+  client?: string,
+): Endpoint | null {
+  const port = Number(url.port || 80);
+  const named = findNodeAt(definition, url.hostname, port);
+  const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(url.hostname);
+  const found = cluster.nodes.filter(({ name }) => {
+    if (named !== null) return name === named;
+    const own = cluster.directAddressOf?.(name);
+    return url.hostname === name || (own?.port === port && (isLocal || own.host === url.hostname));
+  });
+  return found.length === 1 ? cluster.endpointOf(found[0]!.name, client) : null;
+}
