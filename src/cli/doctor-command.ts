@@ -6,9 +6,8 @@
 import { Command } from "commander";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import { withOptions } from "../config/loaded-test.js";
-import { listOperations } from "../database/definition.js";
 import { choosePrograms } from "../database/choose-programs.js";
-import { canTryRequests, DefinitionError } from "../database/preflight/preflight.js";
+import { DefinitionError } from "../database/preflight/mistake.js";
 import {
   DATABASE_OPTIONS,
   findProjectDatabase,
@@ -135,12 +134,12 @@ async function tryDefinition(file: string, flags: object, isJson: boolean): Prom
   const loaded = withOptions(await requireDatabase(file), readTestFlags(flags));
   const facts = await tryOut(loaded, async ({ cluster, preflight }, { definition, locate }) => {
     const started = `${cluster.nodes.map(({ name }) => name).join(", ")} are ready`;
-    const result = await preflight(definition);
-    if (result.mistake !== null) throw new DefinitionError(definition.name, result.mistake, locate);
-    if (!canTryRequests(listOperations(definition))) {
+    const { survey, mistake } = await preflight(definition);
+    if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
+    if (survey.results.firstWrites === undefined) {
       return [started, "the client has no read and write to try out"];
     }
-    return [started, ...describePreflight(result)];
+    return [started, ...describePreflight(survey)];
   });
 
   const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE} checks this machine.`;

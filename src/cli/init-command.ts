@@ -243,7 +243,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     if (!source.ok) throw new UsageError("invalid options:", source.problems);
     return tryOut(
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
-      async (started, { definition, cwd }) => {
+      async (started, { definition }) => {
         process.stderr.write(`trying ${describeRequests(tried)}\n`);
         // If the preflight fails, the error shows the requests as they have been corrected so far.
         const preflight: typeof started.preflight = (corrected) => {
@@ -251,7 +251,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
           tried = { [name]: requests };
           return started.preflight(corrected);
         };
-        return learnReplies({ ...started, preflight }, definition, { ...intended, ...tried }, cwd);
+        return learnReplies(preflight, definition, { ...intended, ...tried });
       },
     ).catch((error: unknown) => {
       const { cause } = error instanceof UsageError ? error : {};
@@ -273,7 +273,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     });
   };
 
-  const { learned, result, facts, open } = await tryDraft().catch((error: unknown) => {
+  const { learned, survey, facts, open } = await tryDraft().catch((error: unknown) => {
     // The flags cannot say everything, and the message names fields of the file.
     if (error instanceof UsageError) {
       error.message += `\n\nNo file was written. Change the flags, or save this as ${SUITE}, correct it and run npx kvtest doctor.\nA configuration file for each node goes into start.files.\n\n${formatOwnSuite({ ...draft, ...intended, ...tried }, { nodes: countNodes(), slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
@@ -292,7 +292,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
     flags.expect?.replace(/^converges$/, "converges,durable") ??
     "linearizable (--expect, or promises in the file, changes that)";
   const shellLimits = tried.shell === undefined ? [] : listShellLimits(tried.shell);
-  const lines = [...describePreflight(result), "", ...facts, ...shellLimits];
+  const lines = [...describePreflight(survey), "", ...facts, ...shellLimits];
   process.stdout.write(`${lines.join("\n")}\nruns will expect: ${expected}\n\n`);
   if (open !== null) {
     process.stdout.write(`One thing is open: ${describeOpen(open).join("\n")}\n\n`);
@@ -302,7 +302,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
   let failoverMs = statedFailoverMs;
   if (statedFailoverMs === undefined && open === null) {
     const run = {
-      ...chooseRunDefaults(definition, result.slowestMs),
+      ...chooseRunDefaults(definition, survey.slowestMs),
       ...(countNodes() !== null && { nodes: countNodes()! }),
     };
     failoverMs = await learnFailover({ ...definition, run, shapes: [] }, dir);
@@ -313,7 +313,7 @@ async function describeOwnStore(dir: string, given: InitFlags) {
   return {
     suite: formatOwnSuite(
       { ...definition, campaign },
-      { nodes: countNodes(), slowestMs: result.slowestMs, open },
+      { nodes: countNodes(), slowestMs: survey.slowestMs, open },
     ),
     steps: listOwnSteps({ ...draft, ...learned }),
     next:

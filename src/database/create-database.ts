@@ -36,7 +36,7 @@ import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { Encoding } from "./encoding.js";
 import { checkDefinition } from "./preflight/check-definition.js";
 import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
-import type { TriedShapes } from "./preflight/try-shapes.js";
+import type { TriedShapes } from "./preflight/survey.js";
 import {
   type ChosenPrograms,
   choosePrograms,
@@ -277,12 +277,13 @@ export async function connectClients(
   const wanted = (hasShapes ? listWantedShapes(definition) : []).filter(
     (name) => !failedShapes.includes(name) && !harmful.some(({ what }) => what === name),
   );
-  const {
-    writers,
-    unreadable,
-    exits,
-    data: tried,
-  } = await checkDefinition(cluster, chosen, context, wanted, earlierExits !== null);
+  const survey = await checkDefinition(cluster, chosen, context, {
+    shapes: wanted,
+    isOneByOne: earlierExits !== null,
+    isFresh: test.claims.includes("linearizable"),
+  });
+  const exits = survey?.exits ?? [];
+  const tried = survey?.results.shapes ?? null;
   const shaped = hasShapes ? describeData(definition, context, tried, harmful) : {};
   const harm = tried?.harm ?? null;
   if (harm !== null) {
@@ -292,12 +293,12 @@ export async function connectClients(
   const encoding = new Encoding(keyPrefix, shaped.shapes);
   const direct = {
     ...describeClients(context, cluster, { definition, cwd, encoding }),
-    unreadable,
+    unreadable: survey?.unreadable,
   };
   const routed = routeClients(direct, {
     definition,
     test,
-    writers,
+    writers: survey?.writers ?? [],
     time,
     openAt: describeClients(context, cluster, { definition, cwd, encoding }, false).open,
     findLeader: async () =>

@@ -18,8 +18,8 @@ import { OPERATIONS } from "./templates/template.js";
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;
   readonly test: TestSpec;
-  /** The nodes that accepted writes in the preflight, or null if there was no preflight. */
-  readonly writers: readonly string[] | null;
+  /** The nodes that accepted writes in the preflight, if there was one. */
+  readonly writers: readonly string[];
   readonly time: Time;
   /** Opens a client that follows no redirect. */
   readonly openAt: ClusterClients["open"];
@@ -35,11 +35,16 @@ interface RoutingOptions {
 export function routeClients(clients: ClusterClients, options: RoutingOptions): ClusterClients {
   const { definition, test, writers, time } = options;
   const { homes, open } = clients;
-  const hasFollowers = writers !== null && writers.length > 0 && writers.length < homes.length;
+  const hasFollowers = writers.length > 0 && writers.length < homes.length;
   const { clientNodes } = definition;
   const usualWriteNodes = hasFollowers || clientNodes === "leader" ? "leader" : null;
   const { writeNodes = usualWriteNodes } = definition;
   if (writeNodes === null) return clients;
+  if (hasFollowers && definition.writeNodes === undefined && clientNodes !== "leader") {
+    options.warn(
+      `only ${writers.join(", ")} accepted writes, so they go to the nodes that do (writeNodes: leader)`,
+    );
+  }
 
   const operations = listOperations(definition);
   const probe = (f: "read" | "write", node: string, openClient = open): Promise<Completion> => {
@@ -54,7 +59,7 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
     (await probe(f, node)).type === "ok";
 
   const follow = (accepts: (node: string) => Promise<boolean>): Route =>
-    routeByProbes(homes, { first: writers ?? [], time }, accepts);
+    routeByProbes(homes, { first: writers, time }, accepts);
   const routeWrite =
     writeNodes === "leader"
       ? follow((node) => succeeds("write", node))
@@ -154,7 +159,7 @@ function createLeaderCheck(
   write: (node: string) => Promise<Completion>,
 ): (node: string) => Promise<boolean> {
   // Followers that pass writes on accept them too.
-  const allAccept = nodes.length > 1 && writers?.length === nodes.length;
+  const allAccept = nodes.length > 1 && writers.length === nodes.length;
   if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept)) {
     return async (node) => (await findLeader().catch(() => null)) === node;
   }

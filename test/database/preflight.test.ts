@@ -392,6 +392,26 @@ test("the right definition passes, and no write goes to the follower that refuse
   expect(history).not.toMatch(/HTTP 403|(?<!"f":")probe/);
 });
 
+test("a store that breaks on the read of a missing key is left to the run", async () => {
+  let isBroken = false;
+  const breaks: Follower = (data, request) => {
+    isBroken ||= request.path.endsWith("Pu");
+    return isBroken ? [500, "oops"] : answer(data, request);
+  };
+  expect((await runStore(onBoth(breaks))).status).toBe("unknown");
+});
+
+test("a dump that keeps a tombstone for a deleted key is a mistake of the definition", () => {
+  const marks: Follower = (data, request) => {
+    const reply = keepTexts()(data, request);
+    if (request.method === "DELETE") data.set(`${request.path.slice("/kv/".length)}!`, "");
+    if (request.path !== "/all") return reply;
+    const entries = [...data].map(([key, text]) => [key.replace("!", ""), text || "deleted"]);
+    return [200, { data: Object.fromEntries(entries) }];
+  };
+  return expectRefusal(onBoth(marks, { http: { dump, ...DELETE } }), "the dump still has");
+});
+
 /** Asks to try again for this many of the first compare-and-sets. */
 function beBusy(times: number): Follower {
   let left = times;

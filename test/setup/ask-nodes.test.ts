@@ -1,56 +1,71 @@
 import { expect, test } from "vitest";
+import type { DatabaseDefinition } from "../../src/database/definition.js";
+import { inspectCluster } from "../../src/database/preflight/check-definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import {
-  askNodes,
   chooseNodes,
   describeAnswers,
   findOpenRole,
+  listAnswers,
   type NodeAnswers,
 } from "../../src/setup/init/ask-nodes.js";
-import { REAL_TIME } from "../../nemesis/time.js";
-import { type Reply, serveInMemory } from "../database/http-store.js";
+import { type Reply, type Request, serveInMemory } from "../database/http-store.js";
+import { VirtualTime } from "../nemesis/virtual-time.js";
 
 const DEFINITION = { name: "db", http: { read: { path: "/{key}" }, write: { path: "/{key}" } } };
 
-function serveCluster(handlers: readonly Parameters<typeof serveInMemory>[0][]): ReachableCluster {
+/** Runs the preflight on nodes with these handlers. */
+async function askNodes(
+  handlers: readonly Parameters<typeof serveInMemory>[0][],
+  definition: DatabaseDefinition,
+) {
   const nodes = handlers.map((handle, i) => serveInMemory(handle, `n${i + 1}`));
-  return {
+  const time = new VirtualTime();
+  const cluster: ReachableCluster = {
     nodes,
-    time: REAL_TIME,
+    time,
     system: { targets: [] },
     endpointOf: (node) => nodes.find(({ name }) => name === node)!,
     isResponding: async () => true,
     killNow: () => undefined,
     stop: async () => undefined,
   };
+  const { signal } = new AbortController();
+  const { survey } = await time.advanceUntil(
+    inspectCluster(cluster, { definition, cwd: ".", keyPrefix: "kvtest", signal }),
+  );
+  return listAnswers(survey);
 }
 
 test("a backup that keeps a write to itself does not make the primary seem behind", async () => {
-  const backup = new Set<string>();
-  const primary = new Set<string>();
-  const cluster = serveCluster(
-    [backup, primary].map((own) => ({ method, path }) => {
-      if (method !== "GET") for (const keys of [own, backup]) keys.add(path);
-      return own.has(path) ? [200, "1"] : [404];
+  const backup = new Map<string, string>();
+  const primary = new Map<string, string>();
+  const answers = await askNodes(
+    [backup, primary].map((own) => ({ method, path, body }) => {
+      if (method !== "GET") for (const data of [own, backup]) data.set(path, body);
+      return own.has(path) ? [200, own.get(path)] : [404];
     }),
+    { ...DEFINITION, writeNodes: ["n2"] },
   );
-  const answers = await askNodes(cluster, { ...DEFINITION, writeNodes: ["n2"] }, ".");
-  expect(answers.map(({ read }) => read.kind)).toEqual(["ok", "ok"]);
+  expect(answers.map(({ write, read }) => [write.kind, read.kind])).toEqual([
+    ["not asked", "ok"],
+    ["ok", "ok"],
+  ]);
 });
 
 test("a refusal is told from a failure by its status or its words", async () => {
   const replies: readonly Reply[] = [
-    [200, "1"],
     [421],
     [500, "not the leader"],
     [503, "no leader"],
     [500, "oops"],
   ];
-  const answers = await askNodes(
-    serveCluster(replies.map((reply) => () => reply)),
-    DEFINITION,
-    ".",
-  );
+  const data = new Map<string, string>();
+  const serve = ({ method, path, body }: Request): Reply => {
+    if (method !== "GET") data.set(path, body);
+    return data.has(path) ? [200, data.get(path)] : [404];
+  };
+  const answers = await askNodes([serve, ...replies.map((reply) => () => reply)], DEFINITION);
   expect(answers.map(({ write }) => write.kind)).toEqual([
     "ok",
     "refused",

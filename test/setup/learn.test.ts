@@ -6,17 +6,21 @@ import { learnReplies } from "../../src/setup/init/learn.js";
 import { serveInMemory } from "../database/http-store.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 
-/** Only n2 stores writes. Both nodes answer them with status 200, and reads from the same data. */
-function learn(replies: { readonly n1: object; readonly n2: object }) {
+/**
+ * Only n2 stores writes. Both nodes answer them with status 200, and reads from the same data. If
+ * n1 joins late, it fails until then, and stores writes afterwards.
+ */
+function learn(replies: { readonly n1: object; readonly n2: object }, { n1JoinsAtMs = 0 } = {}) {
+  const time = new VirtualTime();
   const data = new Map<string, string>();
   const nodes = (["n1", "n2"] as const).map((name) =>
     serveInMemory(({ method, path, body }) => {
+      if (name === "n1" && time.nowMs() < n1JoinsAtMs) return [503, "joining"];
       if (method === "GET") return data.has(path) ? [200, data.get(path)] : [404];
-      if (name === "n2") data.set(path, body);
+      if (name === "n2" || n1JoinsAtMs > 0) data.set(path, body);
       return [200, replies[name]];
     }, name),
   );
-  const time = new VirtualTime();
   const cluster: ReachableCluster = {
     nodes,
     time,
@@ -34,7 +38,7 @@ function learn(replies: { readonly n1: object; readonly n2: object }) {
       inspectCluster(cluster, { definition, cwd: ".", keyPrefix: `kvtest${count++}`, signal }),
     );
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  return learnReplies({ cluster, preflight }, { name: "notes", http }, { http }, ".");
+  return learnReplies(preflight, { name: "notes", http }, { http });
 }
 
 test("init lists the reply of the writes that took effect, and shows the one that it leaves out", async () => {
@@ -61,4 +65,10 @@ test("init asks about a reply without an effect that calls itself a success", as
     n2: { ok: true, role: "leader" },
   });
   expect([learned.http?.write.ok, open?.field]).toEqual([undefined, ["http", "write", "ok"]]);
+});
+
+test("init does not ask about a node whose writes fail only while it joins", async () => {
+  const { open, facts } = await learn({ n1: {}, n2: {} }, { n1JoinsAtMs: 1500 });
+  expect(open).toBeNull();
+  expect(facts.join("\n")).not.toContain("FINDING");
 });

@@ -63,12 +63,7 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
     ...(clientNodes && { clientNodes }),
     attach: { endpoints: ports.map((port) => `127.0.0.1:${port}`) },
   };
-  const { learned } = await learnReplies(
-    { cluster, preflight },
-    draft,
-    readCommands(lines).templates,
-    cwd,
-  );
+  const { learned } = await learnReplies(preflight, draft, readCommands(lines).templates);
   const definition = { ...draft, ...learned };
   expect(parseDefinition(definition)).toMatchObject({ ok: true });
   const open = (node: string, given: DatabaseDefinition = definition) => {
@@ -81,7 +76,7 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
     return client;
   };
   const tryShapes = async () => {
-    const { untested, changed } = (await preflight(definition, SHAPE_NAMES)).data!;
+    const { untested, changed } = (await preflight(definition, SHAPE_NAMES)).survey.results.shapes!;
     return { untested: untested.map(({ what }) => what), changed };
   };
   return { definition, open, tryShapes };

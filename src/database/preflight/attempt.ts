@@ -1,21 +1,113 @@
-/** One operation of the preflight, and what came of it. */
+/** One request of the preflight, what came of it, and what can be asked about that. */
 
 import type { Json } from "../../../checker/base/json.js";
-import type { DatabaseClient, OperationOptions } from "../definition.js";
-import type { ParsedReply } from "../templates/template.js";
+import { DefiniteError } from "../definition.js";
+import { lacksValue } from "../templates/template-client.js";
+import {
+  FOLLOWER,
+  isOk,
+  isSuccess,
+  type Operation,
+  type ParsedReply,
+} from "../templates/template.js";
+import { findValue } from "./corrections.js";
 
-export type Operate = (
-  client: DatabaseClient & Required<Pick<DatabaseClient, "read" | "write">>,
-  options: OperationOptions,
-) => Promise<Json | void>;
+/** A key, the value that it should have, and the node that gets its writes. */
+export interface Entry {
+  readonly writer: string;
+  readonly key: string;
+  readonly value: Json;
+}
 
-export interface Attempt {
+/** A dump and a transaction only read the key of the entry. */
+export interface Request {
+  readonly f: Operation | "transact";
+  readonly of: Entry;
   readonly node: string;
-  /** Undefined if the operation failed. */
+  /** What a compare-and-set puts in the place of the entry's value. Default: that value. */
+  readonly to?: Json;
+}
+
+export const ask = (f: Request["f"], of: Entry, node = of.writer): Request => ({ f, of, node });
+
+export interface Attempt extends Request {
+  /** What was read for the key, or null. Undefined if the operation failed. */
   readonly value: Json | undefined;
   readonly error: unknown;
   /** Null if no reply came or it cannot be parsed. For a `client` it holds the result or error. */
   readonly reply: ParsedReply | null;
-  /** The last requests and replies, formatted as evidence for the user. */
+  /** The node that got the last request. It differs from `node` after a redirect. */
+  readonly lastNode: string;
+  /** The last requests and replies, as evidence for the user. */
   readonly lines: readonly string[];
+}
+
+export type Attempts = readonly Attempt[];
+
+/** These statuses do not change when the cluster has settled. */
+const FINAL_STATUSES = [401, 404, 405, 411, 415, 422, 501];
+
+export const hasSucceeded = ({ value }: Attempt) => value !== undefined;
+
+export const isAbsent = ({ value }: Attempt) => value === null;
+
+/** Whether the read returned the value that was written. */
+export const shows = ({ value, of }: Attempt) => value === of.value;
+
+/** Whether the node has understood the request and refused it. */
+export const isRefused = ({ value, reply }: Attempt) =>
+  value === undefined && reply !== null && reply.status < 500;
+
+/** Whether the node has either done or refused the request. */
+export const isAnswered = (attempt: Attempt) => hasSucceeded(attempt) || isRefused(attempt);
+
+/** Whether the request has failed in a way that waiting does not cure. */
+export const isFinal = ({ value, reply }: Attempt) =>
+  value === undefined && FINAL_STATUSES.includes(reply?.status ?? 0);
+
+/** Whether a node says, by the status or words of a failure, that the request is not its job. */
+export function isNotItsJob(attempt: Attempt): boolean {
+  const { f, error, reply } = attempt;
+  if (f === "read" && lacksValue(error)) return false;
+  const isDefinite = error instanceof DefiniteError && error.error !== "unreachable";
+  return isDefinite || isRefused(attempt) || FOLLOWER.test(reply?.text ?? "");
+}
+
+/** Whether the reply would count as a success if the definition had no rules for it. */
+export const looksOk = ({ reply, of }: Attempt) => reply !== null && isOk({}, reply, of.key);
+
+/** Finds the written value in a successful reply, even if the definition does not extract it. */
+export const locateValue = ({ reply, of }: Attempt) =>
+  reply !== null && isSuccess(reply.status) ? findValue(reply, of.key, of.value) : null;
+
+export const hasValue = (read: Attempt) => shows(read) || locateValue(read) !== null;
+
+export const isMisread = (read: Attempt) => hasValue(read) && !shows(read);
+
+export const listNodes = (attempts: Attempts) => [...new Set(attempts.map(({ node }) => node))];
+
+/** Whether one of the others got the same reply, apart from its key, its value and its node. */
+export function hasSameReply(own: Attempt, others: Attempts): boolean {
+  const generalize = ({ reply, of, node }: Attempt) =>
+    [of.key, JSON.stringify(of.value), node].reduce(
+      (text, part) => text.replaceAll(part, ""),
+      `${reply?.status} ${reply?.text}`,
+    );
+  return others.map(generalize).includes(generalize(own));
+}
+
+/**
+ * Finds the writers whose value no other node has, although some answer. A writer that gets no
+ * values from the others either is left out, unless all are like that: it is cut off, which the
+ * run must judge.
+ */
+export function findSilentWriters(reads: Attempts): readonly string[] {
+  const remote = reads.filter((read) => read.node !== read.of.writer && hasSucceeded(read));
+  const arrived = remote.filter(shows);
+  const writers = [...new Set(remote.map(({ of }) => of.writer))];
+  if (arrived.length === 0) return writers;
+
+  const receivers = listNodes(arrived);
+  const senders = arrived.map(({ of }) => of.writer);
+  return writers.filter((writer) => receivers.includes(writer) && !senders.includes(writer));
 }

@@ -1,124 +1,76 @@
 /** Runs the preflight on a cluster that has just started, and decides whether the run goes on. */
 
-import type { NodeExit } from "../../../checker/run/run-record.js";
-import type { ShapeName } from "../../../checker/shapes.js";
 import type { StartContext } from "../../core/database.js";
-import { PROBE_PREFIX } from "../../run/prober.js";
 import type { ChosenDatabase } from "../configure.js";
-import { findEndpoint, listEndpoints, type ReachableCluster } from "../reachable-cluster.js";
+import type { ReachableCluster } from "../reachable-cluster.js";
 import { listShellLimits } from "../templates/shell.js";
-import {
-  DefinitionError,
-  type PreflightOptions,
-  type PreflightResult,
-  runPreflight,
-} from "./preflight.js";
-import type { TriedShapes } from "./try-shapes.js";
+import { listWarnings } from "./diagnose.js";
+import { DefinitionError, type Mistake } from "./mistake.js";
+import { runProbes } from "./probes.js";
+import { type PreflightOptions, Survey } from "./survey.js";
 
+export interface PreflightResult {
+  readonly survey: Survey;
+  /** Null if the definition fits. */
+  readonly mistake: Mistake | null;
+}
+
+/** The last lines of a node's log usually say why it has exited. */
 const EXIT_LINES = 8;
 
 /**
- * Runs the preflight while it watches for exits. If a node exits after the requests have worked,
- * that is the database's failure and explains what follows, so no mistake is reported.
+ * Runs the probes, and adds to a mistake what the cluster knows about its cause. If a node exits
+ * after the requests have worked, that is the database's failure and explains what follows, so no
+ * mistake is reported.
  */
 export async function inspectCluster(
   cluster: ReachableCluster,
-  {
-    definition,
-    keyPrefix,
-    ...options
-  }: Omit<PreflightOptions, "endpoints" | "findEndpoint" | "boundary" | "time">,
-): Promise<PreflightResult & { readonly exits: readonly NodeExit[] }> {
-  const exits: NodeExit[] = [];
-  const stopWatching = cluster.watchExits?.((exit) => void exits.push(exit));
-  const result = await runPreflight({
-    definition,
-    endpoints: listEndpoints(cluster),
-    boundary: cluster.boundary,
-    findEndpoint: (url) => findEndpoint(cluster, definition, url),
-    keyPrefix: `${keyPrefix}${PROBE_PREFIX}P`,
-    ...options,
-    exits,
-    time: cluster.time,
-  }).finally(stopWatching);
+  options: PreflightOptions,
+): Promise<PreflightResult> {
+  const survey = new Survey(cluster, options);
+  const stopWatching = cluster.watchExits?.((exit) => void survey.exits.push(exit));
+  const mistake = await runProbes(survey).finally(stopWatching);
 
-  const [exit] = exits;
-  const { mistake } = result;
-  if (mistake === null || (result.hasWorked && exit?.allowed === null)) {
-    return { ...result, mistake: null, exits };
+  const [exit] = survey.exits;
+  const hasCrashed = survey.hasWorked && exit?.allowed === null;
+  if (mistake === null || hasCrashed) return { survey, mistake: null };
+
+  const evidence = [...(mistake.evidence ?? [])];
+  if (exit !== undefined) {
+    const output = exit.log.slice(-EXIT_LINES).map((line) => `  ${line}`);
+    evidence.push(`${exit.node} exited (${exit.status}):`, ...output);
   }
-
-  const output = exit
-    ? [
-        `${exit.node} exited (${exit.status}):`,
-        ...exit.log.slice(-EXIT_LINES).map((line) => `  ${line}`),
-      ]
-    : [];
-  const evidence = [...(mistake.evidence ?? []), ...output];
   const hint =
-    mistake.correction === undefined ? (cluster.explainFiles?.(evidence.join("\n")) ?? null) : null;
-  return { ...result, mistake: { ...mistake, evidence, ...(hint !== null && { hint }) }, exits };
+    mistake.correction === undefined ? cluster.explainFiles?.(evidence.join("\n")) : null;
+  return { survey, mistake: { ...mistake, evidence, hint } };
 }
 
 /**
- * Runs the preflight if the test has one. Without it, `writers` is null.
+ * Runs the preflight of a test. Resolves with null if the test has none, or was interrupted.
  * @throws DefinitionError if the definition does not fit the database
  */
 export async function checkDefinition(
   cluster: ReachableCluster,
   { definition, locate, cwd }: ChosenDatabase,
-  {
-    test,
-    keyPrefix,
-    observer,
-    skipsPreflight = false,
-    signal = new AbortController().signal,
-  }: StartContext,
-  shapes: readonly ShapeName[],
-  isOneByOne: boolean,
-): Promise<{
-  readonly writers: readonly string[] | null;
-  readonly unreadable: readonly string[];
-  readonly exits: readonly NodeExit[];
-  /** Null if the shapes were not tried. */
-  readonly data: TriedShapes | null;
-}> {
-  const skipped = { writers: null, unreadable: [], exits: [], data: null };
-  const { client, shell, preflight = true, clientNodes = test.nodes, writeNodes } = definition;
+  context: StartContext,
+  shapeOptions: Partial<PreflightOptions>,
+): Promise<Survey | null> {
+  const { test, keyPrefix, observer, signal = new AbortController().signal } = context;
+  const { client, shell, preflight = true } = definition;
   for (const limit of shell === undefined ? [] : listShellLimits(shell)) observer.warning(limit);
+
   // In a custom workload, the methods of a client may mean anything.
-  if (!preflight || skipsPreflight || (client !== undefined && !test.workload.isBuiltIn)) {
-    return skipped;
-  }
+  const hasOwnMeaning = client !== undefined && !test.workload.isBuiltIn;
+  if (!preflight || context.skipsPreflight === true || hasOwnMeaning) return null;
 
-  const options = {
-    cwd,
-    keyPrefix,
-    signal,
-    shapes,
-    isOneByOne,
-    isFresh: test.claims.includes("linearizable"),
-  };
-  const result = await inspectCluster(cluster, { definition, ...options }).catch(
-    (error: unknown) => {
-      if (!signal.aborted) throw error;
-      return null;
-    },
-  );
-  if (result === null) return skipped;
-
-  const { mistake, warnings, writers } = result;
-  if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
-  for (const warning of warnings) observer.warning(warning);
-  const hasFollowers =
-    writeNodes === undefined &&
-    clientNodes !== "leader" &&
-    writers.length > 0 &&
-    writers.length < clientNodes.length;
-  if (hasFollowers) {
-    observer.warning(
-      `only ${writers.join(", ")} accepted writes, so they go to the nodes that do (writeNodes: leader)`,
-    );
+  const options = { definition, cwd, keyPrefix, signal, ...shapeOptions };
+  try {
+    const { survey, mistake } = await inspectCluster(cluster, options);
+    if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
+    for (const { warning } of listWarnings(survey)) observer.warning(warning);
+    return survey;
+  } catch (error) {
+    if (signal.aborted) return null;
+    throw error;
   }
-  return result;
 }

@@ -17,26 +17,14 @@ import {
   OPERATIONS,
   type ParsedReply,
   PLACEHOLDER,
+  type Protocol,
   type ReplyPattern,
   type ReplyRules,
   textOf,
   toUrl,
 } from "../templates/template.js";
 import { decodeText } from "../written-values.js";
-
-/** What is wrong with a definition. */
-export interface Mistake {
-  /** The path to the field that is wrong, such as ["http", "read", "value"]. */
-  readonly field: readonly string[];
-  readonly problem: string;
-  /** Requests and replies, or the output of a node. */
-  readonly evidence?: readonly string[];
-  /** The value of the field that fits the replies, if it is known. "" means to remove the field. */
-  readonly correction?: Json;
-  readonly advice?: string;
-  /** What the machine has kept from the nodes, which may be the cause. */
-  readonly hint?: string;
-}
+import type { Mistake } from "./mistake.js";
 
 const OPERANDS: { readonly [f in Operation]: readonly string[] } = {
   read: ["key"],
@@ -59,8 +47,7 @@ export function findTemplateMistake({ name, protocol, requests }: Templates): Mi
   for (const f of OPERATIONS) {
     const spec = requests[f];
     if (spec === undefined) continue;
-    const texts = protocol.listParts(f, spec).map(([field, text]) => [field, text] as const);
-    const mistake = findRequestMistake(f, spec, texts);
+    const mistake = findRequestMistake(f, spec, protocol.listParts(f, spec));
     if (mistake !== null) return { ...mistake, field: [name, f, ...mistake.field] };
   }
   return null;
@@ -69,7 +56,7 @@ export function findTemplateMistake({ name, protocol, requests }: Templates): Mi
 function findRequestMistake(
   f: Operation,
   spec: ReplyRules,
-  texts: readonly (readonly [field: string, text: string])[],
+  texts: ReturnType<Protocol["listParts"]>,
 ): Mistake | null {
   const { value = "" } = spec;
   const body = texts.find(([field]) => field === "body")?.[1];
@@ -160,7 +147,7 @@ const VALUE_TEXT_LENGTH_MAX = 200;
  * Finds the setting of `value` that extracts the value from this reply: a JSON pointer, a text, or
  * "" for the whole reply. Returns null if the reply does not have the value.
  */
-export function findValue(reply: ParsedReply, key: string, value: number): string | null {
+export function findValue(reply: ParsedReply, key: string, value: Json): string | null {
   const { json, text, code } = reply;
   // A reply with all keys may have the same value under the key of an earlier preflight.
   const isValue = (one: Json): boolean =>
@@ -170,14 +157,14 @@ export function findValue(reply: ParsedReply, key: string, value: number): strin
   );
   if (found !== undefined) return found[0];
 
-  const parts = textOf(reply).replaceAll(key, "{key}").split(String(value));
+  const parts = textOf(reply).replaceAll(key, "{key}").split(JSON.stringify(value));
   const isPlainText = parts.length === 2 && !isObject(json) && text.length < VALUE_TEXT_LENGTH_MAX;
   if (!isPlainText) return null;
   return (code === undefined ? parts : parts.map(hideNumbers)).join("{value}");
 }
 
 /** Whether this is the value in base64. */
-export const isEncodedValue = (found: Json | undefined, value: number): boolean =>
+export const isEncodedValue = (found: Json | undefined, value: Json): boolean =>
   typeof found === "string" && sameJson(decodeText(fromBase64(found)), value);
 
 const hideNumbers = (text: string): string => text.replaceAll(/\d+(?:\.\d+)*/g, "{number}");
@@ -220,15 +207,18 @@ export function describeReply(
 
 const EXISTS = /found|exist|present|hit/i;
 
+/** What is known about the read of a key that exists. */
+interface KnownRead {
+  /** The `value` of the read. */
+  readonly place?: string;
+  readonly found: ParsedReply;
+}
+
 /**
  * Whether the reply for a missing key says so, or is a success with an empty value. Any other could
- * also be the reply for a failure. `found` is the reply for a key that exists.
+ * also be the reply for a failure.
  */
-export function saysAbsent(
-  reply: ParsedReply,
-  key: string,
-  { place, found }: { readonly place?: string; readonly found: ParsedReply },
-): boolean {
+export function saysAbsent(reply: ParsedReply, key: string, { place, found }: KnownRead): boolean {
   if (reply.status === 404 || NOT_FOUND.test(reply.text)) return true;
   if (!isOk({}, reply, key)) return false;
   const marks = isObject(reply.json) ? describeReply({ ...reply, code: "" }, key) : null;
@@ -242,19 +232,18 @@ export function saysAbsent(
 }
 
 /**
- * Like `describeAbsence`, for protocols in which an error can look like any other reply. `found` is
- * the reply for a key that exists.
+ * Like `describeAbsence`, for protocols in which an error can look like any other reply.
  */
 export function describeAbsenceExactly(
   reply: ParsedReply,
   key: string,
-  { place, found }: { readonly place?: string; readonly found: ParsedReply },
+  { place, found }: KnownRead,
 ): ReplyPattern | null {
   const pattern = describeReply(reply, key);
 
   if (!isSuccess(reply.status)) {
     const saysMissing = reply.status === 404 || NOT_FOUND.test(reply.text) || reply.text === "";
-    return saysMissing ? (pattern ?? describeAbsence(reply, key, place)) : null;
+    return saysMissing ? (pattern ?? describeAbsence(reply, key, { place, found })) : null;
   }
 
   if (!isObject(reply.json)) return /^\d+$/.test(textOf(reply)) ? null : pattern;
@@ -268,13 +257,13 @@ export function describeAbsenceExactly(
 }
 
 /**
- * Describes what sets the reply for a missing key apart from other replies. `place` is the `value`
- * of the read. Returns null if it has nothing that a server error would not have too.
+ * Describes what sets the reply for a missing key apart from other replies. Returns null if it has
+ * nothing that a server error would not have too.
  */
 export function describeAbsence(
   reply: ParsedReply,
   key: string,
-  place: string | undefined,
+  { place }: KnownRead,
 ): ReplyPattern | null {
   const { status, json, text } = reply;
   if (status === 404) return status;
@@ -311,7 +300,7 @@ export function describeAbsence(
 }
 
 /** A reply, and the key of its request. */
-export interface KeyedReply {
+interface KeyedReply {
   readonly reply: ParsedReply;
   readonly key: string;
 }

@@ -1,51 +1,20 @@
 /**
- * The last part of the preflight: finds out which shapes of keys and values a store accepts, and
+ * A probe of the preflight that finds out which shapes of keys and values a store accepts, and
  * whether it keeps them.
  */
 
 import type { Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
-import type { Remark } from "../../../checker/run/run-record.js";
 import { type Shape, type ShapeName, SHAPES } from "../../../checker/shapes.js";
-import type { Time } from "../../../nemesis/time.js";
+import { sleep } from "../../../nemesis/timeout.js";
 import { shorten } from "../../core/exchange-text.js";
 import { formatText, previewValue } from "../encoding.js";
 import { AbsentOrFailed, readValue } from "../templates/template-client.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
 import { isOk, isSuccess } from "../templates/template.js";
-import type { Attempt, Operate } from "./attempt.js";
-
-/** A store whose requests work with plain keys and numbers. */
-export interface TriedStore {
-  /** Null if the store has a client, whose definition says what it can carry. */
-  readonly templates: Templates | null;
-  readonly operations: readonly string[];
-  readonly keyPrefix: string;
-  readonly time: Time;
-  /** Whether a read must return the latest write. */
-  readonly isFresh: boolean;
-  /** Reads of keys that do not exist. */
-  readonly missing: readonly (Attempt & { readonly of: { readonly key: string } })[];
-  /**
-   * Whether one shape is tried after the other, so that harm can be traced to one. That takes
-   * longer.
-   */
-  readonly isOneByOne: boolean;
-  /** Says what is wrong with the store now, such as that a node has exited, or null if it works. */
-  readonly findHarm: () => Promise<string | null>;
-  /**
-   * The ways into the store, of which there is at least one. The clients take turns among them,
-   * which saves time if each node is slow.
-   */
-  readonly accesses: readonly Access[];
-}
-
-/** A node that accepts writes, and one at which they show. */
-interface Access {
-  readonly write: (operate: Operate) => Promise<Attempt>;
-  /** Repeats the attempt for a while, until it is done. */
-  readonly read: (operate: Operate, isDone: (attempt: Attempt) => boolean) => Promise<Attempt>;
-}
+import { ask, type Attempt, type Entry, hasSucceeded, isAbsent, listNodes } from "./attempt.js";
+import { GRACE_MS, type Sender } from "./sender.js";
+import type { Survey, TriedShapes } from "./survey.js";
 
 /**
  * - untested: the store or a request cannot carry the shape.
@@ -60,46 +29,42 @@ const untested = (why: string): Problem => ({ kind: "untested", why });
 const CLIENTS = 4;
 /** No shape is begun after this time. */
 const WAIT_MS = 20_000;
+/** How long it may take until a value has reached a follower and its exit is seen. */
+const EXIT_MS = 150;
+/** A key or value has blocked a store if it then accepts no write for so long. */
+const WEDGED_MS = 30_000;
 
-export interface TriedShapes {
-  readonly untested: readonly Remark[];
-  readonly changed: readonly Remark[];
-  /**
-   * What ended the attempts, or null if the store still works. The shape that did the harm is known
-   * only if the shapes were tried one by one.
-   */
-  readonly harm: { readonly shape: ShapeName | null; readonly why: string } | null;
-}
-
-/** A shape that is neither `untested` nor `changed` was kept, or is left to the run to judge. */
-export async function tryShapes(
-  names: readonly ShapeName[],
-  store: TriedStore,
-): Promise<TriedShapes> {
-  const deadlineMs = store.time.nowMs() + WAIT_MS;
+/** Tries the shapes on a store whose requests work with plain keys and numbers. */
+export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedShapes> {
+  const { shapes: names = [], isOneByOne = false, isFresh = false } = survey.options;
+  const { time } = survey.cluster;
+  const deadlineMs = time.nowMs() + WAIT_MS;
   let count = 0;
   // A problem counts only if it repeats with other keys.
-  const tryTwice = async (shape: Shape, access: Access): Promise<Problem | null> => {
-    const tryOnce = () => tryShape(shape, `${count++}s`, { ...store, ...access });
+  const tryTwice = async (shape: Shape, writer: string): Promise<Problem | null> => {
+    const tryOnce = () => {
+      const entries = listEntries(shape, writer, `${survey.keyPrefix}${count++}s`);
+      return tryShape(sender, survey, { shape, entries });
+    };
     return (await tryOnce()) && tryOnce();
   };
 
   const controls = new Map<string, Promise<Problem | null>>();
-  const judge = async (shape: Shape, access: Access): Promise<Problem | null> => {
-    if (store.time.nowMs() > deadlineMs) {
+  const judge = async (shape: Shape, writer: string): Promise<Problem | null> => {
+    if (time.nowMs() > deadlineMs) {
       return untested(`the store did not answer within ${WAIT_MS / 1000} s`);
     }
-    const obstacle = findObstacle(shape, store);
+    const obstacle = findObstacle(shape, survey);
     if (obstacle !== null) return untested(obstacle);
 
     // A store that converts every text or boolean does not have this type, which is no defect.
     const type = typeof sampleOf(shape);
     const control: Shape =
       type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
-    if (!controls.has(type)) controls.set(type, tryTwice(control, access));
+    if (!controls.has(type)) controls.set(type, tryTwice(control, writer));
     const failed = await controls.get(type)!;
     return failed === null
-      ? tryTwice(shape, access)
+      ? tryTwice(shape, writer)
       : untested(`the store does not keep a plain ${type}: ${failed.why}`);
   };
 
@@ -107,34 +72,63 @@ export async function tryShapes(
   const pending = names.values();
   let harm = null as TriedShapes["harm"];
   const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
-    const found = await store.findHarm();
+    const found = await findHarm(sender, survey);
     if (found === null) return;
     const why =
       shape === null ? found : `after ${describeSample(SHAPES[shape])} was sent, ${found}`;
     harm ??= { shape, why };
   };
 
+  // The clients take turns among the writers, which saves time if each node is slow.
+  const writers = listNodes(survey.kept);
   const work = async (_: unknown, client: number): Promise<void> => {
-    const access = store.accesses[client % store.accesses.length]!;
+    const writer = writers[client % writers.length]!;
     for (const name of pending) {
       problems.set(
         name,
-        harm === null ? await judge(SHAPES[name], access) : untested("the store no longer worked"),
+        harm === null ? await judge(SHAPES[name], writer) : untested("the store no longer worked"),
       );
-      if (harm === null && (store.isOneByOne || problems.get(name) !== null)) {
-        await lookForHarm(store.isOneByOne ? name : null);
+      if (harm === null && (isOneByOne || problems.get(name) !== null)) {
+        await lookForHarm(isOneByOne ? name : null);
       }
     }
   };
-  await Promise.all(Array.from({ length: store.isOneByOne ? 1 : CLIENTS }, work));
+  await Promise.all(Array.from({ length: isOneByOne ? 1 : CLIENTS }, work));
   if (harm === null && names.length > 0) await lookForHarm(null);
 
-  const list = (...kinds: readonly (Problem["kind"] | false)[]): readonly Remark[] =>
+  const list = (...kinds: readonly (Problem["kind"] | false)[]) =>
     names.flatMap((what) => {
       const problem = problems.get(what);
       return problem && kinds.includes(problem.kind) ? { what, why: problem.why } : [];
     });
-  return { untested: list("untested"), changed: list("changed", store.isFresh && "missing"), harm };
+  return { untested: list("untested"), changed: list("changed", isFresh && "missing"), harm };
+}
+
+/**
+ * Says how the store has been harmed, or resolves with null if it still works. A value may crash a
+ * node, and one that a store refuses may stay in its log and block all that follows.
+ */
+async function findHarm(sender: Sender, survey: Survey): Promise<string | null> {
+  const { exits, clientNodes, options, cluster } = survey;
+  const { writer } = survey.overwritten!;
+  const write = (node: string) => ask("write", survey.entryOf(node, "z"));
+  const first = await sender.send(write(writer));
+
+  const retry = () =>
+    sender.repeat([...new Set([writer, ...clientNodes])].map(write), {
+      isDone: hasSucceeded,
+      waitMs: options.isOneByOne ? WEDGED_MS : GRACE_MS,
+    });
+  const works = hasSucceeded(first) || exits.length > 0 || (await retry()).some(hasSucceeded);
+
+  if (options.isOneByOne) await sleep(EXIT_MS, cluster.time);
+  const exit = exits.find(({ allowed }) => allowed === null);
+  if (exit !== undefined) {
+    const lastLines = exit.log.slice(-3).join(" | ");
+    const ending = exit.log.length === 0 ? "" : `; its log ends with: ${lastLines}`;
+    return `${exit.node} exited (${exit.status})${ending}`;
+  }
+  return works ? null : `no write succeeded any more ("${describeFailure(first)}")`;
 }
 
 const sampleOf = ({ first, value }: Shape): Json => first ?? value?.(1) ?? 1;
@@ -145,7 +139,7 @@ const describeSample = (shape: Shape): string =>
 const isWord = (text: string): boolean => /^\w+$/.test(text);
 
 /** Why the requests cannot carry the shape, whatever the store does. */
-function findObstacle(shape: Shape, { templates, missing }: TriedStore): string | null {
+function findObstacle(shape: Shape, { templates, results }: Survey): string | null {
   if (templates === null) return null;
   const { read } = templates.requests;
   const text = shape.pads?.[0] ?? formatText(sampleOf(shape));
@@ -156,6 +150,8 @@ function findObstacle(shape: Shape, { templates, missing }: TriedStore): string 
     return "only a JSON body can carry it";
   }
 
+  const { missingKey = [], deletion } = results;
+  const missing = deletion === undefined ? missingKey : [...missingKey, deletion.read];
   const looksMissing = missing.some(({ reply, of }) => {
     if (reply === null) return false;
     // Outside of HTTP, `absent` describes the whole reply, which says no more than its empty value
@@ -166,84 +162,91 @@ function findObstacle(shape: Shape, { templates, missing }: TriedStore): string 
   return looksMissing ? "the store returns the same for a key that does not exist" : null;
 }
 
-/** Sends every request with this shape. Resolves with null if all is well. */
-async function tryShape(
-  shape: Shape,
-  id: string,
-  store: TriedStore & Access,
-): Promise<Problem | null> {
-  const { templates, operations } = store;
-  const { pads, isPaddedAtEnd = false } = shape;
-  const pad = (name: string, text: string): string => (isPaddedAtEnd ? name + text : text + name);
-  const entries: readonly (readonly [string, Json])[] =
-    pads === undefined
-      ? [[store.keyPrefix + id, sampleOf(shape)]]
-      : [pad("0", pads[0]), pad("1", pads[0]), pad("0", pads[1])].map((name, i) => [
-          store.keyPrefix + id + name,
-          731_001 + i,
-        ]);
-  const [key, value] = entries[0]!;
+/** The value of the first of several similar keys. It differs from those of the other probes. */
+const FIRST_KEY_VALUE = 731_001;
 
-  const refuse = (f: string, attempt: Attempt): Problem =>
-    untested(`the ${f} failed: ${describeFailure(attempt)}`);
-  for (const [name, held] of entries) {
-    const write = await store.write((client, options) => client.write(name, held, options));
-    if (write.value === undefined) return refuse("write", write);
+/** Lists one entry for a shape of values, and three with similar keys for a shape of keys. */
+function listEntries(shape: Shape, writer: string, prefix: string): readonly Entry[] {
+  const { pads, isPaddedAtEnd = false } = shape;
+  if (pads === undefined) return [{ writer, key: prefix, value: sampleOf(shape) }];
+
+  const pad = (name: string, text: string): string => (isPaddedAtEnd ? name + text : text + name);
+  const names = [pad("0", pads[0]), pad("1", pads[0]), pad("0", pads[1])];
+  return names.map((name, i) => ({ writer, key: prefix + name, value: FIRST_KEY_VALUE + i }));
+}
+
+/** Sends every request with a shape. Resolves with null if all is well. */
+async function tryShape(
+  sender: Sender,
+  survey: Survey,
+  { shape, entries }: { shape: Shape; entries: readonly Entry[] },
+) {
+  const { templates, operations } = survey;
+  const reader = survey.chooseReader(entries[0]!.writer);
+
+  for (const entry of entries) {
+    const write = await sender.send(ask("write", entry));
+    if (!hasSucceeded(write)) return explainFailure(write);
   }
 
-  for (const [name, held] of entries) {
-    const shows = (one: Attempt): boolean => one.value !== undefined && isSame(one.value, held);
-    const isDone = (one: Attempt): boolean => (one.value ?? null) !== null;
-    const read = await store.read((client, options) => client.read(name, options), isDone);
+  for (const entry of entries) {
+    const read = await sender.retry(ask("read", entry, reader), hasAnyValue);
     // Outside of HTTP a reply of an unknown form proves nothing. It may be the first of several
     // lines.
     const isAnswer =
       read.reply !== null &&
       read.reply.code === undefined &&
-      isOk(templates?.requests.read ?? {}, read.reply, name);
-    if (read.value === undefined && (!isAnswer || read.error instanceof AbsentOrFailed)) {
-      return refuse("read", read);
+      isOk(survey.rules("read"), read.reply, entry.key);
+    if (!hasSucceeded(read) && (!isAnswer || read.error instanceof AbsentOrFailed)) {
+      return explainFailure(read);
     }
-    if (!shows(read)) return explainRead(shape, held, read, templates);
+    if (!showsAsText(read)) return explainRead(shape, read, templates);
   }
 
   // A template may spell the key or value differently here. A refusal would then look like a lie.
+  const entry = entries[0]!;
   if (operations.includes("cas")) {
-    const cas = await store.write((client, options) => client.cas!(key, value, value, options));
-    if (cas.value === undefined) return refuse("compare-and-set", cas);
+    const cas = await sender.send(ask("cas", entry));
+    if (!hasSucceeded(cas)) return explainFailure(cas);
   }
   if (operations.includes("dump")) {
-    const dump: Operate = async (client, options) =>
-      (await client.dump!({ ...options, prefix: key }))[key] ?? null;
-    const shows = (one: Attempt): boolean => one.value !== undefined && isSame(one.value, value);
-    if (!shows(await store.read(dump, shows))) {
-      return untested("the dump does not show them as they were written");
-    }
+    const dump = await sender.retry(ask("dump", entry, reader), showsAsText);
+    if (!showsAsText(dump)) return untested("the dump does not show them as they were written");
   }
 
-  if (!operations.includes("delete") || pads === undefined) return null;
-  const deleted = await store.write((client, options) => client.delete!(key, options));
-  if (deleted.value === undefined) return refuse("delete", deleted);
+  if (!operations.includes("delete") || shape.pads === undefined) return null;
+  const deleted = await sender.send(ask("delete", entry));
+  if (!hasSucceeded(deleted)) return explainFailure(deleted);
   if (templates === null || new Set(listPlaces(templates, "key")).size === 1) return null;
-  const isGone = (one: Attempt): boolean => one.value === null;
-  const read = await store.read((client, options) => client.read(key, options), isGone);
-  return isGone(read)
+  const read = await sender.retry(ask("read", entry, reader), isAbsent);
+  return isAbsent(read)
     ? null
     : untested("the delete does not seem to name the same key as the write");
 }
 
-const isSame = (found: Json, sent: Json): boolean =>
-  found !== null && formatText(found) === formatText(sent);
+const hasAnyValue = ({ value = null }: Attempt): boolean => value !== null;
 
-const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), 80);
+/** Whether the read returned the value that was written, or its text. */
+const showsAsText = ({ value = null, of }: Attempt): boolean =>
+  value !== null && formatText(value) === formatText(of.value);
+
+/** The reason for a shape must fit into a line of the summary. */
+const ERROR_LENGTH = 80;
+
+const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), ERROR_LENGTH);
+
+function explainFailure(attempt: Attempt): Problem {
+  const name = attempt.f === "cas" ? "compare-and-set" : attempt.f;
+  return untested(`the ${name} failed: ${describeFailure(attempt)}`);
+}
 
 /** Explains a read that was answered, but not with the value that was sent. */
 function explainRead(
   shape: Shape,
-  sent: Json,
-  { node, value, reply }: Attempt,
+  { node, value, reply, of }: Attempt,
   templates: Templates | null,
 ): Problem {
+  const sent = of.value;
   const found =
     value === undefined ? `the reply ${previewValue(reply!.text)}` : previewValue(value);
   const pad = shape.pads?.[0];

@@ -5,9 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import { inspectCluster } from "../../database/preflight/check-definition.js";
+import { inspectCluster, type PreflightResult } from "../../database/preflight/check-definition.js";
 import type { ReachableCluster } from "../../database/reachable-cluster.js";
-import { DefinitionError, type PreflightResult } from "../../database/preflight/preflight.js";
+import { listWarnings } from "../../database/preflight/diagnose.js";
+import { DefinitionError } from "../../database/preflight/mistake.js";
+import type { Survey } from "../../database/preflight/survey.js";
 import { NodeStartError } from "../../cluster/node.js";
 import { OWN_PREFIX } from "../../core/client.js";
 import { NO_NEEDS } from "../../core/trial.js";
@@ -62,7 +64,7 @@ export async function tryDatabase<T>(
         keyPrefix: `${keyPrefix}t${count++}`,
         signal,
       });
-      const exit = result.exits.find(({ allowed }) => allowed === null);
+      const exit = result.survey.exits.find(({ allowed }) => allowed === null);
       if (exit === undefined) return result;
 
       if (result.mistake !== null) throw new DefinitionError(database.info.name, result.mistake);
@@ -94,16 +96,12 @@ export async function tryDatabase<T>(
 }
 
 /** What the preflight saw, one fact per line. */
-export const describePreflight = ({
-  writers,
-  readers,
-  isStale,
-  slowestMs,
-  warnings,
-}: PreflightResult): readonly string[] => [
-  `writes are accepted by ${writers.join(", ") || "no node"}`,
-  `written values are read from ${readers.join(", ") || "no node"}`,
-  ...(isStale ? ["a read returned the old value after a write was acknowledged"] : []),
-  `the slowest operation took ${Math.ceil(slowestMs)} ms`,
-  ...warnings,
+export const describePreflight = (survey: Survey): readonly string[] => [
+  `writes are accepted by ${survey.writers.join(", ") || "no node"}`,
+  `written values are read from ${survey.readers.join(", ") || "no node"}`,
+  ...(survey.results.overwrite?.isStale
+    ? ["a read returned the old value after a write was acknowledged"]
+    : []),
+  `the slowest operation took ${Math.ceil(survey.slowestMs)} ms`,
+  ...listWarnings(survey).map(({ warning }) => warning),
 ];

@@ -1,119 +1,55 @@
-/** Asks each node for a write and a read, and distinguishes its role from a defect. */
+/** Derives the role of each node from the results of the preflight, and tells it from a defect. */
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage, formatTable } from "../../../checker/base/text.js";
-import { type Exchange, OWN_PREFIX } from "../../core/client.js";
 import { shorten } from "../../core/exchange-text.js";
+import type { DatabaseDefinition } from "../../database/definition.js";
 import {
-  createDatabaseClient,
-  type DatabaseClient,
-  type DatabaseDefinition,
-  DefiniteError,
-  type OperationOptions,
-} from "../../database/definition.js";
-import {
-  findEndpoint,
-  listEndpoints,
-  type ReachableCluster,
-} from "../../database/reachable-cluster.js";
-import type { Mistake } from "../../database/preflight/corrections.js";
-import { lacksValue } from "../../database/templates/template-client.js";
-import { FOLLOWER } from "../../database/templates/template.js";
+  type Attempt,
+  hasSucceeded,
+  isAbsent,
+  isNotItsJob,
+} from "../../database/preflight/attempt.js";
+import type { Mistake } from "../../database/preflight/mistake.js";
+import { GRACE_MS } from "../../database/preflight/sender.js";
+import type { Survey } from "../../database/preflight/survey.js";
 
 /**
  * - refused: the node says that this is not its job.
  * - failed: it answers with a server error, or not at all.
  * - behind: it answers a read, but without the value.
+ * - not asked: the definition sends it no such request.
  */
 interface Answer {
-  readonly kind: "ok" | "refused" | "failed" | "behind";
+  readonly kind: "ok" | "refused" | "failed" | "behind" | "not asked";
   readonly text: string;
 }
 
 export type NodeAnswers = { readonly node: string } & Record<"write" | "read", Answer>;
 export type ServingNodes = Pick<DatabaseDefinition, "clientNodes" | "writeNodes">;
 
-const TIMEOUT_MS = 10_000;
-/** How long to retry, because a failure may come from an election and a value may be on its way. */
-const RETRY_FOR_MS = 2000;
+/** The errors of a write and a read fit side by side in a wide terminal. */
 const TEXT_LENGTH = 60;
 
-/** `cwd` is the working directory of a client program. */
-export async function askNodes(
-  cluster: ReachableCluster,
-  definition: DatabaseDefinition,
-  cwd: string,
-): Promise<readonly NodeAnswers[]> {
-  const ask = async (
-    node: string,
-    f: "read" | "write",
-    operate: (client: DatabaseClient, options: OperationOptions, node: string) => Promise<unknown>,
-  ): Promise<Answer> => {
-    const client = createDatabaseClient(definition, node, {
-      endpoints: listEndpoints(cluster),
-      cwd,
-      boundary: cluster.boundary,
-      findEndpoint: (url) => findEndpoint(cluster, definition, url),
-    });
-    const exchanges: Exchange[] = [];
-    const signal = AbortSignal.timeout(TIMEOUT_MS);
+/** Lists how each node answered its own write, and its latest read of one key that was stored. */
+export function listAnswers({ nodes, reads, shown, results }: Survey): readonly NodeAnswers[] {
+  const { firstWrites, otherReads = [] } = results;
+  const readsOfKey = [...reads, ...otherReads].filter(({ of }) => of === shown[0]?.of);
+  return nodes.map((node) => ({
+    node,
+    write: classify(firstWrites?.writes.find((write) => write.node === node)),
+    read: classify(readsOfKey.findLast((read) => read.node === node)),
+  }));
+}
 
-    try {
-      await client.connect?.();
-      const value = await operate(
-        client,
-        { signal, onExchange: (one) => void exchanges.push(one) },
-        node,
-      );
-      if (f === "read" && value === null) return { kind: "behind", text: "no value" };
-      const { node: last = node } = exchanges.at(-1) ?? {};
-      return { kind: "ok", text: last === node ? "" : `redirected to ${last}` };
-    } catch (error) {
-      const said = signal.aborted ? `no reply within ${TIMEOUT_MS / 1000} s` : errorMessage(error);
-      if (f === "read" && lacksValue(error)) {
-        return { kind: "failed", text: shorten(said, TEXT_LENGTH) };
-      }
-      const isRefusal =
-        (error instanceof DefiniteError && error.error !== "unreachable") ||
-        (exchanges.at(-1)?.reply?.status ?? 500) < 500 ||
-        FOLLOWER.test(said);
-      return { kind: isRefusal ? "refused" : "failed", text: shorten(said, TEXT_LENGTH) };
-    } finally {
-      client.close?.();
-    }
-  };
-
-  const prefix = `${OWN_PREFIX}ask${Date.now().toString(36)}`;
-  const keyOf = (node: string): string =>
-    `${prefix}n${cluster.nodes.findIndex(({ name }) => name === node)}`;
-  const askAll = async (
-    f: "read" | "write",
-    operate: Parameters<typeof ask>[2],
-  ): Promise<readonly Answer[]> => {
-    const untilMs = performance.now() + RETRY_FOR_MS;
-    for (;;) {
-      const answers = await Promise.all(cluster.nodes.map(({ name }) => ask(name, f, operate)));
-      const kinds = answers.map(({ kind }) => kind);
-      const isSettled =
-        kinds.includes("ok") && !kinds.includes("failed") && !kinds.includes("behind");
-      if (isSettled || performance.now() > untilMs) return answers;
-      await sleep(RETRY_FOR_MS / 4);
-    }
-  };
-
-  const writes = await askAll("write", (client, options, node) =>
-    client.write!(keyOf(node), 1, options),
-  );
-  const accepting = cluster.nodes
-    .map(({ name }) => ({ node: name }))
-    .filter((_, i) => writes[i]!.kind === "ok");
-  const { clientNodes, writeNodes } = definition;
-  // A node that clients never write to need not pass its writes on.
-  const [writer] = keepNodes(accepting, typeof writeNodes === "object" ? writeNodes : clientNodes);
-
-  const key = keyOf(writer?.node ?? cluster.nodes[0]!.name);
-  const reads = await askAll("read", (client, options) => client.read!(key, options));
-  return cluster.nodes.map(({ name }, i) => ({ node: name, write: writes[i]!, read: reads[i]! }));
+function classify(attempt: Attempt | undefined): Answer {
+  if (attempt === undefined) return { kind: "not asked", text: "" };
+  const { f, node, lastNode, error } = attempt;
+  if (f === "read" && isAbsent(attempt)) return { kind: "behind", text: "no value" };
+  if (hasSucceeded(attempt)) {
+    return { kind: "ok", text: lastNode === node ? "" : `redirected to ${lastNode}` };
+  }
+  const text = shorten(errorMessage(error), TEXT_LENGTH);
+  return { kind: isNotItsJob(attempt) ? "refused" : "failed", text };
 }
 
 const listWith = (
@@ -123,10 +59,8 @@ const listWith = (
 ) => answers.flatMap((one) => (kinds.includes(one[f].kind) ? one.node : []));
 
 /** Keeps the answers of these nodes. Unless `nodes` is a list, it keeps all. */
-const keepNodes = <T extends { readonly node: string }>(
-  answers: readonly T[],
-  nodes: ServingNodes["clientNodes"],
-): readonly T[] => answers.filter(({ node }) => typeof nodes !== "object" || nodes.includes(node));
+const keepNodes = (answers: readonly NodeAnswers[], nodes: ServingNodes["clientNodes"]) =>
+  answers.filter(({ node }) => typeof nodes !== "object" || nodes.includes(node));
 
 /**
  * Chooses the nodes for reads and writes. It leaves out the nodes that refuse, and keeps those that
@@ -179,30 +113,22 @@ export function describeAnswers(
   const { clientNodes, writeNodes = clientNodes } = definition;
   const describe = ({ kind, text }: Answer): string => (text === "" ? kind : `${kind}: ${text}`);
   const rows = answers.map(({ node, write, read }) => [node, describe(write), describe(read)]);
-  const findings = (
-    [
-      ["read", "failed", "reads fail at"],
-      ["read", "behind", `a written value has not shown within ${RETRY_FOR_MS / 1000} s at`],
-      ["write", "failed", "writes fail at"],
-    ] as const
-  ).flatMap(([f, kind, text]) => {
-    const nodes =
-      clientNodes === "leader"
-        ? []
-        : listWith(keepNodes(answers, f === "read" ? clientNodes : writeNodes), f, kind);
-    return nodes.length === 0 ? [] : `FINDING: ${text} ${nodes.join(", ")}`;
-  });
+  const report = (text: string, nodes: readonly string[]) =>
+    nodes.length === 0 || clientNodes === "leader" ? [] : [`FINDING: ${text} ${nodes.join(", ")}`];
+  const readers = keepNodes(answers, clientNodes);
+  const hasNotShown = `a written value has not shown within ${GRACE_MS / 1000} s at`;
 
   const format = (nodes: ServingNodes["clientNodes"]): string => {
     if (nodes === undefined) return "every node";
     return nodes === "leader" ? "the current leader" : nodes.join(", ");
   };
 
-  const isPartial =
-    clientNodes === "leader" || keepNodes(answers, clientNodes).length < answers.length;
+  const isPartial = clientNodes === "leader" || readers.length < answers.length;
   const lines = [
     ...formatTable([["node", "write", "read"], ...rows]),
-    ...findings,
+    ...report("reads fail at", listWith(readers, "read", "failed")),
+    ...report(hasNotShown, listWith(readers, "read", "behind")),
+    ...report("writes fail at", listWith(keepNodes(answers, writeNodes), "write", "failed")),
     `clients will read at ${format(clientNodes)}, and write at ${format(writeNodes)}`,
   ];
   if (isPartial) {

@@ -6,7 +6,7 @@ import { listWorkflowCommands } from "../../cluster/packages.js";
 import { hideSecrets } from "../../core/secrets.js";
 import type { KnownDatabase } from "../../database/known/built-in.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
-import type { Mistake } from "../../database/preflight/corrections.js";
+import type { Mistake } from "../../database/preflight/mistake.js";
 import { findTemplates, PROTOCOL_NAMES } from "../../database/templates/protocols.js";
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { listSettings } from "../doctor/describe-database.js";

@@ -1,27 +1,36 @@
 /** Completes a definition from the replies of its running store. */
 
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
-import { describeSuccess, type Mistake } from "../../database/preflight/corrections.js";
-import { DefinitionError, type PreflightResult } from "../../database/preflight/preflight.js";
+import { describeSuccess } from "../../database/preflight/corrections.js";
+import { listWarnings } from "../../database/preflight/diagnose.js";
+import { DefinitionError, type Mistake } from "../../database/preflight/mistake.js";
+import type { Survey } from "../../database/preflight/survey.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { TriedCluster } from "../doctor/try-database.js";
-import { askNodes, chooseNodes, describeAnswers, findOpenRole } from "./ask-nodes.js";
+import {
+  chooseNodes,
+  describeAnswers,
+  findOpenRole,
+  listAnswers,
+  type ServingNodes,
+} from "./ask-nodes.js";
 
 /** The fields of a definition that depend on replies. */
-export type Learned = Pick<DatabaseDefinition, "clientNodes" | "writeNodes"> & TemplateFields;
+type Learned = ServingNodes & TemplateFields;
 
-export interface Lesson {
+interface Lesson {
   readonly learned: Learned;
-  /** The result of the last preflight. */
-  readonly result: PreflightResult;
+  /** The results of the last preflight. */
+  readonly survey: Survey;
   /** What each node answered, and what follows from that. */
   readonly facts: readonly string[];
   /** What only the user can decide, or null if the definition is complete. */
   readonly open: Mistake | null;
 }
 
+/** No definition needs more corrections, so after this many they go round in a circle. */
 const CORRECTIONS_MAX = 16;
 
 /**
@@ -31,70 +40,69 @@ const CORRECTIONS_MAX = 16;
  * UsageError if no write succeeds
  */
 export async function learnReplies(
-  { cluster, preflight }: TriedCluster,
+  preflight: TriedCluster["preflight"],
   definition: DatabaseDefinition,
   first: Learned,
-  cwd: string,
 ): Promise<Lesson> {
   let learned = first;
   const reasons: string[] = [];
-  const current = (): DatabaseDefinition => ({ ...definition, ...learned });
-  const ask = () => askNodes(cluster, current(), cwd);
 
-  const correct = async (mistake: Mistake, count: number): Promise<void> => {
-    const field = (["clientNodes", "writeNodes"] as const).find((one) => one === mistake.field[0]);
-    const isUsersChoice = field !== undefined && first[field] !== undefined;
-    if (mistake.correction === undefined || count >= CORRECTIONS_MAX || isUsersChoice) {
+  const correct = (mistake: Mistake, count: number): void => {
+    const { field, problem, correction, evidence = [], advice } = mistake;
+    const role = (["clientNodes", "writeNodes"] as const).find((one) => one === field[0]);
+    const isUsersChoice = role !== undefined && first[role] !== undefined;
+    if (correction === undefined || count >= CORRECTIONS_MAX || isUsersChoice) {
       throw new DefinitionError(definition.name, mistake);
     }
 
-    // For a list of nodes, the preflight's correction would also leave out the nodes that fail, and
-    // take an elected leader for a fixed one. So the nodes are asked.
-    const isOpen = field !== undefined && current()[field] === undefined;
-    const chosen = isOpen ? chooseNodes(await ask(), current())[field] : undefined;
-    const correction = chosen ?? mistake.correction;
-
-    if (field !== undefined) {
-      reasons.push(`${mistake.problem}, so the definition has ${field}`);
-    } else if (mistake.advice !== undefined) {
+    if (role !== undefined) {
+      reasons.push(`${problem}, so the definition has ${role}`);
+    } else if (advice !== undefined) {
       // The user may know better, and must see what the correction rests on.
-      const details = [...(mistake.evidence ?? []), mistake.advice].map((line) => `  ${line}`);
-      reasons.push(`${mistake.field.join(".")} was added: ${mistake.problem}`, ...details);
+      const details = [...evidence, advice].map((line) => `  ${line}`);
+      reasons.push(`${field.join(".")} was added: ${problem}`, ...details);
     }
     // The casts are safe, because a correction has the type of its field.
-    learned = setField(learned as unknown as Json, mistake.field, correction) as unknown as Learned;
+    learned = setField(learned as unknown as Json, field, correction) as unknown as Learned;
   };
 
+  let isSecondLook = false;
   for (let count = 0; ; count++) {
-    const result = await preflight(current());
-    const mistake = (count < CORRECTIONS_MAX ? result.improvement : null) ?? result.mistake;
-    if (mistake !== null && mistake.correction === undefined && result.hasWorked) {
-      return { learned, result, facts: reasons, open: mistake };
+    const current = { ...definition, ...learned };
+    const { survey, mistake: found } = await preflight(current);
+    const warnings = listWarnings(survey);
+    const [improvement] = warnings.flatMap((warning) => warning.improvement ?? []);
+    const mistake = (count < CORRECTIONS_MAX ? improvement : null) ?? found;
+    if (mistake !== null && mistake.correction === undefined && survey.hasWorked) {
+      return { learned, survey, facts: reasons, open: mistake };
     }
     if (mistake !== null) {
-      await correct(mistake, count);
+      correct(mistake, count);
       continue;
-    }
-    if (result.writers.length === 0) {
-      throw new UsageError(`${definition.name} acknowledges no write:`, result.warnings);
     }
 
-    // The preflight passes. If the answers of the nodes change `clientNodes`, it must pass again.
-    const answers = await ask();
-    const nodes = chooseNodes(answers, current());
-    if (!sameJson(nodes.clientNodes ?? null, current().clientNodes ?? null)) {
-      learned = { ...learned, ...nodes };
+    const lines = warnings.map(({ warning }) => warning);
+    if (survey.writers.length === 0) {
+      throw new UsageError(`${definition.name} acknowledges no write:`, lines);
+    }
+
+    // The preflight passes. A node that fails or lags may only have been joining the others.
+    const answers = listAnswers(survey);
+    const kinds = answers.flatMap(({ write, read }) => [write.kind, read.kind]);
+    if (!isSecondLook && (kinds.includes("failed") || kinds.includes("behind"))) {
+      isSecondLook = true;
       continue;
     }
+
+    // If the answers of the nodes change `clientNodes`, the preflight must pass again.
+    const nodes = chooseNodes(answers, current);
+    learned = { ...learned, ...nodes };
+    if (!sameJson(nodes.clientNodes ?? null, current.clientNodes ?? null)) continue;
 
     const facts = [...describeAnswers(answers, { ...definition, ...nodes }), ...reasons];
     const role = findOpenRole(answers, nodes, first);
-    const hint = role && cluster.explainFiles?.(result.warnings.join("\n"));
-    const open = role && { ...role, ...(hint && { hint }) };
-    const complete = await addAcknowledgement({ ...learned, ...nodes }, result, (stricter) =>
-      preflight({ ...definition, ...stricter }),
-    );
-    return { learned: complete, result, facts, open };
+    const open = role && { ...role, hint: survey.cluster.explainFiles?.(lines.join("\n")) };
+    return { learned: await addAcknowledgement(learned, survey, preflight), survey, facts, open };
   }
 }
 
@@ -105,21 +113,21 @@ export async function learnReplies(
  */
 async function addAcknowledgement(
   learned: Learned,
-  result: PreflightResult,
-  preflight: (stricter: Learned) => Promise<PreflightResult>,
+  before: Survey,
+  preflight: TriedCluster["preflight"],
 ): Promise<Learned> {
   const { http } = learned;
-  if (http === undefined || http.write.ok !== undefined) return learned;
-  const ok = result.acknowledgement && describeSuccess(result.acknowledgement);
-  if (ok === null) return learned;
+  const { reply } = before.kept[0]!;
+  const ok = reply && describeSuccess(reply);
+  if (http === undefined || http.write.ok !== undefined || ok === null) return learned;
 
   // Other nodes may acknowledge with other words.
   const stricter = { ...learned, http: { ...http, write: { ...http.write, ok: [ok] } } };
-  const strict = await preflight(stricter);
+  const { survey, mistake } = await preflight({ ...before.definition, ...stricter });
   const fits =
-    strict.mistake === null &&
-    sameJson(strict.writers, result.writers) &&
-    strict.warnings.length <= result.warnings.length;
+    mistake === null &&
+    sameJson(survey.writers, before.writers) &&
+    listWarnings(survey).length <= listWarnings(before).length;
   return fits ? stricter : learned;
 }
 

@@ -1,0 +1,389 @@
+/**
+ * The preflight: a list of probes that try the templates or the client of a definition before the
+ * database is judged, because a mistake there looks like a lost write.
+ *
+ * A probe only sends requests, and returns what came back (`survey.ts`). What that means for the
+ * definition is decided in `diagnose.ts`. `kvtest init`, `kvtest doctor` and the baseline of a run
+ * all use the same results.
+ */
+
+import { isMismatch } from "../templates/template-client.js";
+import {
+  ask,
+  type Attempt,
+  type Attempts,
+  findSilentWriters,
+  hasSameReply,
+  hasSucceeded,
+  hasValue,
+  isAbsent,
+  isAnswered,
+  isFinal,
+  isMisread,
+  listNodes,
+  looksOk,
+  shows,
+} from "./attempt.js";
+import { findTemplateMistake, listWriteVariants } from "./corrections.js";
+import { diagnose } from "./diagnose.js";
+import type { Mistake } from "./mistake.js";
+import { GRACE_MS, Sender, UnusableTemplate } from "./sender.js";
+import {
+  type FirstWrites,
+  type IdleRequests,
+  type Results,
+  type Survey,
+  VALUES,
+} from "./survey.js";
+import { tryShapes } from "./try-shapes.js";
+
+/** The name of a probe determines the type of its result. */
+type Probe = {
+  [Name in keyof Results]: {
+    readonly name: Name;
+    /** Whether the probe is needed, given the results of those before it. */
+    readonly applies: (survey: Survey) => boolean;
+    readonly send: (sender: Sender, survey: Survey) => Promise<Results[Name]>;
+  };
+}[keyof Results];
+
+/** Reads a key that was never written, at each node that has newly returned a value. */
+const MISSING_KEY: Probe = {
+  name: "missingKey",
+  applies: ({ readers }) => readers.length > 0,
+  async send(sender, { readers, missingEntry, results: { missingKey = [] } }) {
+    const unasked = readers.filter((node) => !listNodes(missingKey).includes(node));
+    const requests = unasked.map((node) => ask("read", missingEntry, node));
+    const limits = { isDone: isAnswered, waitMs: GRACE_MS, graceMs: GRACE_MS };
+    return [...missingKey, ...(await sender.repeat(requests, limits))];
+  },
+};
+
+/**
+ * A store may take every write for a repetition of the first. So if a write has not shown, this
+ * probe writes and reads another key, at the same nodes as the first value that was read.
+ */
+const SECOND_WRITE: Probe = {
+  name: "secondWrite",
+  applies: ({ unseen, overwritten, results: { overwrite } }) =>
+    overwrite ? hasSucceeded(overwrite.request) && !overwritten : unseen.length > 0,
+  async send(sender, survey) {
+    const { node, of } = survey.shown[0]!;
+    const second = survey.entryOf(of.writer, "y");
+    const request = await sender.send(ask("write", second));
+    if (!hasSucceeded(request)) return { request };
+    return { request, read: await sender.retry(ask("read", second, node), shows, survey.waitMs) };
+  },
+};
+
+/** The probes in the order in which they are sent. */
+const PROBES: readonly Probe[] = [
+  // Each node writes a key of its own, and every client node reads all keys, until a value shows.
+  {
+    name: "firstWrites",
+    applies: ({ operations }) => operations.includes("read") && operations.includes("write"),
+    send: writeUntilStored,
+  },
+
+  // Until the reply for a missing key is listed, a follower's refusal may look like a replica that
+  // is behind. So that reply is checked before the wait for replication, and again at late nodes.
+  MISSING_KEY,
+
+  // The reads of the first writes go on, until each value has reached another node.
+  {
+    name: "readBack",
+    applies: ({ accepted }) => accepted.length > 0,
+    send: (sender, { reads, definition }) =>
+      sender.repeat(reads, {
+        isDone: hasValue,
+        isEnough: (all) => findSilentWriters(all).length === 0,
+        graceMs: definition.clientNodes === "leader" ? 0 : GRACE_MS,
+      }),
+  },
+
+  MISSING_KEY,
+  SECOND_WRITE,
+
+  // A write that no read has returned may have been refused with the status of a success.
+  {
+    name: "doubtfulWrites",
+    applies: (survey) => survey.unseen.length > 0 && survey.mayHideRefusals("write"),
+    send: (sender, survey) =>
+      findIdle(sender, survey, { worked: survey.kept, idle: survey.unseen }),
+  },
+
+  // The nodes that have returned no value, such as the backends of a router, read a stored key.
+  {
+    name: "otherReads",
+    applies: ({ kept }) => kept.length > 0,
+    send(sender, { nodes, readers, shown, hasRouters }) {
+      const others = nodes.filter((node) => !readers.includes(node));
+      const requests = others.map((node) => ask("read", shown[0]!.of, node));
+      const waitMs = hasRouters ? GRACE_MS : 0;
+      return sender.repeat(requests, { isDone: shows, waitMs, isEnough: () => false });
+    },
+  },
+
+  // The first key that was read gets a second value, which is read where the first one showed.
+  {
+    name: "overwrite",
+    applies: ({ kept }) => kept.length > 0,
+    async send(sender, { shown }) {
+      const first = shown[0]!.of;
+      const second = { ...first, value: VALUES.second };
+      const request = await sender.retry(ask("write", second), hasSucceeded);
+      if (!hasSucceeded(request) && !looksOk(request)) return { request };
+
+      const readers = listNodes(shown.filter(({ of }) => of === first));
+      const early = await sender.sendAll(readers.map((node) => ask("read", second, node)));
+      const isStale = hasSucceeded(request) && early.some(({ value }) => value === first.value);
+      const reads = await sender.repeat(early, { isDone: shows, waitMs: GRACE_MS });
+      return { request, read: reads.find(shows) ?? reads.find(hasValue) ?? reads[0], isStale };
+    },
+  },
+
+  SECOND_WRITE,
+
+  // Every node dumps its state, until one has the second value.
+  {
+    name: "dumps",
+    applies: (survey) => canTry(survey, "dump"),
+    send: (sender, { nodes, overwritten }) =>
+      sender.repeat(
+        nodes.map((node) => ask("dump", overwritten!, node)),
+        { isDone: (dump) => hasValue(dump) || isFinal(dump) },
+      ),
+  },
+
+  // A compare-and-set with the current value must work. If no status confirms that, a read must.
+  {
+    name: "cas",
+    applies: (survey) => canTry(survey, "cas"),
+    async send(sender, survey) {
+      const entry = survey.overwritten!;
+      const swap = { ...ask("cas", entry), to: VALUES.swapped };
+      const request = await sender.retry(swap, hasSucceeded, survey.waitMs);
+      if (!hasSucceeded(request) || !survey.lacksStatus(request)) return { request };
+
+      const read = ask("read", { ...entry, value: swap.to }, survey.chooseReader(entry.writer));
+      return { request, read: await sender.retry(read, shows) };
+    },
+  },
+  {
+    name: "casAtFollowers",
+    applies: (survey) => mustAskFollowers(survey, survey.results.cas?.request),
+    send: (sender, survey) => repeatAtFollowers(sender, survey, survey.results.cas!.request),
+  },
+
+  // A compare-and-set with another value must be refused.
+  {
+    name: "wrongCas",
+    applies: ({ results: { cas } }) => cas !== undefined && hasSucceeded(cas.request),
+    send: (sender, { overwritten }) =>
+      sender.retry(
+        { ...ask("cas", { ...overwritten!, value: VALUES.neverWritten }), to: VALUES.first },
+        (cas) => hasSucceeded(cas) || isMismatch(cas.error),
+      ),
+  },
+
+  // The key is deleted, and read until it is gone.
+  {
+    name: "deletion",
+    applies: (survey) => canTry(survey, "delete"),
+    async send(sender, survey) {
+      const entry = survey.overwritten!;
+      const request = await sender.retry(ask("delete", entry), isAnswered);
+      const read = ask("read", entry, survey.chooseReader(entry.writer));
+      return { request, read: await sender.retry(read, isAbsent) };
+    },
+  },
+
+  // Without a status, only another delete shows the reply to one that finds nothing.
+  {
+    name: "secondDeletion",
+    applies: (survey) =>
+      canTry(survey, "delete") && survey.lacksStatus(survey.results.deletion!.request),
+    send: (sender, { overwritten }) => sender.send(ask("delete", overwritten!)),
+  },
+  {
+    name: "deletionAtFollowers",
+    applies: (survey) =>
+      isDeleted(survey) && mustAskFollowers(survey, survey.results.deletion!.request),
+    send: (sender, survey) => repeatAtFollowers(sender, survey, survey.results.deletion!.request),
+  },
+  {
+    name: "dumpAfterDeletion",
+    applies: (survey) => isDeleted(survey) && canTry(survey, "dump"),
+    send: (sender, { overwritten, results }) =>
+      sender.retry(ask("dump", overwritten!, results.deletion!.read.node), isAbsent),
+  },
+
+  // All requests are sent with unusual keys and values.
+  { name: "shapes", applies: ({ overwritten }) => overwritten !== null, send: tryShapes },
+
+  // A transaction reads a missing key. In the workloads of a definition, it may mean anything.
+  {
+    name: "transactions",
+    applies: ({ operations, definition }) =>
+      operations.includes("transact") && definition.workloads === undefined,
+    send: (sender, { clientNodes, missingEntry }) =>
+      sender.sendAll(clientNodes.map((node) => ask("transact", missingEntry, node))),
+  },
+];
+
+/**
+ * Sends each probe that applies, and adds its result to the survey. Resolves with the first mistake
+ * that the results show, or with null. Rejects only if the signal is aborted.
+ */
+export async function runProbes(survey: Survey): Promise<Mistake | null> {
+  const sender = new Sender(survey);
+  let mistake = survey.templates && findTemplateMistake(survey.templates);
+  try {
+    for (const { name, applies, send } of PROBES) {
+      if (mistake !== null || !applies(survey)) continue;
+      const result = await send(sender, survey);
+      Object.assign(survey.results, { [name]: result });
+      mistake = diagnose(name, result, survey).find((finding) => "problem" in finding) ?? null;
+    }
+    return mistake;
+  } catch (error) {
+    if (error instanceof UnusableTemplate) return error.cause;
+    throw error;
+  }
+}
+
+/** A further operation is tried only on a key that has taken a second value. */
+const canTry = ({ operations, overwritten }: Survey, f: string) =>
+  operations.includes(f) && overwritten !== null;
+
+const isDeleted = ({ results }: Survey) => results.deletion?.read.value === null;
+
+/** Lists a read of the key of each of the `changes` at every client node. */
+const askEverywhere = ({ clientNodes }: Survey, changes: Attempts) =>
+  changes.flatMap(({ of }) => clientNodes.map((node) => ask("read", of, node)));
+
+/** After one round of failed writes, it is worth looking for another cause than an election. */
+const WRITE_ROUND_MS = 1000;
+/** How long to wait for an acknowledgement, after a write has been stored without one. */
+const QUORUM_WAIT_MS = 8000;
+
+/**
+ * Writes a key at each node, in rounds, until a value can be read or waiting cannot help. The
+ * cluster has just started, so it may have no leader or no quorum yet.
+ */
+async function writeUntilStored(sender: Sender, survey: Survey): Promise<FirstWrites> {
+  const { definition, cluster, waitMs } = survey;
+  const { writeNodes = definition.clientNodes } = definition;
+  const nodes = typeof writeNodes === "object" ? writeNodes : survey.clientNodes;
+  const requests = nodes.map((node) => ask("write", survey.entryOf(node)));
+  const graceMs = writeNodes === "leader" ? 0 : WRITE_ROUND_MS;
+  const startMs = cluster.time.nowMs();
+  const hasWaited = (ms: number) => cluster.time.nowMs() - startMs >= Math.min(ms, waitMs);
+
+  for (;;) {
+    const limits = { isDone: hasSucceeded, waitMs: WRITE_ROUND_MS, graceMs };
+    const writes = await sender.repeat(requests, limits);
+    if (writes.some(hasSucceeded)) {
+      const everywhere = askEverywhere(survey, writes.filter(hasSucceeded));
+      const reads = await sender.repeat(everywhere, { isDone: hasValue, waitMs: GRACE_MS });
+      if (reads.some(hasValue) || reads.every(isFinal)) return { writes, reads };
+
+      // An error such as "there is no leader yet" may pass for a success, which needs a new round.
+      if (!survey.mayHideRefusals("write")) {
+        return { writes, reads: await sender.repeat(reads, { isDone: hasValue }) };
+      }
+      if (hasWaited(waitMs)) return { writes, reads };
+      continue;
+    }
+
+    // No write was acknowledged. If one was stored, the request is right, but a quorum is missing.
+    const reads = await sender.sendAll(writes.map(({ of }) => ask("read", of)));
+    const stored = writes.find((_, i) => shows(reads[i]!));
+    if (reads.some(isMisread)) return { writes, reads };
+    if (stored !== undefined) {
+      if (survey.isMisjudged(stored) || hasWaited(QUORUM_WAIT_MS)) return { writes, reads };
+      continue;
+    }
+
+    const alternative = await findAlternative(survey, writes);
+    if (alternative !== null) {
+      // The alternative may have worked only because the nodes have elected a leader meanwhile.
+      const again = await sender.sendAll(requests);
+      if (!again.some(hasSucceeded)) return { writes, reads, ...alternative };
+    } else if (writes.every(isFinal) || hasWaited(waitMs)) {
+      return { writes, reads };
+    }
+  }
+}
+
+/** Tries the nodes that got none of the `failed` writes, and other forms of the request. */
+async function findAlternative(survey: Survey, failed: Attempts) {
+  const { definition } = survey;
+  const listAccepting = async (nodes: readonly string[], tried = definition) => {
+    const requests = nodes.map((node) => ask("write", survey.entryOf(node, "x")));
+    const writes = await new Sender(survey, tried).sendAll(requests);
+    return listNodes(writes.filter(hasSucceeded));
+  };
+
+  const asked = listNodes(failed);
+  const otherWriters = await listAccepting(survey.nodes.filter((node) => !asked.includes(node)));
+  if (otherWriters.length > 0) return { otherWriters };
+
+  const { http } = definition;
+  const reply = failed.find((write) => write.reply !== null)?.reply;
+  if (http === undefined || !reply) return null;
+  for (const variant of listWriteVariants(http.write, reply.status)) {
+    const [field, setting] = variant;
+    const write = { ...http.write, [field]: setting };
+    const accepting = await listAccepting(asked, { ...definition, http: { ...http, write } });
+    if (accepting.length > 0) return { variant };
+  }
+  return null;
+}
+
+/**
+ * Waits for the effects of the requests that seem `idle`, and got another reply than those that
+ * `worked`. With the same reply, the store has acknowledged a request, and the run judges that.
+ */
+async function findIdle(sender: Sender, survey: Survey, { worked, idle: doubted }: IdleRequests) {
+  const { f, node } = worked[0]!;
+  // After a compare-and-set or a delete, a node that has had the value no longer returns it.
+  const reader = survey.chooseReader(node);
+  const isChanged = (read: Attempt) => read.node === reader && hasSucceeded(read) && !shows(read);
+  const hasEffect = f === "write" ? shows : isChanged;
+
+  const differing = doubted.filter((one) => hasSucceeded(one) && !hasSameReply(one, worked));
+  const listIdle = (reads: Attempts) =>
+    differing.filter(({ of }) => !reads.some((read) => read.of === of && hasEffect(read)));
+
+  const reads = await sender.repeat(askEverywhere(survey, differing), {
+    isDone: hasEffect,
+    isEnough: (all) => listIdle(all).length === 0,
+  });
+  return { worked, idle: listIdle(reads) };
+}
+
+/**
+ * If writes need `ok`, followers may refuse another kind of change with the status of a success
+ * too. Runs send them some while the leader changes, unless the nodes for writes are fixed.
+ */
+const mustAskFollowers = (survey: Survey, change?: Attempt) =>
+  change !== undefined &&
+  hasSucceeded(change) &&
+  survey.mayHideRefusals(change.f) &&
+  !survey.mayHideRefusals("write") &&
+  typeof survey.definition.writeNodes !== "object";
+
+/** Sends each follower a compare-and-set or a delete like the one that `worked` at the leader. */
+async function repeatAtFollowers(sender: Sender, survey: Survey, worked: Attempt) {
+  // With `redirect`, followers accept writes too.
+  const leaders = survey.rules("write").redirect === undefined ? survey.writers : [];
+  const followers = survey.clientNodes.filter((node) => !leaders.includes(node));
+  const changeAt = async (node: string) => {
+    const of = { ...worked.of, key: survey.entryOf(node, worked.f).key };
+    const write = await sender.send(ask("write", of));
+    return hasSucceeded(write) ? [await sender.send({ ...worked, of, node })] : [];
+  };
+  const idle = (await Promise.all(followers.map(changeAt))).flat();
+  return findIdle(sender, survey, { worked: [worked], idle });
+}

@@ -1,0 +1,235 @@
+/** Sends the requests of the preflight's probes, and repeats them. */
+
+import { isArray, type Json, type JsonObject } from "../../../checker/base/json.js";
+import { errorMessage } from "../../../checker/base/text.js";
+import { sleep } from "../../../nemesis/timeout.js";
+import type { Exchange } from "../../core/client.js";
+import { formatExchange, shorten } from "../../core/exchange-text.js";
+import { runForeignCode, runOwnCode } from "../../core/foreign-code.js";
+import { awaitConnected, requireJson } from "../adapter-client.js";
+import {
+  createDatabaseClient,
+  type DatabaseClient,
+  DefiniteError,
+  hasOwnClient,
+  type OperationOptions,
+} from "../definition.js";
+import { findEndpoint, listEndpoints } from "../reachable-cluster.js";
+import { parseReply, TemplateError } from "../templates/template.js";
+import { type Attempt, type Attempts, type Request, shows } from "./attempt.js";
+import type { Mistake } from "./mistake.js";
+import type { Survey } from "./survey.js";
+
+/** How long to wait for the other nodes, after one has shown that the request is right. */
+export const GRACE_MS = 2000;
+/** A slow store is left to the run, so a request may take much longer than it may there. */
+const REQUEST_TIMEOUT_MS = 10_000;
+/** The pause between attempts grows by this factor, from the first to the longest. */
+const RETRY = { firstMs: 100, factor: 1.3, longestMs: 500 };
+
+interface RepeatLimits {
+  readonly isDone: (attempt: Attempt) => boolean;
+  /** Whether the attempts suffice to start the grace period. Default: one of them is done. */
+  readonly isEnough?: (attempts: Attempts) => boolean;
+  /** Default: as long as an election may take. */
+  readonly waitMs?: number;
+  /** Default: none. */
+  readonly graceMs?: number;
+}
+
+/** Ends a probe because its protocol has found a mistake in the template. Retries cannot help. */
+export class UnusableTemplate extends Error {
+  declare readonly cause: Mistake;
+}
+
+/** The methods of a sender reject only with `UnusableTemplate`, or if the signal is aborted. */
+export class Sender {
+  readonly #survey;
+  readonly #definition;
+
+  constructor(survey: Survey, definition = survey.definition) {
+    this.#survey = survey;
+    this.#definition = definition;
+  }
+
+  /** Repeats a request until it is done, and resolves with the latest attempt. */
+  async retry(request: Request, isDone: RepeatLimits["isDone"], waitMs = GRACE_MS) {
+    const [latest] = await this.repeat([request], { isDone, waitMs });
+    return latest!;
+  }
+
+  /**
+   * Repeats each request until it is done. Gives up after `waitMs`, or `graceMs` after the latest
+   * attempts were enough. Resolves with the latest attempts. An earlier attempt may stand for its
+   * request, and is not sent again if it is done.
+   */
+  async repeat(requests: readonly (Request | Attempt)[], limits: RepeatLimits): Promise<Attempts> {
+    const { time } = this.#survey.cluster;
+    const {
+      isDone,
+      isEnough = (all) => all.some(isDone),
+      waitMs = this.#survey.waitMs,
+      graceMs = 0,
+    } = limits;
+    const advance = async (one: Request | Attempt) =>
+      "reply" in one && isDone(one) ? one : this.send(one);
+
+    const deadlineMs = time.nowMs() + waitMs;
+    let enoughMs: number | null = null;
+    let attempts = await Promise.all(requests.map(advance));
+    let pauseMs = RETRY.firstMs;
+    for (;;) {
+      enoughMs = isEnough(attempts) ? (enoughMs ?? time.nowMs()) : null;
+      const endMs = enoughMs === null ? deadlineMs : enoughMs + graceMs;
+      if (attempts.every(isDone) || time.nowMs() >= endMs) return attempts;
+
+      await sleep(pauseMs, time);
+      pauseMs = Math.min(RETRY.factor * pauseMs, RETRY.longestMs);
+      attempts = await Promise.all(attempts.map(advance));
+    }
+  }
+
+  sendAll(requests: readonly Request[]) {
+    return Promise.all(requests.map((request) => this.send(request)));
+  }
+
+  /** Performs one operation, and records what was sent and received. */
+  async send(request: Request): Promise<Attempt> {
+    const survey = this.#survey;
+    const { node } = request;
+    const exchanges: Exchange[] = [];
+    const { value, error } = await this.#perform(request, (one) => void exchanges.push(one));
+    survey.options.signal.throwIfAborted();
+
+    const last = exchanges.at(-1);
+    const lines = exchanges.slice(-2).flatMap(formatExchange);
+    let reply = null;
+    try {
+      if (last?.reply) reply = parseReply(last.reply);
+    } catch (unparsed) {
+      lines.push(shorten(errorMessage(unparsed)));
+    }
+    if (last === undefined) lines.push(`${node}: ${shorten(errorMessage(error))}`);
+
+    const attempt = { ...request, value, error, reply, lastNode: last?.node ?? node, lines };
+    survey.hasWorked ||= shows(attempt);
+    // Once the requests have worked, an error that has a correction is only a failed operation. A
+    // large value can cause one.
+    if (error instanceof TemplateError && !(survey.hasWorked && error.correction !== undefined)) {
+      const { message: problem, correction } = error;
+      const field = [survey.templates!.name, ...error.field];
+      const cause = { field, problem, correction, evidence: lines.slice(0, 1) };
+      throw new UnusableTemplate(problem, { cause });
+    }
+    return attempt;
+  }
+
+  /** Opens a new client, lets it perform the operation within the timeout, and closes it. */
+  async #perform(request: Request, onExchange: (exchange: Exchange) => void) {
+    const survey = this.#survey;
+    const definition = this.#definition;
+    const { cluster, options } = survey;
+    const { time } = cluster;
+    const run = hasOwnClient(definition) ? runOwnCode : runForeignCode;
+    const timeoutMs = Math.min(REQUEST_TIMEOUT_MS, survey.waitMs);
+    const stop = new AbortController();
+    let close = (): void => undefined;
+    let cancelTimeout = (): void => undefined;
+
+    try {
+      let startMs = 0;
+      const value = await new Promise<Json | undefined>((resolve, reject) => {
+        // A client need not listen to its signal.
+        const giveUp = (): void => {
+          stop.abort();
+          setImmediate(reject);
+        };
+        // The listener is on a derived signal, because the shared one would warn about its many
+        // listeners.
+        const { signal } = stop;
+        AbortSignal.any([options.signal]).addEventListener("abort", giveUp, { signal });
+
+        run(reject, async () => {
+          const client = createDatabaseClient(definition, request.node, {
+            endpoints: listEndpoints(cluster),
+            cwd: options.cwd,
+            boundary: cluster.boundary,
+            findEndpoint: (url) => findEndpoint(cluster, definition, url),
+          });
+          close = () => run(reject, () => client.close?.());
+          if (client.connect !== undefined) await awaitConnected(client.connect(), time);
+
+          startMs = time.nowMs();
+          cancelTimeout = time.after(timeoutMs, giveUp);
+          const call = survey.templates === null ? callAndRecord : callMethod;
+          return findValueOfKey(request, await call(client, request, { signal, onExchange }));
+        }).then(resolve, reject);
+      });
+      survey.slowestMs = Math.max(survey.slowestMs, time.nowMs() - startMs);
+      return { value: value ?? null, error: null };
+    } catch (error) {
+      // A protocol may know why no reply was complete.
+      const hasTimedOut = stop.signal.aborted && !(error instanceof TemplateError);
+      const timeout = `no reply within ${timeoutMs / 1000} s`;
+      return { value: undefined, error: hasTimedOut ? new Error(timeout) : error };
+    } finally {
+      cancelTimeout();
+      try {
+        close();
+      } catch {
+        // The run reports a client that cannot be closed.
+      }
+      stop.abort();
+    }
+  }
+}
+
+function listOperands({ f, of: { key, value }, to = value }: Request): readonly Json[] {
+  return {
+    read: [key],
+    write: [key, value],
+    cas: [key, value, to],
+    delete: [key],
+    dump: [],
+    transact: [[["r", key, null]]],
+  }[f];
+}
+
+/** The probes send only requests for which the client has a method. */
+function callMethod(client: DatabaseClient, request: Request, options: OperationOptions) {
+  const { f, of } = request;
+  const args = [...listOperands(request), { ...options, ...(f === "dump" && { prefix: of.key }) }];
+  return Reflect.apply(Reflect.get(client, f)!, client, args) as Promise<Json | undefined>;
+}
+
+/** Reports the call of a `client` as a request and a reply, so that the same rules apply to it. */
+const callAndRecord: typeof callMethod = async (client, request, options) => {
+  const { f: method, node } = request;
+  const operands = listOperands(request).map((one) => JSON.stringify(one));
+  const sent = {
+    node,
+    request: { method, path: "", headers: {}, body: operands.join(" ") },
+    tookMs: 0,
+  };
+
+  try {
+    const result = await callMethod(client, request, options);
+    const text = JSON.stringify(result) ?? "undefined";
+    options.onExchange!({ ...sent, reply: { status: 200, code: "", text, isJson: true } });
+    return result;
+  } catch (error) {
+    const text = errorMessage(error);
+    const code = error instanceof DefiniteError ? error.error : "error";
+    const reply = { status: code === "error" ? 500 : 400, code, text };
+    options.onExchange!({ ...sent, error: text, reply: code === "unreachable" ? null : reply });
+    throw error;
+  }
+};
+
+/** Takes from the result of a method what it says about the key. An invalid result throws. */
+function findValueOfKey({ f, of }: Request, result: Json | undefined) {
+  if (f === "read") return requireJson(result);
+  if (f === "dump") return (result as JsonObject)[of.key];
+  const [step = null] = f === "transact" ? (result as readonly Json[]) : [];
+  return isArray(step) ? step[2] : null;
+}

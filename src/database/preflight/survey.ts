@@ -1,0 +1,235 @@
+/**
+ * The results of the preflight's probes, and the facts that follow from them. Nothing here sends a
+ * request or makes a sentence.
+ */
+
+import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
+import type { ShapeName } from "../../../checker/shapes.js";
+import { PROBE_PREFIX } from "../../run/prober.js";
+import { type DatabaseDefinition, DefiniteError, listOperations } from "../definition.js";
+import type { ReachableCluster } from "../reachable-cluster.js";
+import { findTemplates } from "../templates/protocols.js";
+import type { ReplyRules } from "../templates/template.js";
+import {
+  type Attempt,
+  type Attempts,
+  type Entry,
+  hasSameReply,
+  hasSucceeded,
+  listNodes,
+  looksOk,
+  shows,
+} from "./attempt.js";
+
+/** The result of each probe, by its name. `probes.ts` says what the probe sends. */
+export interface Results {
+  firstWrites: FirstWrites;
+  missingKey: Attempts;
+  readBack: Attempts;
+  secondWrite: Change;
+  doubtfulWrites: IdleRequests;
+  otherReads: Attempts;
+  overwrite: Change & {
+    /** Whether a node returned the old value after the write was acknowledged. */
+    readonly isStale?: boolean;
+  };
+  dumps: Attempts;
+  cas: Change;
+  casAtFollowers: IdleRequests;
+  wrongCas: Attempt;
+  deletion: Required<Change>;
+  secondDeletion: Attempt;
+  deletionAtFollowers: IdleRequests;
+  dumpAfterDeletion: Attempt;
+  shapes: TriedShapes;
+  transactions: Attempts;
+}
+
+export interface FirstWrites {
+  /** The latest write at each node. */
+  readonly writes: Attempts;
+  readonly reads: Attempts;
+  /** If all writes failed: the other nodes that accepted one. */
+  readonly otherWriters?: readonly string[];
+  /** If all writes failed: a change of the request with which one succeeded. */
+  readonly variant?: readonly [field: string, setting: string];
+}
+
+/** A request that should change a key, and the read that looked for its effect, if one did. */
+interface Change {
+  readonly request: Attempt;
+  readonly read?: Attempt;
+}
+
+/** The `idle` requests count as successes, but got other replies than those that `worked`. */
+export interface IdleRequests {
+  readonly worked: Attempts;
+  /** No read has seen an effect of these requests. */
+  readonly idle: Attempts;
+}
+
+/** A shape that is neither `untested` nor `changed` was kept, or is left to the run to judge. */
+export interface TriedShapes {
+  readonly untested: readonly Remark[];
+  readonly changed: readonly Remark[];
+  /**
+   * What ended the attempts, or null if the store still works. The shape that did the harm is known
+   * only if the shapes were tried one by one.
+   */
+  readonly harm: { readonly shape: ShapeName | null; readonly why: string } | null;
+}
+
+export interface PreflightOptions {
+  readonly definition: DatabaseDefinition;
+  /** The folder of the definition. */
+  readonly cwd: string;
+  /** All keys that the preflight writes begin with this prefix. */
+  readonly keyPrefix: string;
+  readonly signal: AbortSignal;
+  /** The shapes to try. Default: none. */
+  readonly shapes?: readonly ShapeName[];
+  /** If true, one shape is tried after the other, so that harm can be traced to one of them. */
+  readonly isOneByOne?: boolean;
+  /** Whether the test claims that a read returns the latest write. Default: no. */
+  readonly isFresh?: boolean;
+}
+
+/**
+ * The values of the probes, which replies are unlikely to contain for another reason. The node
+ * with index i first writes `first` + i.
+ */
+export const VALUES = { first: 731_901, second: 842_017, swapped: 953_129, neverWritten: 964_231 };
+
+/** How long to wait for an election or for replication, unless `readyWithinMs` is set. */
+const WAIT_MS = 15_000;
+
+/** What is known about a store: its definition, and the results of the probes that have run. */
+export class Survey {
+  readonly results: Partial<Results> = {};
+  /** The nodes that have exited since the first probe began. */
+  readonly exits: NodeExit[] = [];
+  /** The duration of the slowest successful operation. */
+  slowestMs = 0;
+  /** Whether a value was written and read back. */
+  hasWorked = false;
+
+  readonly cluster;
+  readonly options;
+  readonly definition;
+  /** Null if the definition has a client. */
+  readonly templates;
+  readonly operations;
+  readonly nodes;
+  /** The nodes that may get requests of clients. */
+  readonly clientNodes;
+  readonly waitMs;
+  readonly keyPrefix;
+
+  constructor(cluster: ReachableCluster, options: PreflightOptions) {
+    const { definition } = options;
+    const { clientNodes, readyWithinMs = WAIT_MS } = definition;
+    this.cluster = cluster;
+    this.options = options;
+    this.definition = definition;
+    this.templates = findTemplates(definition);
+    this.operations = listOperations(definition);
+    this.nodes = cluster.nodes.map(({ name }) => name);
+    this.clientNodes = typeof clientNodes === "object" ? clientNodes : this.nodes;
+    this.waitMs = readyWithinMs;
+    this.keyPrefix = `${options.keyPrefix}${PROBE_PREFIX}P`;
+  }
+
+  /** What the definition says about the replies to an operation. A client has no such rules. */
+  rules(f: Attempt["f"]): ReplyRules {
+    return (f !== "transact" && this.templates?.requests[f]) || {};
+  }
+
+  /** Unless `ok` lists the successes of a template, a refusal may pass for one. */
+  mayHideRefusals(f: Attempt["f"]) {
+    return this.templates !== null && this.rules(f).ok === undefined;
+  }
+
+  /** Whether a template got a reply without a status, so that only its text can show an error. */
+  lacksStatus({ reply }: Attempt) {
+    return this.templates !== null && reply?.code === "";
+  }
+
+  /**
+   * Whether the definition is to blame if this failed write was stored: it has taken a success for
+   * a failure, or an unknown outcome for a definite one.
+   */
+  isMisjudged(write: Attempt) {
+    return write.error instanceof DefiniteError || (this.templates !== null && looksOk(write));
+  }
+
+  /** The key that a node writes first. Its further keys add a suffix to it. */
+  entryOf(writer: string, suffix = ""): Entry {
+    const index = this.nodes.indexOf(writer);
+    return { writer, key: this.keyPrefix + index + suffix, value: VALUES.first + index };
+  }
+
+  get missingEntry(): Entry {
+    return { writer: "", key: `${this.keyPrefix}u`, value: VALUES.neverWritten };
+  }
+
+  /** The key that has got a second value, with that value. The later probes change this key. */
+  get overwritten(): Entry | null {
+    const { request, read } = this.results.overwrite ?? {};
+    return request && read && hasSucceeded(request) && shows(read) ? request.of : null;
+  }
+
+  /** The first writes that were acknowledged. */
+  get accepted() {
+    return this.results.firstWrites?.writes.filter(hasSucceeded) ?? [];
+  }
+
+  /** The latest reads of the first writes. */
+  get reads() {
+    return this.results.readBack ?? this.results.firstWrites?.reads ?? [];
+  }
+
+  get shown() {
+    return this.reads.filter(shows);
+  }
+
+  /** The acknowledged writes whose value some read has returned. */
+  get kept() {
+    return this.accepted.filter(({ of }) => this.shown.some((read) => read.of === of));
+  }
+
+  get unseen() {
+    return this.accepted.filter((write) => !this.kept.includes(write));
+  }
+
+  /** The nodes that accepted a write. */
+  get writers() {
+    return listNodes(this.accepted);
+  }
+
+  /** The nodes that returned a written value. */
+  get readers() {
+    return listNodes(this.shown);
+  }
+
+  /** A node at which the writes to `writer` show, if possible that node itself. */
+  chooseReader(writer: string) {
+    const nodes = listNodes(this.shown.filter(({ of }) => of.writer === writer));
+    return nodes.includes(writer) ? writer : nodes[0]!;
+  }
+
+  get hasRouters() {
+    return Object.values(this.definition.nodes ?? {}).some(({ role }) => role === "router");
+  }
+
+  /**
+   * The nodes that do not seem to have the path of the read, or are behind a router and may hold
+   * only some keys. Their 404 must not pass for an empty replica.
+   */
+  get unreadable() {
+    const { otherReads = [], missingKey = [] } = this.results;
+    if (this.hasRouters && !otherReads.every(shows)) return listNodes(otherReads);
+    return listNodes(
+      otherReads.filter((read) => read.reply?.status === 404 && !hasSameReply(read, missingKey)),
+    );
+  }
+}
