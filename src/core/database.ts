@@ -321,6 +321,11 @@ export interface ClusterClients {
   /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */
   readonly unreadable?: readonly string[];
   /**
+   * Maps each node that has served the workload's reads in a preflight to whether it fails for a
+   * key that does not exist. The baseline does not ask these nodes again. Default: none.
+   */
+  readonly knownReaders?: ReadonlyMap<string, boolean>;
+  /**
    * Reads the whole state of one node, as lists of concurrent values by key. Absent: its keys can
    * only be read one by one.
    */

@@ -294,6 +294,8 @@ export async function connectClients(
   const direct = {
     ...describeClients(context, cluster, { definition, cwd, encoding }),
     unreadable: survey?.unreadable,
+    // Other workloads read with other methods than the preflight.
+    knownReaders: hasShapes ? survey?.describeReaders(test.timeoutMs) : undefined,
   };
   const routed = routeClients(direct, {
     definition,

@@ -20,14 +20,17 @@ const RETRY_MS = 100;
 
 /**
  * Sends only probes, so the history of the workload is not affected. It takes a moment if the
- * database is quick and healthy.
+ * database is quick and healthy. What the preflight of a definition has found out about reads is
+ * not measured again.
  */
 export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
-  const { prober } = run;
+  const { prober, clients } = run;
   const unknown = { services: [], failed: [], failAbsent: [], rate: null };
   if (prober === null) return { ...unknown, leader: await findLeader(run) };
 
-  const { services, failed } = await measureServices(run, prober);
+  // Unless each node serves its own clients, a node that answers reads may never get any.
+  const known = clients.serving === "each" ? clients.knownReaders : undefined;
+  const { services, failed } = await measureServices(run, prober, [...(known?.keys() ?? [])]);
   const acceptsWrites = services.some(({ kind }) => kind === "write");
   if (!acceptsWrites) return { ...unknown, leader: await findLeader(run) };
 
@@ -35,16 +38,18 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   const readers = services.flatMap(({ node, kind }) =>
     kind === "read" && node !== null ? node : [],
   );
-  const readAbsentKey = (node: string) => {
-    const home = node === UNKNOWN_NODE ? run.clients.homes[0]! : node;
-    return prober.send("read", home, "routed", `${PROBE_PREFIX}Absent`);
+  const failsForAbsentKey = async (node: string): Promise<boolean> => {
+    const home = node === UNKNOWN_NODE ? clients.homes[0]! : node;
+    return (await prober.send("read", home, "routed", `${PROBE_PREFIX}Absent`)).type !== "ok";
   };
-  const absentReads = await Promise.all(readers.map(readAbsentKey));
+  const failures = await Promise.all(
+    readers.map(async (node) => known?.get(node) ?? failsForAbsentKey(node)),
+  );
 
   return {
     services,
     failed,
-    failAbsent: readers.filter((_, i) => absentReads[i]!.type !== "ok"),
+    failAbsent: readers.filter((_, i) => failures[i]),
     rate: await measureRate(run, prober),
     leader: await measureLeader(run),
   };
@@ -73,15 +78,19 @@ async function measureLeader(run: ConnectedRun): Promise<string | null> {
   return leader ?? null;
 }
 
-/** Writes through the home node of each client, and reads there what was written. */
+/**
+ * Writes through the home node of each client, and reads there what was written, unless the node is
+ * among the `knownReaders`. The writes are always needed, because later probes use their keys.
+ */
 async function measureServices(
   run: ConnectedRun,
   prober: Prober,
+  knownReaders: readonly string[],
 ): Promise<Pick<Baseline, "services" | "failed">> {
   const { clients, serving, test } = run;
   const services: Service[] = [];
   let failed: FailedService[] = [];
-  const servedHomes = { read: new Set<string>(), write: new Set<string>() };
+  const servedHomes = { read: new Set(knownReaders), write: new Set<string>() };
   let writtenKey: string | undefined;
 
   // Sends one probe through each home that has not served this kind yet.
@@ -112,7 +121,8 @@ async function measureServices(
       return failed.every(({ error }) => isErrorOf(["unsupported"], error));
     }
     await tryEach("read");
-    return serving.every((node) => services.some((one) => one.node === node));
+    const answering = [...knownReaders, ...services.map(({ node }) => node)];
+    return serving.every((node) => answering.includes(node));
   };
 
   await waitFor(run, {
@@ -126,6 +136,7 @@ async function measureServices(
     look: isMeasured,
     pauseMs: () => RETRY_MS,
   });
+  for (const node of knownReaders) services.push({ node, kind: "read" });
 
   // Compare-and-set and delete are tried once, at the homes that accept writes.
   for (const kind of prober.kinds.filter(isConditional)) {

@@ -392,6 +392,20 @@ test("the right definition passes, and no write goes to the follower that refuse
   expect(history).not.toMatch(/HTTP 403|(?<!"f":")probe/);
 });
 
+test("the baseline takes from the preflight which nodes serve reads, and which fail for a missing key", async () => {
+  const asked: string[] = [];
+  const failsAbsent: Follower = (data, request) => {
+    if (request.method === "GET") asked.push(request.path);
+    const reply = refusesWrites(data, request);
+    return reply[0] === 400 ? [503, "sorry"] : reply;
+  };
+  const { history } = await runStore({ follower: failsAbsent });
+  const baseline = history.split("\n").find((line) => line.includes('"failAbsent"'));
+  expect(baseline).toContain('{"node":"n1","kind":"read"},{"node":"n2","kind":"read"}');
+  expect(baseline).toContain('"failAbsent":["n2"]');
+  expect(asked.filter((path) => path.endsWith("probeAbsent"))).toEqual([]);
+});
+
 test("a store that breaks on the read of a missing key is left to the run", async () => {
   let isBroken = false;
   const breaks: Follower = (data, request) => {

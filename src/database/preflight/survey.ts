@@ -217,6 +217,19 @@ export class Survey {
     return nodes.includes(writer) ? writer : nodes[0]!;
   }
 
+  /**
+   * Maps each node that serves reads to whether it fails for a missing key, for the baseline of a
+   * run with this timeout. Returns undefined if the store has been harmed since, or if the clients
+   * of the run would have given up on some request.
+   */
+  describeReaders(timeoutMs: number) {
+    const { shapes, missingKey = [] } = this.results;
+    if (shapes?.harm !== null || this.exits.length > 0 || this.slowestMs >= timeoutMs) {
+      return undefined;
+    }
+    return new Map(missingKey.map((read) => [read.node, !hasSucceeded(read)]));
+  }
+
   get hasRouters() {
     return Object.values(this.definition.nodes ?? {}).some(({ role }) => role === "router");
   }
