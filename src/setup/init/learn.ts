@@ -15,7 +15,7 @@ import {
   findOpenRole,
   listAnswers,
   type ServingNodes,
-} from "./ask-nodes.js";
+} from "./node-roles.js";
 
 /** The fields of a definition that depend on replies. */
 type Learned = ServingNodes & TemplateFields;

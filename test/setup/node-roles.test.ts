@@ -8,7 +8,7 @@ import {
   findOpenRole,
   listAnswers,
   type NodeAnswers,
-} from "../../src/setup/init/ask-nodes.js";
+} from "../../src/setup/init/node-roles.js";
 import { type Reply, type Request, serveInMemory } from "../database/http-store.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 
