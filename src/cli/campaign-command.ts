@@ -1,6 +1,10 @@
 /**
- * `kvtest campaign`: draws a test for each seed, or runs those of a suite, alone or as one of many
- * shards, and combines the results.
+ * `kvtest campaign` searches for rare violations. It draws a test for each seed, or runs the tests
+ * of a suite with many seeds.
+ *
+ * A campaign can be split into shards, such as one for each machine. Each shard writes a file of
+ * results, and `--merge` combines these files. A hazard is a class of faults that the database does
+ * not promise to survive, so what a run with a hazard finds is reported apart from violations.
  */
 
 import { existsSync } from "node:fs";
@@ -68,8 +72,8 @@ interface Flags extends Given {
 
 const DEFAULT_TIME = "10m";
 /**
- * The percentage of drawn tests that may end without a verdict. Some have a fault without effect,
- * or a history that takes too long to check.
+ * The percentage of drawn tests that may end without a verdict. Some drawn tests have a fault
+ * without effect, or a history that takes too long to check.
  */
 const DRAWN_UNKNOWN_MAX = "25";
 
@@ -117,7 +121,7 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
     )
     .action(
       async (suite: string | undefined, flags: Flags & { readonly merge?: readonly string[] }) => {
-        const { merge, ...own } = flags;
+        const { merge, ...otherFlags } = flags;
         allowOnly(command, "merge", ["html", "json", "quiet", "allowUnknown"]);
         if (merge !== undefined) {
           if (suite !== undefined) {
@@ -125,11 +129,12 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
               `${suite}: a suite has no effect with --merge`,
             ]);
           }
-          process.exitCode = mergeShards(merge, own);
+          process.exitCode = mergeShards(merge, otherFlags);
           return;
         }
 
-        const isDescribed = givenRunFlags(command).length > 0 || own.withFaults !== undefined;
+        const isDescribed =
+          givenRunFlags(command).length > 0 || otherFlags.withFaults !== undefined;
         const isDrawn = suite === undefined && (isDescribed || findSuiteFile(".") === null);
         if (isDrawn) await addProjectDatabase(command);
         process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command));
@@ -144,8 +149,8 @@ const parseUnknownMax = (text: string, problems: string[]): number =>
 const givenRunFlags = (command: Command): readonly string[] =>
   listGivenOptions(command).filter((name) => name in SWEPT_OPTIONS);
 
-/** Parses the options of a shard. Throws a `UsageError` with all their problems. */
-function parseFlags({ suite, isDrawn }: TestSource, flags: Flags, given: readonly string[]) {
+/** Parses the options of a shard. Throws a `UsageError` that lists every problem. */
+function parseFlags({ suite, isDrawn }: TestSource, flags: Flags, runFlags: readonly string[]) {
   const problems: string[] = [];
   const shard = readShard(flags.shard, process.env, problems);
   const seed =
@@ -173,7 +178,7 @@ function parseFlags({ suite, isDrawn }: TestSource, flags: Flags, given: readonl
       "--with-faults cannot be combined with a suite, --faults or --nemesis none (it adds to drawn faults)",
     );
   }
-  if (suite !== undefined && given.length > 0) {
+  if (suite !== undefined && runFlags.length > 0) {
     problems.push("options of kvtest run cannot be combined with a suite, which has its own");
   }
   if (shard.count > 1 && flags.out === undefined) {
@@ -193,21 +198,25 @@ interface TestSource {
   readonly isDrawn: boolean;
 }
 
-async function run(source: TestSource, flags: Flags, given: readonly string[]): Promise<number> {
+/**
+ * Runs one shard and returns the exit code. `runFlags` names the options of `kvtest run` that are
+ * on the command line.
+ */
+async function run(source: TestSource, flags: Flags, runFlags: readonly string[]): Promise<number> {
   const { suite, isDrawn } = source;
-  const parsed = parseFlags(source, flags, given);
+  const parsed = parseFlags(source, flags, runFlags);
   const { shard, seed, runs, time, forMs, jobs, known, unknownMax, hazards } = parsed;
 
   const { tests, databases, file } = isDrawn
     ? await readSettings(flags, seed, hazards)
     : await readSuite(suite);
-  const foreign = new Set(
+  const missingTests = new Set(
     known.map(({ test }) => test).filter((test) => !tests.some(({ name }) => name === test)),
   );
-  if (foreign.size > 0) {
+  if (missingTests.size > 0) {
     throw new UsageError(
       "invalid options:",
-      [...foreign].map(
+      [...missingTests].map(
         (test) =>
           `--known ${flags.known}: this campaign has no test "${test}" (rename it there, or remove its lines)`,
       ),
@@ -227,7 +236,7 @@ async function run(source: TestSource, flags: Flags, given: readonly string[]): 
 
   const shutdown = handleShutdown((name) => log(`\n${name}: stopping the runs in progress`));
   try {
-    const done = await runShard({
+    const outcome = await runShard({
       out,
       header: {
         format: 8,
@@ -248,15 +257,15 @@ async function run(source: TestSource, flags: Flags, given: readonly string[]): 
       onProgress: (step, spentMs) =>
         log(formatProgress(tests[step.test]?.name ?? "", step, spentMs)),
     });
-    if ("problem" in done) {
+    if ("problem" in outcome) {
       throw new UsageError("cannot continue this campaign:", [
-        done.problem,
+        outcome.problem,
         "choose another --out, or delete this one",
       ]);
     }
 
-    if (shard.count > 1) return reportShard(done.file, out, flags);
-    const exitCode = mergeShards([done.file], { ...flags, html });
+    if (shard.count > 1) return reportShard(outcome.file, out, flags);
+    const exitCode = mergeShards([outcome.file], { ...flags, html });
     if (flags.out === undefined) updateIndex("runs", { warning: warn });
     else updateIndexAbove(out, { warning: warn });
     return exitCode;
@@ -265,6 +274,7 @@ async function run(source: TestSource, flags: Flags, given: readonly string[]): 
   }
 }
 
+/** Prints the result of one of several shards, and returns its exit code. */
 function reportShard(file: string, out: string, { json }: Flags): number {
   const { status, report, problems } = judgeShard(file);
   const lines = [
@@ -302,20 +312,20 @@ function describeTests(tests: readonly CampaignTest[]): string {
 interface CampaignSubject {
   readonly tests: readonly CampaignTest[];
   readonly databases: readonly ConfiguredDatabase[];
-  /** The suite; null: the tests come from options. */
+  /** The path of the suite, or null if the tests come from options. */
   readonly file: string | null;
 }
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
 
-async function readSuite(given: string | undefined): Promise<CampaignSubject> {
-  const { file, tests: all } = await loadSuite(given, 0);
+async function readSuite(path: string | undefined): Promise<CampaignSubject> {
+  const { file, tests: suiteTests } = await loadSuite(path, 0);
   await requireResourcesOfAll(
-    all.map(({ planned }) => planned),
+    suiteTests.map(({ planned }) => planned),
     say,
   );
 
-  const tests = all.map(({ name, planned, expected }): CampaignTest => {
+  const tests = suiteTests.map(({ name, planned, expected }): CampaignTest => {
     const suite = { file, test: name };
     const command = `${formatSuiteCommand(suite)} --retries 0`;
     return {
@@ -333,9 +343,13 @@ async function readSuite(given: string | undefined): Promise<CampaignSubject> {
       }),
     };
   });
-  return { tests, databases: all.map(({ planned }) => planned.database), file };
+  return { tests, databases: suiteTests.map(({ planned }) => planned.database), file };
 }
 
+/**
+ * Creates a test for each setting, that is, for each combination of the values that the options
+ * list. The seed of a run draws what its setting leaves open.
+ */
 async function readSettings(
   flags: Flags,
   seed: number,
@@ -350,23 +364,23 @@ async function readSettings(
   const databases = await loadDatabases(settings.map(({ setting }) => setting));
 
   // Drawing the first test of each setting finds invalid options before anything runs.
-  const firsts = settings.flatMap(({ setting }) => {
-    const all = [undefined, ...hazards].map((hazard) =>
+  const firstTests = settings.flatMap(({ setting }) => {
+    const draws = [undefined, ...hazards].map((hazard) =>
       drawTest(databases.get(setting.db)!, setting, { seed, hazard }),
     );
-    problems.push(...all.flatMap((drawn) => (drawn.ok ? [] : drawn.problems)));
-    return all[0]!.ok ? all[0]!.value.planned : [];
+    problems.push(...draws.flatMap((drawn) => (drawn.ok ? [] : drawn.problems)));
+    return draws[0]!.ok ? draws[0]!.value.planned : [];
   });
   if (problems.length > 0) throw new UsageError("invalid options:", [...new Set(problems)]);
-  await requireResourcesOfAll(firsts, say);
+  await requireResourcesOfAll(firstTests, say);
 
-  // Every second run has no hazard, so that what it finds is a violation. Only those runs work
-  // through the checklist.
-  const findHazard = (one: number) =>
-    one % 2 === 0 ? hazards[(one / 2) % hazards.length] : undefined;
+  // Runs with an odd seed have no hazard, so that what they find is a violation. Only runs without
+  // a hazard work through the checklist.
+  const findHazard = (runSeed: number) =>
+    runSeed % 2 === 0 ? hazards[(runSeed / 2) % hazards.length] : undefined;
   const tests = settings.map(({ own, setting }, i): CampaignTest => {
     // Each setting has a first test, or else a problem was thrown above.
-    const { database, simulated } = firsts[i]!.test;
+    const { database, simulated } = firstTests[i]!.test;
     const loaded = databases.get(setting.db)!;
     const checklist = createChecklist(loaded, setting);
     const order = checklist === null ? [] : orderChecklist(checklist, seed);
@@ -378,9 +392,9 @@ async function readSettings(
       drawn: true,
       command: `npx kvtest run ${formatArguments(setting)}`,
       checklist,
-      findListed(one) {
-        const place = hazards.length === 0 ? one - seed : Math.floor((one - seed) / 2);
-        return findHazard(one) === undefined ? (order[place] ?? undefined) : undefined;
+      findListed(runSeed) {
+        const place = hazards.length === 0 ? runSeed - seed : Math.floor((runSeed - seed) / 2);
+        return findHazard(runSeed) === undefined ? (order[place] ?? undefined) : undefined;
       },
       plan: (request) =>
         drawRun(loaded, setting, {
@@ -389,21 +403,23 @@ async function readSettings(
         }),
     };
   });
-  return { tests, databases: firsts.map(({ database }) => database), file: null };
+  return { tests, databases: firstTests.map(({ database }) => database), file: null };
 }
 
-function drawRun(loaded: LoadedTest, given: Setting, request: DrawRequest): CampaignRun {
+function drawRun(loaded: LoadedTest, fixed: Setting, request: DrawRequest): CampaignRun {
   const { seed, hazard, listed } = request;
-  const drawn = drawTest(loaded, given, request);
+  const drawn = drawTest(loaded, fixed, request);
   if (!drawn.ok) throw new UsageError(`cannot draw a test for seed ${seed}:`, drawn.problems);
   const { setting, planned } = drawn.value;
   const command = `npx kvtest run ${formatArguments(setting)} --seed ${seed}`;
 
-  // With --expect, the user requires it under the faults that --nemesis names.
-  if (hazard === undefined && given["expect"] !== undefined) {
+  // With --expect, the user requires that consistency under the faults that --nemesis names,
+  // whatever the database promises.
+  if (hazard === undefined && fixed["expect"] !== undefined) {
     return { test: planned, command, listed };
   }
-  // The run would only say that it proves nothing. The campaign sets its findings apart instead.
+  // Under faults that the database does not promise to survive, the run would only say that it
+  // proves nothing. So the run is judged like any other, and the campaign sets its findings apart.
   const test = { ...planned, test: { ...planned.test, unpromised: undefined } };
   return { test, command, listed, unpromised: listUnpromised(planned) };
 }
@@ -415,13 +431,14 @@ function requireNoInputs(html: string): void {
   for (const output of [html, locateFailures(html)]) requireNoInput(output);
 }
 
+/** Combines the results of shards, prints them and writes the page. Returns the exit code. */
 function mergeShards(paths: readonly string[], flags: Flags): number {
   const { html, json } = flags;
-  const invalid = paths
+  const problems = paths
     .filter((path) => !existsSync(path))
     .map((path) => `${path}: no such file or directory`);
-  const unknownMax = parseUnknownMax(flags.allowUnknown ?? "0", invalid);
-  if (invalid.length > 0) throw new UsageError("cannot merge:", invalid);
+  const unknownMax = parseUnknownMax(flags.allowUnknown ?? "0", problems);
+  if (problems.length > 0) throw new UsageError("cannot merge:", problems);
 
   const report = mergeResults(
     paths,

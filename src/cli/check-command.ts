@@ -80,10 +80,10 @@ export function checkCommand(): Command {
 }
 
 async function check(path: string, flags: CheckFlags): Promise<void> {
-  const answer = await checkPath(path, flags, warn);
+  const checked = await checkPath(path, flags, warn);
   requireNoInput(flags.html);
-  const { input, config } = answer;
-  const { verdict, ...diagnosis } = await explain(path, answer);
+  const { input, config } = checked;
+  const { verdict, ...diagnosis } = await explain(path, checked);
 
   if (flags.json === true) {
     const scorecard = scoreVerdict(verdict);
@@ -97,10 +97,13 @@ async function check(path: string, flags: CheckFlags): Promise<void> {
   }
 
   process.exitCode = exitCodeOf(verdict.status);
-  if (flags.html !== undefined) await writePage(flags.html, path, answer);
+  if (flags.html !== undefined) await writePage(flags.html, path, checked);
 }
 
-/** A page that cannot be written is an error, unless a violation was found. */
+/**
+ * Writes the report. If that fails after a violation was found, the error is only printed, so that
+ * the exit code still reports the violation.
+ */
 async function writePage(file: string, path: string, result: CheckResult): Promise<void> {
   const { writeReport } = await import("./write-report.js");
   try {
@@ -112,14 +115,14 @@ async function writePage(file: string, path: string, result: CheckResult): Promi
 }
 
 /**
- * Diagnoses the result. The modules for that are loaded on demand, because loading them takes
- * longer than checking most histories.
+ * Finds the violations and the table of trials. The modules of the diagnosis are loaded on demand,
+ * because loading them takes longer than checking most histories.
  */
 async function explain(
   path: string,
-  answer: CheckResult,
+  checked: CheckResult,
 ): Promise<Diagnosis & Pick<CheckResult, "verdict">> {
-  const { config, history, verdict } = answer;
+  const { config, history, verdict } = checked;
   if (verdict.status !== "invalid" && history.run === undefined) {
     return { verdict, violations: [], table: null };
   }
@@ -128,6 +131,6 @@ async function explain(
     import("../directory/run-directory.js"),
     import("../diagnosis/violations.js"),
   ]);
-  const diagnosis = diagnose({ ...answer, messages: config === null ? [] : readMessages(path) });
+  const diagnosis = diagnose({ ...checked, messages: config === null ? [] : readMessages(path) });
   return { ...diagnosis, verdict: addFindings(verdict, diagnosis.violations) };
 }

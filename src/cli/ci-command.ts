@@ -1,4 +1,10 @@
-/** `kvtest ci`: runs a suite of tests as a CI gate. */
+/**
+ * `kvtest ci` runs a suite of tests as a CI gate.
+ *
+ * A test may consist of trials, each of which is one situation, such as "all nodes killed". The
+ * baseline is the trial without faults. With `--shard k/n`, n machines divide the tests and their
+ * trials among themselves.
+ */
 
 import { appendFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
@@ -96,7 +102,8 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
     )
     .action(async (file: string | undefined, flags: Flags, command: Command) => {
       allowOnly(command, "list", ["only", "shard"]);
-      // A mistake in the options is written as a result too, before the suite has been read.
+      // A mistake in the options is written to the JUnit file before the suite has been read.
+      // Recording the suite as an input now keeps --junit from overwriting it.
       recordInput(findSuiteFile(file ?? ".") ?? "");
       const results: TestResult[] = [];
       try {
@@ -114,18 +121,18 @@ const INTERRUPTED = "kvtest was interrupted before this test ended";
 
 /**
  * Runs the suite and returns the exit code. Each result is appended to `ended` at once, so that the
- * caller has it even if this throws.
+ * caller has the results so far even if this function throws.
  */
-async function gate(given: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
+async function gate(path: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
   const startedAt = new Date();
   const seed = parseSeed(flags.seed);
-  const suite = await loadSuite(given, seed);
+  const suite = await loadSuite(path, seed);
   requireNoInput(flags.junit);
   const { file } = suite;
   const { repeat, shard, jobs } = parseSelection(flags);
 
-  const all = suite.tests.map((test, index) => ({ index, test }));
-  const named = withFlags(selectTests(all, flags.only), flags);
+  const allTests = suite.tests.map((test, index) => ({ index, test }));
+  const named = withFlags(selectTests(allTests, flags.only), flags);
   if (named.length === 0) {
     const names = suite.tests.flatMap((test) => [test.name, ...listTrials(test)]).join(", ");
     throw new UsageError("no test selected:", [
@@ -156,12 +163,14 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     }
   });
   const style = readTerminalStyle();
-  const status = new ProgressLine(process.stderr, quiet, flags.verbose);
+  const progressLine = new ProgressLine(process.stderr, quiet, flags.verbose);
   const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
     `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`;
 
   const runs = tests.flatMap((test) =>
-    Array.from({ length: repeat * test.test.runs }, (_, time) => withSeedOfRepetition(test, time)),
+    Array.from({ length: repeat * test.test.runs }, (_, repetition) =>
+      withSeedOfRepetition(test, repetition),
+    ),
   );
   const listUnfinished = (): readonly SuiteTest[] =>
     runs.slice(ended.length).map(({ test }) => test);
@@ -173,14 +182,14 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     ...ended,
     ...listUnfinished().map((test) => describeFailure(INTERRUPTED, test.name, command(test))),
   ];
-  // If kvtest is killed, the file must not still show an earlier pass.
+  // If kvtest is killed, the JUnit file must not still show an earlier pass.
   const writeUnfinishedJunit = (): void =>
     writeJunit(listAsInterrupted(), file, flags, listRemainingTrials());
 
   try {
     await requireResourcesOfAll(
       tests.map(({ test }) => test.planned),
-      (text) => status.note(text),
+      (text) => progressLine.note(text),
     );
     const results = await runSuite({
       tests: runs,
@@ -190,17 +199,17 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       signal: shutdown.signal,
       jobs,
       onProgress: (progress, clusters) => {
-        status.summarize(describeTrials(progress, clusters));
+        progressLine.summarize(describeTrials(progress, clusters));
         // A trial that was cut short has ended too, but has not tested what it should.
         if (shutdown.signal.aborted) return;
         remaining[ended.length] = progress.remaining;
         writeUnfinishedJunit();
       },
-      runObserver: status.observe(shutdown),
+      runObserver: progressLine.observe(shutdown),
       observer: {
         begin: (test, index, attempt) => {
           writeUnfinishedJunit();
-          status.summarize(null);
+          progressLine.summarize(null);
           if (!quiet) {
             const retry = attempt > 1 ? `, attempt ${attempt}` : "";
             process.stderr.write(
@@ -218,10 +227,10 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
       },
       command,
     });
-    status.close();
+    progressLine.close();
 
-    const skipped = selectShard(all, shard).filter(
-      ({ index }) => !results.some((one) => one.index === index),
+    const skipped = selectShard(allTests, shard).filter(
+      ({ index }) => !results.some((result) => result.index === index),
     ).length;
     const interrupted = shutdown.signal.aborted;
     const unfinished = listUnfinished().map(({ name }) => name);
@@ -237,17 +246,21 @@ async function gate(given: string | undefined, flags: Flags, ended: TestResult[]
     report(results, { flags, suite, interrupted, seed, skipped, page });
     return exitCodeOf(judgeSuite(results, interrupted));
   } finally {
-    status.close();
+    progressLine.close();
     shutdown.release();
   }
 }
 
+/** A test with its position in the suite. */
 type Indexed = Omit<SelectedTest, "isWanted">;
 
 /**
- * The tests of this shard. Those with `trials` are divided among all shards, and the others take
- * turns. Trials that differ only in their node stay together, because the baseline decides whether
- * they name nodes or roles. A trial also stays with the one that may repeat it.
+ * Selects the tests and trials of this shard. The trials of a test are divided among all shards,
+ * and tests that cannot be divided go to the shards in turn.
+ *
+ * Trials are divided by family. Trials that differ only in their node are one family, because the
+ * baseline decides whether they name nodes or roles. A trial also belongs to the family of the
+ * trial that may repeat it.
  */
 function selectShard(tests: readonly Indexed[], shard: Shard): readonly SelectedTest[] {
   return tests.flatMap(({ index, test }) => {
@@ -255,17 +268,18 @@ function selectShard(tests: readonly Indexed[], shard: Shard): readonly Selected
     const plan = canShareTrials(test.planned) ? createPlan(test.planned) : null;
     const withLeader = plan?.arrange?.({ leader: "leader" }).trials ?? [];
     const nameFamily = ({ name, family = name }: Trial): string =>
-      withLeader.find((one) => (one.family ?? one.name) === family)?.repeatedIn ?? family;
+      withLeader.find((trial) => (trial.family ?? trial.name) === family)?.repeatedIn ?? family;
 
-    const shared = listSharedTrials(plan?.known ?? []).filter((one) => !one.measuresFailover);
+    const shared = listSharedTrials(plan?.known ?? []).filter((trial) => !trial.measuresFailover);
+    // A test that cannot be divided counts as a single family.
     const families = shared.length > 0 ? [...new Set(shared.map(nameFamily))].sort() : [""];
-    const others = families.filter((_, place) => !isOwn(place));
-    const isWanted = (trial: Trial): boolean => !others.includes(nameFamily(trial));
-    return others.length === families.length ? [] : { index, test, isWanted };
+    const foreignFamilies = families.filter((_, place) => !isOwn(place));
+    const isWanted = (trial: Trial): boolean => !foreignFamilies.includes(nameFamily(trial));
+    return foreignFamilies.length === families.length ? [] : { index, test, isWanted };
   });
 }
 
-/** Selects the tests that --only names. If it names none, selects the trials that it names. */
+/** Selects the tests that --only names. If --only matches no test, selects the matching trials. */
 function selectTests(tests: readonly Indexed[], only: string | undefined): readonly Indexed[] {
   const exact = tests.filter(({ test }) => test.name === only);
   const named =
@@ -275,10 +289,11 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
   if (named.length > 0 || only === undefined) return named;
 
   return tests.flatMap(({ index, test }) => {
-    // Only the baseline may find the leader that some trials need.
+    // Some trials are planned only after the baseline has found a leader. If no known trial
+    // matches, --only may name such a trial, so the trials are planned for an assumed leader.
     const known = listTrials(test);
-    const isOfLeader = known.length > 0 && !known.some((name) => name.includes(only));
-    const names = isOfLeader
+    const mayNeedLeader = known.length > 0 && !known.some((name) => name.includes(only));
+    const names = mayNeedLeader
       ? createPlan(test.planned).arrange!({ leader: "leader" }).trials.map(({ name }) => name)
       : known;
     const trials = names.includes(only) ? [only] : names.filter((name) => name.includes(only));
@@ -302,23 +317,26 @@ const listTrials = (
 const listWantedTrials = ({ test, isWanted }: SelectedTest): readonly string[] =>
   listTrials(test, (trials) => dropRepeated(trials.filter(isWanted)));
 
-/** If --only selects one test, --seed is its seed, so that the printed command repeats a run. */
+/**
+ * Applies --retries and --seed to the tests. If --only selects one test, --seed replaces the seed
+ * of that test, so that the printed command repeats a run.
+ */
 function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): readonly Indexed[] {
   const problems: string[] = [];
-  const most = parseValue("--retries", retries, integer({ min: 0, max: 100 }), problems);
+  const retriesMax = parseValue("--retries", retries, integer({ min: 0, max: 100 }), problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return tests.map(({ index, test }) => {
     const takesSeed = seed !== undefined && only !== undefined && tests.length === 1;
-    const own = takesSeed ? withSeed(test, parseSeed(seed)) : test;
-    return { index, test: most === undefined ? own : { ...own, retries: most } };
+    const seeded = takesSeed ? withSeed(test, parseSeed(seed)) : test;
+    return { index, test: retriesMax === undefined ? seeded : { ...seeded, retries: retriesMax } };
   });
 }
 
 /** Repetitions use other seeds, unless the suite sets the seed. */
-const withSeedOfRepetition = (indexed: SelectedTest, time: number): SelectedTest => {
+const withSeedOfRepetition = (indexed: SelectedTest, repetition: number): SelectedTest => {
   const { test } = indexed;
-  if (time === 0 || test.isSeeded) return indexed;
-  const seed = (test.planned.test.seed + time * SEEDS_PER_REPETITION) % 2 ** 32;
+  if (repetition === 0 || test.isSeeded) return indexed;
+  const seed = (test.planned.test.seed + repetition * SEEDS_PER_REPETITION) % 2 ** 32;
   return { ...indexed, test: withSeed(test, seed) };
 };
 
@@ -328,14 +346,18 @@ const withSeed = (test: SuiteTest, seed: number): SuiteTest => ({
   planned: { ...test.planned, test: { ...test.planned.test, seed } },
 });
 
-/** This exceeds the retries of any test, so that no retry has the seed of the next repetition. */
+/**
+ * The distance between the seeds of two repetitions. It exceeds the retries of any test, so that no
+ * retry has the seed of the next repetition.
+ */
 const SEEDS_PER_REPETITION = 101;
 
 function parseSelection(flags: Flags) {
   const problems: string[] = [];
   const selection = {
     repeat: parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? 1,
-    // A CI server that numbers its jobs may use them for other things than this suite.
+    // The shard is not read from the environment, because a CI server that numbers its jobs may use
+    // them for other things than this suite.
     shard: readShard(flags.shard, {}, problems),
     jobs: parseValue("--jobs", flags.jobs, integer({ min: 1, max: 64 }), problems) ?? null,
   };
@@ -372,6 +394,7 @@ function writeJunit(
   writeOutput(junit, formatJunit(basename(file), results, skipped));
 }
 
+/** Writes the JUnit file, and the job summary of GitHub Actions, if they are asked for. */
 function writeFiles(
   results: readonly TestResult[],
   file: string,
@@ -379,18 +402,19 @@ function writeFiles(
   skipped?: readonly string[],
 ): void {
   writeJunit(results, file, flags, skipped);
-  const github = process.env["GITHUB_STEP_SUMMARY"];
-  if (github !== undefined && github !== "") {
-    appendFileSync(github, formatSummary(basename(file), results));
+  const summaryFile = process.env["GITHUB_STEP_SUMMARY"];
+  if (summaryFile !== undefined && summaryFile !== "") {
+    appendFileSync(summaryFile, formatSummary(basename(file), results));
   }
 }
 
+/** Prints the totals of the suite, and in GitHub Actions the annotations. */
 function report(
   results: readonly TestResult[],
   { flags, suite, interrupted, seed, skipped, page }: Reporting,
 ): void {
-  const counts = (outcome: TestResult["outcome"]): number =>
-    results.filter((one) => one.outcome === outcome).length;
+  const countOutcome = (outcome: TestResult["outcome"]): number =>
+    results.filter((result) => result.outcome === outcome).length;
   const flaky = results.filter(({ flaky }) => flaky).length;
 
   if (flags.json === true) {
@@ -400,18 +424,18 @@ function report(
       page,
       seed,
       interrupted,
-      passed: counts("pass"),
-      failed: counts("fail"),
-      unknown: counts("unknown"),
+      passed: countOutcome("pass"),
+      failed: countOutcome("fail"),
+      unknown: countOutcome("unknown"),
       skipped,
       flaky,
       results,
     };
     process.stdout.write(`${JSON.stringify(json)}\n`);
   } else {
-    const parts = [`${counts("pass")} passed${flaky > 0 ? ` (${flaky} flaky)` : ""}`];
-    if (counts("fail") > 0) parts.push(`${counts("fail")} failed`);
-    if (counts("unknown") > 0) parts.push(`${counts("unknown")} unknown`);
+    const parts = [`${countOutcome("pass")} passed${flaky > 0 ? ` (${flaky} flaky)` : ""}`];
+    if (countOutcome("fail") > 0) parts.push(`${countOutcome("fail")} failed`);
+    if (countOutcome("unknown") > 0) parts.push(`${countOutcome("unknown")} unknown`);
     if (skipped > 0) parts.push(`${skipped} ${interrupted ? "not finished" : "skipped"}`);
     const total = `${interrupted ? "interrupted: " : ""}${parts.join(", ")} (seed ${seed})`;
     process.stdout.write(
@@ -420,7 +444,7 @@ function report(
   }
 
   if (process.env["GITHUB_ACTIONS"] !== "true") return;
-  // With --json, annotations go to stderr. The runner reads both streams.
+  // With --json, annotations go to stderr. GitHub's runner reads both streams.
   const stream = flags.json === true ? process.stderr : process.stdout;
   for (const line of formatAnnotations(results, suite)) stream.write(`${line}\n`);
 }

@@ -1,6 +1,6 @@
 /**
- * What `kvtest ci` prints of its results: the scorecard of each test, the details of one that did
- * not pass, and notes on all.
+ * Formats the results of `kvtest ci`: the scorecard of each test (a line for each property that was
+ * checked), the details of each test that did not pass, and notes on the whole suite.
  */
 
 import { join, relative, resolve } from "node:path";
@@ -20,6 +20,7 @@ const MARKS = { pass: "valid", fail: "invalid", unknown: "unknown" } as const;
 const WORDS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
 const INDENT = " ".repeat(9);
 
+/** Formats the last attempt of a test. A plain pass gets only its headline and a few facts. */
 export function formatTestResult(result: TestResult, style: Style, isVerbose = false): string {
   const { name, outcome, because, flaky, attempts } = result;
   const { details, verdict, outline, dir } = attempts.at(-1)!;
@@ -42,14 +43,16 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     .map((text) => INDENT + escapeInvisible(text));
   const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");
 
-  // A suite may accept an unknown verdict, but it is still no pass of the database.
-  if (outcome === "pass" && !flaky && outline?.reason === "" && !isVerbose) return head;
+  // A suite may accept an unknown verdict as a pass. The outline then has a reason, which is
+  // printed because the database has not really passed.
+  const isPlainPass = outcome === "pass" && !flaky && outline?.reason === "";
+  if (isPlainPass && !isVerbose) return head;
 
-  const fill = (text: string): readonly string[] =>
+  const wrapText = (text: string): readonly string[] =>
     text
       .split("\n")
       .flatMap((line) => wrap(escapeInvisible(line), Math.max(40, style.columns - 10)));
-  const missed = attempts.findLast((attempt) => attempt.outcome !== "pass");
+  const lastNotPassed = attempts.findLast((attempt) => attempt.outcome !== "pass");
   const [advice, ...more] = describeNextStep(
     outline === undefined ? "the-run-failed" : outline.nextStep,
   );
@@ -57,15 +60,19 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const lines = [...details];
   // The details of a violation already give the reason.
   const isViolation = outcome === "fail" && verdict === "invalid";
-  if (!isViolation) lines.push(...fill(outline?.reason || because));
+  if (!isViolation) lines.push(...wrapText(outline?.reason || because));
   if (flaky) {
-    lines.push(...fill(`It passed only at attempt ${attempts.length}. Before: ${missed?.because}`));
+    lines.push(
+      ...wrapText(
+        `It passed only at attempt ${attempts.length}. Before: ${lastNotPassed?.because}`,
+      ),
+    );
   }
-  if (advice !== undefined) lines.push(...fill(`what now: ${advice}`), ...more);
+  if (advice !== undefined) lines.push(...wrapText(`what now: ${advice}`), ...more);
   if (dir !== null) {
     lines.push(`report: ${relative(process.cwd(), resolve(join(dir, RUN_FILES.report)))}`);
   }
-  if (missed !== undefined) lines.push(`reproduce: ${missed.command}`);
+  if (lastNotPassed !== undefined) lines.push(`reproduce: ${lastNotPassed.command}`);
   return [head, ...lines.map((line) => line && INDENT + line)].join("\n");
 }
 
@@ -88,7 +95,7 @@ export function formatSuiteNotes(
   const outlines = results.flatMap(({ attempts }) => attempts.at(-1)?.outline ?? []);
   const byReason = new Map<string, string[]>();
   for (const { what, why } of outlines.flatMap(({ untested }) => untested)) {
-    for (const one of what) addTo(byReason, why, one);
+    for (const item of what) addTo(byReason, why, item);
   }
   const untested = abbreviateUntested(
     [...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] })),

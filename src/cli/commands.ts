@@ -1,6 +1,6 @@
 /**
- * All commands with their summaries. The module of a command is loaded when the command line names
- * it.
+ * All commands with their summaries. The module of a command is loaded only when the command line
+ * names that command, so that kvtest starts quickly.
  */
 
 import type { Command } from "commander";

@@ -66,7 +66,7 @@ async function convert(
 ): Promise<{ readonly text: Iterable<string>; readonly summary: string }> {
   const problems: string[] = [];
   if (input !== "-" && !existsSync(input)) problems.push(`${input}: no such file or directory`);
-  const format = formatOf(output, flags.to, problems);
+  const format = chooseFormat(output, flags.to, problems);
   const mapping = await readMapping(flags.map, problems);
   if (problems.length > 0) throw new UsageError("cannot convert this history:", problems);
 
@@ -87,14 +87,17 @@ async function convert(
   }
 
   const notes = [...read.notes, ...losses.map((loss) => `omitted: ${loss}`)];
-  const found = `${describeOperations(history)}, read as ${FORMATS[read.format]}`;
-  return { text: writeHistory(history, format), summary: [found, ...notes].join("\n  ") };
+  const description = `${describeOperations(history)}, read as ${FORMATS[read.format]}`;
+  return { text: writeHistory(history, format), summary: [description, ...notes].join("\n  ") };
 }
 
-/** The format from --to, or from the file name. */
-function formatOf(output: string, to: string | undefined, problems: string[]): OutputFormat {
+/**
+ * Chooses the format from --to, or else from the file name. If the format is unknown, appends a
+ * problem and returns a placeholder.
+ */
+function chooseFormat(output: string, to: string | undefined, problems: string[]): OutputFormat {
   const name = to ?? extname(output).slice(1);
-  const format = FORMAT_NAMES.find((one) => one === name);
+  const format = FORMAT_NAMES.find((known) => known === name);
   if (format !== undefined) return format;
 
   problems.push(
@@ -105,7 +108,9 @@ function formatOf(output: string, to: string | undefined, problems: string[]): O
   return "jsonl";
 }
 
-/** The reader of the output may stop early, like `head`. */
+/**
+ * Rethrows any error but a closed pipe: the reader of the output, such as `head`, may stop early.
+ */
 function ignoreClosedPipe(error: NodeJS.ErrnoException): void {
   if (error.code !== "EPIPE" && error.code !== "ERR_STREAM_PREMATURE_CLOSE") throw error;
 }

@@ -24,7 +24,7 @@ export function demoCommand(): Command {
       "after",
       `
 Demonstrations:
-${list()}
+${formatScenarioList()}
 Examples:
   kvtest demo eventual
   kvtest demo conflict --json
@@ -37,7 +37,7 @@ Every step can be repeated by hand in kvtest shell.`,
     });
 }
 
-const list = (): string =>
+const formatScenarioList = (): string =>
   SCENARIOS.map(({ name, title }) => `  ${name.padEnd(20)}${title}\n`).join("");
 
 function printList({ json }: Flags): number {
@@ -45,15 +45,15 @@ function printList({ json }: Flags): number {
   process.stdout.write(
     json === true
       ? `${JSON.stringify(entries)}\n`
-      : `${list()}\nRun one: npx kvtest demo eventual\n`,
+      : `${formatScenarioList()}\nRun one: npx kvtest demo eventual\n`,
   );
   return EXIT.valid;
 }
 
 async function runNamedScenario(name: string, { json }: Flags): Promise<number> {
-  const scenario = SCENARIOS.find((one) => one.name === name);
+  const scenario = SCENARIOS.find((candidate) => candidate.name === name);
   if (scenario === undefined) {
-    const known = SCENARIOS.map((one) => one.name).join(", ");
+    const known = SCENARIOS.map((candidate) => candidate.name).join(", ");
     throw new UsageError("unknown demonstration:", [`${name}: expected one of ${known}`]);
   }
 

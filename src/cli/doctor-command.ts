@@ -1,6 +1,6 @@
 /**
- * `kvtest doctor`: tries out a definition, or reports which features work on this machine or on
- * remote hosts.
+ * `kvtest doctor`: tries out a definition (a file that says how to start a database and how to talk
+ * to it), or reports which features work on this machine or on remote hosts.
  */
 
 import { Command } from "commander";
@@ -30,6 +30,7 @@ import { paint, readTerminalStyle } from "./verdict-text.js";
 
 const MARKS = { ok: "valid", missing: "unknown", broken: "invalid" } as const;
 
+/** The options of a test that belong to its database. They apply when a definition is tried out. */
 const DEFINITION_OPTIONS = Object.fromEntries(
   Object.entries(TEST_OPTIONS).filter(([name]) => DATABASE_OPTIONS.includes(name)),
 );
@@ -127,9 +128,14 @@ function findOptionProblems(db: string | null, { hosts, via }: Flags, command: C
   return problems;
 }
 
+/** Whether the kvtest.config file in the working directory has a database that is not built in. */
 const hasOwnDefinition = async (): Promise<boolean> =>
   !isBuiltIn((await findProjectDatabase())?.loaded.database.name ?? REFERENCE);
 
+/**
+ * Starts the cluster of a definition and runs the preflight, which sends a few requests to find
+ * mistakes in the definition.
+ */
 async function tryDefinition(file: string, flags: object, isJson: boolean): Promise<void> {
   const loaded = withOptions(await requireDatabase(file), readTestFlags(flags));
   const facts = await tryOut(loaded, async ({ cluster, preflight }, { definition, locate }) => {
@@ -166,7 +172,8 @@ function formatFindings(
   const style = readTerminalStyle();
   const width = Math.max(...findings.map(({ name }) => name.length));
   const lines = findings.flatMap(({ name, kind, status, detail, impact, install }) => {
-    // Without root some things cannot be had, and kvtest run does not ask for them.
+    // A feature that is only useful is never marked as a failure, because kvtest run works without
+    // it. Some such features need root.
     const mark = status !== "ok" && kind === "useful" ? "unknown" : MARKS[status];
     const indent = " ".repeat(10 + width + 1);
     return [

@@ -13,7 +13,7 @@ export const EXIT = { valid: 0, invalid: 1, unknown: 2, usage: 254, crash: 255 }
 
 export const exitCodeOf = (status: Validity): number => EXIT[status];
 
-/** Ends a command whose work another process has done, with the exit code of that process. */
+/** Thrown when a child process has run the command instead. kvtest exits with the child's code. */
 export class AlreadyDone extends Error {
   readonly exitCode: number;
 

@@ -1,34 +1,37 @@
-/** The options on a command line. None of them is silently ignored. */
+/**
+ * Helpers around Commander, which parses the command line. They make sure that no option is
+ * silently ignored: an option that contradicts another, or that has no effect, is an error.
+ */
 
 import { type Command, Help, type Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
 import { UsageError } from "./exit.js";
 
-/** For a flag that may be given several times. */
+/** Parses a flag that may be given several times, by collecting its values in an array. */
 export const collectValues = (
   word: string,
   before: readonly string[] | undefined,
 ): readonly string[] => [...(before ?? []), word];
 
-/** For a flag whose value is a list. Repeating it extends the list. */
+/** Parses a flag whose value is a comma-separated list. Repeating the flag extends the list. */
 export const joinValues = (word: string, before: string | undefined): string =>
   before === undefined ? word : `${before},${word}`;
 
 /**
- * Omits options from `--help`, but not from the suggestions for unknown options, as `hideHelp`
- * would.
+ * Omits options from `--help`. Unlike Commander's `hideHelp`, this keeps them in the suggestions
+ * for a misspelled option.
  */
 export function filterHelp(command: Command, isShown: (option: Option) => boolean): Command {
   return command.configureHelp({
-    formatHelp(of, helper) {
-      const shown = helper.visibleOptions(of).filter(isShown);
+    formatHelp(described, helper) {
+      const shown = helper.visibleOptions(described).filter(isShown);
       helper.visibleOptions = () => shown;
-      return Help.prototype.formatHelp.call(helper, of, helper);
+      return Help.prototype.formatHelp.call(helper, described, helper);
     },
   });
 }
 
-/** These options, by their names in camel case, are shown only by `--help --all`. */
+/** Hides the named options from `--help` unless `--all` is given. The names are in camel case. */
 export const hideUnlessAll = (command: Command, names: readonly string[]): Command =>
   filterHelp(
     command,
@@ -96,8 +99,8 @@ export function allowOnly(command: Command, name: string, kept: readonly string[
 }
 
 /**
- * Without `--db`, selects the database of the `kvtest.config.*` in the current directory, and says
- * so. Returns that as arguments.
+ * Without `--db`, selects the database of the `kvtest.config.*` in the current directory, and
+ * prints a note. Returns the arguments that were added, for the command that repeats the run.
  */
 export async function addProjectDatabase(command: Command): Promise<readonly string[]> {
   if (isGiven(command, "db")) return [];
@@ -106,7 +109,7 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
   if (project === null) return requireNoComposeFile(command);
   command.setOptionValueWithSource("db", project.file, "cli");
 
-  // In a private network, the parent process has already printed this.
+  // In a private network, the parent process has already printed the note.
   const { HAS_PRIVATE_NETWORK } = await import("../cluster/private-network.js");
   if (!HAS_PRIVATE_NETWORK) {
     process.stderr.write(
@@ -117,8 +120,8 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
 }
 
 /**
- * Beside a store that `kvtest init` has not described yet, a pass of the reference store would be
- * taken for its own.
+ * Refuses to go on in a folder that has a Compose file but no kvtest.config file. The reference
+ * store would be tested, and the user would take its pass for a pass of their own store.
  */
 async function requireNoComposeFile(command: Command): Promise<readonly []> {
   if (["simulate", "mode"].some((name) => isGiven(command, name)) || command.name() === "doctor") {

@@ -1,4 +1,7 @@
-/** `kvtest heal`: reverts the faults that a killed kvtest process left behind. */
+/**
+ * `kvtest heal` reverts the faults that a killed kvtest process left behind. It reads them from
+ * journals, the files in which kvtest records how to undo the faults that it injects.
+ */
 
 import { requireHostNames } from "../config/placement.js";
 import { realpathSync, rmSync } from "node:fs";
@@ -23,7 +26,7 @@ interface Flags {
 /** The result for one journal. */
 interface Report {
   readonly journal: string;
-  /** The run directory; null: the journal is that of a remote host, or cannot be read. */
+  /** The run directory, or null if the journal belongs to a remote host or cannot be read. */
   readonly run: string | null;
   readonly done: readonly string[];
   /** What is still in effect. */
@@ -73,8 +76,8 @@ async function healAll(runs: readonly string[], { hosts, via, json }: Flags): Pr
 }
 
 /**
- * Hosts revert everything themselves when kvtest is gone, unless their own processes were killed
- * too.
+ * Heals remote hosts. A host reverts its faults itself when kvtest is gone, so this is needed only
+ * if kvtest's processes on the host were killed too.
  */
 async function healHosts(names: string, via: string | undefined): Promise<Report[]> {
   const hosts = await openHosts(requireHostNames(names, via), via);
@@ -94,6 +97,7 @@ async function healHosts(names: string, via: string | undefined): Promise<Report
   }
 }
 
+/** Reverts the open faults of a journal, and deletes the journal if none is left. */
 async function healJournal(journal: string): Promise<Report> {
   try {
     const { run, open } = readUndoJournal(journal);

@@ -1,5 +1,6 @@
 /**
- * `kvtest maelstrom test` has the options of `maelstrom test`, with the same names and defaults.
+ * `kvtest maelstrom test` tests programs that were written for Jepsen's Maelstrom. It has the
+ * options of `maelstrom test`, with the same names and defaults.
  */
 
 import { join, relative } from "node:path";
@@ -86,7 +87,7 @@ Examples:
   kvtest maelstrom test -w lin-kv --bin ./raft.rb --nemesis partition,kill
 `;
 
-/** Options that Maelstrom inherits from Jepsen. They have no effect there either. */
+/** Options that Maelstrom inherits from Jepsen. They have no effect in Maelstrom either. */
 const IGNORED_OPTIONS = [
   "--nodes-file <file>",
   "--username <name>",
@@ -99,8 +100,8 @@ const IGNORED_OPTIONS = [
 ];
 
 /**
- * Says why an option has no effect, or returns null if it has one. This leads to a warning and not
- * to an error, so that command lines written for Maelstrom keep working.
+ * Says why an option has no effect, or returns null if it has one. An option without effect causes
+ * a warning and not an error, so that command lines written for Maelstrom keep working.
  */
 function explainNoEffect(name: string, flags: Flags): string | null {
   const { nemesis, latency, nodeCount, node } = flags;
@@ -115,7 +116,7 @@ function explainNoEffect(name: string, flags: Flags): string | null {
   return WORKLOAD_OPTIONS[name]?.test(workload) === false ? `with --workload ${workload}` : null;
 }
 
-/** The workloads that use an option. */
+/** For each option that only some workloads use, a pattern of the names of these workloads. */
 const WORKLOAD_OPTIONS: { readonly [name: string]: RegExp } = {
   topology: /^broadcast$/,
   consistencyModels: /^txn-/,
@@ -134,6 +135,7 @@ class TestCommand extends Command {
   }
 }
 
+/** Runs the test as often as --test-count says, and returns the exit code for all runs together. */
 async function runTests(args: readonly string[], flags: Flags): Promise<number> {
   const problems: string[] = [];
   const { options, bin, testCount } = translateMaelstromOptions(flags, problems);
@@ -258,17 +260,21 @@ class ProblemPrinter {
   }
 }
 
+/** How long the elements of a set took to reach all nodes, or null if that was not measured. */
 function findPropagation({ verdict }: RunResult): Measurements["propagationMs"] {
-  const found = verdict.verdicts.find(({ checker }) => checker === "eventual-set");
-  // Created by `checkEventualSet` in this run. Elements that never arrived have no such time.
+  const setVerdict = verdict.verdicts.find(({ checker }) => checker === "eventual-set");
+  // `checkEventualSet` created the details in this run, so the cast is safe. Only a valid run
+  // counts, because an element that never arrived has no propagation time.
   const details =
-    found?.status === "valid" && verdict.status === "valid"
-      ? (found.details as EventualSetDetails)
+    setVerdict?.status === "valid" && verdict.status === "valid"
+      ? (setVerdict.details as EventualSetDetails)
       : null;
   const latencies = details?.stableLatenciesMs ?? null;
+  // The latencies are those at the quantiles 0, 0.5, 0.95, 0.99 and 1.
   return latencies === null ? null : { median: latencies[1], max: latencies[4] };
 }
 
+/** Builds the command that repeats this test: the arguments of this process, with the seed. */
 function repeatCommand(seed: number): string {
   const words = process.argv.slice(4);
   const hasSeed = words.some((word) => word === "--seed" || word.startsWith("--seed="));

@@ -12,8 +12,9 @@ import module from "node:module";
 const NODE_MIN = [20, 19] as const;
 
 /**
- * Returns an exit code if kvtest cannot start, or else null. Errors of loading are caught because
- * Node would exit with 1, which means that a violation was found.
+ * Returns an exit code if kvtest cannot start, or else null. An error in loading a module is
+ * caught, because Node would exit with 1, and for kvtest that code means that a violation was
+ * found.
  */
 async function main(): Promise<number | null> {
   const [major = 0, minor = 0] = process.versions.node.split(".").map(Number);
@@ -38,10 +39,10 @@ async function main(): Promise<number | null> {
     return null;
   } catch (error) {
     process.stderr.write(`kvtest cannot be loaded: ${String(error)}\n`);
-    // Too few open files are the environment's fault.
+    // A failed system call, such as at the limit of open files, is no defect of kvtest.
     return error instanceof Error && "syscall" in error ? 254 : 255;
   }
 }
 
-const failed = await main();
-if (failed !== null) process.exitCode = failed;
+const exitCode = await main();
+if (exitCode !== null) process.exitCode = exitCode;

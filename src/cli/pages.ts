@@ -10,10 +10,10 @@ import { ADVICE, type NextStep } from "../diagnosis/next-step.js";
  */
 export function locatePage(page: string): string {
   const file = packageFile(`src/docs/${page}`);
-  const near = relative(process.cwd(), file);
-  return near.startsWith("..") ? file : near;
+  const relativePath = relative(process.cwd(), file);
+  return relativePath.startsWith("..") ? file : relativePath;
 }
 
-/** The advice, and the section of the documentation that says more. */
+/** Returns the advice for a next step, and a link to the documentation that says more. */
 export const describeNextStep = (step: NextStep | null): readonly string[] =>
   step === null ? [] : [ADVICE[step], `More: ${locatePage("unknown.md")}#${step}`];

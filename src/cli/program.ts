@@ -20,9 +20,9 @@ export async function runProgram(): Promise<void> {
   process.on("uncaughtException", (error) => {
     if (!isForeignCode()) process.exit(reportFailure(error));
   });
-  const failed = await runArguments(process.argv.slice(2));
+  const exitCode = await runArguments(process.argv.slice(2));
   // What a failed command left open, such as a connection, must not keep the process alive.
-  if (failed !== null) process.exit(failed);
+  if (exitCode !== null) process.exit(exitCode);
 }
 
 /**
@@ -46,7 +46,8 @@ function reportFailure(error: unknown): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.valid : EXIT.usage;
 
   const { exitCode, text } = describeFailure(error);
-  // A crash may come from the code of the user or of a library.
+  // Secrets are hidden before printing. The text of a crash may come from the user's code or from a
+  // library, so every value that may be a secret is hidden in it.
   const shown = exitCode === EXIT.crash ? hideValues(text) : hideInMessage(text);
   // Names and values from files may contain control characters.
   process.stderr.write(`kvtest: ${escapeInvisible(shown)}\n`);
@@ -99,30 +100,40 @@ Examples:
 
 Exit codes: 0 valid, 1 invalid, 2 unknown, 254 invalid input, 255 kvtest failed`;
 
-/** Only the command that is named is loaded. Of the others, help shows the summary. */
+/**
+ * Only the command that is named is loaded. The other commands get a placeholder, so that the help
+ * can list their summaries.
+ */
 async function addCommands(program: Command, [first, second]: readonly string[]): Promise<void> {
-  for (const entry of COMMANDS) program.addCommand(await create(entry, entry.name === first));
+  for (const entry of COMMANDS) {
+    program.addCommand(await createCommand(entry, entry.name === first));
+  }
   for (const { name, summary, commands } of COMMAND_GROUPS) {
     const names = commands.map((entry) => entry.name).join(", ");
-    const group = new Command(name).summary(`${summary}: ${names}`).description(sentence(summary));
+    const group = new Command(name)
+      .summary(`${summary}: ${names}`)
+      .description(toSentence(summary));
     group
       .helpGroup("Command groups:")
       .helpCommand(false)
       .configureHelp({ subcommandTerm: (command) => command.name() });
     for (const entry of commands) {
-      group.addCommand(await create(entry, name === first && entry.name === second));
+      group.addCommand(await createCommand(entry, name === first && entry.name === second));
     }
     program.addCommand(group);
   }
 }
 
-const create = async ({ name, summary, load }: CommandEntry, isNamed: boolean): Promise<Command> =>
+const createCommand = async (
+  { name, summary, load }: CommandEntry,
+  isNamed: boolean,
+): Promise<Command> =>
   (isNamed ? await load() : new Command())
     .name(name)
     .summary(summary)
-    .description(sentence(summary));
+    .description(toSentence(summary));
 
-const sentence = (summary: string): string =>
+const toSentence = (summary: string): string =>
   `${summary.charAt(0).toUpperCase()}${summary.slice(1)}.`;
 
 /** Sets what all commands have in common. */

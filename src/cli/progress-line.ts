@@ -6,6 +6,9 @@ import { truncate, escapeInvisible } from "../diagnosis/format.js";
 import { describeRecordedFault } from "../diagnosis/fault-text.js";
 import type { Shutdown } from "./signals.js";
 
+/**
+ * How often progress is drawn. In a log each update takes a new line, so updates are rare there.
+ */
 const TERMINAL_EVERY_MS = 100;
 const PLAIN_EVERY_MS = 10_000;
 /** The rate of operations is measured over about a second, not between two redraws. */
@@ -53,9 +56,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
     this.#counts = counts;
   }
 
-  /**
-   * Shows this instead of the phase and the counts of a single run, until it is called with null.
-   */
+  /** Shows `text` instead of the phase and the counts of a single run. Null brings those back. */
   summarize(text: string | null): void {
     this.#summary = text;
   }
@@ -77,7 +78,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
       this.#log(`${f} begins: ${truncate(describeRecordedFault(f, value), 100)}`);
     } else {
       this.#active.delete(id);
-      this.#log(`${f} ends${evidenceOf(value)}`);
+      this.#log(`${f} ends${formatEvidence(value)}`);
     }
   }
 
@@ -93,12 +94,12 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
     );
   }
 
-  /** Printed even when progress is not, and only once. */
+  /** Prints a note that is marked as coming from kvtest. */
   warning(text: string): void {
     this.note(`kvtest: ${text}`);
   }
 
-  /** Printed even when progress is not, and only once. */
+  /** Prints a line, even in quiet mode. The same text is printed only once. */
   note(text: string): void {
     this.#clear();
     if (!this.#notes.has(text)) this.#out.write(`${escapeInvisible(text)}\n`);
@@ -156,7 +157,8 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
   }
 }
 
-const evidenceOf = (value: unknown): string =>
+/** Formats the evidence that a fault took effect, if the event of its end has any. */
+const formatEvidence = (value: unknown): string =>
   typeof value === "object" && value !== null && "evidence" in value
     ? `: ${String(value.evidence)}`
     : "";

@@ -20,10 +20,10 @@ export class TimeEstimate {
   }
 
   /** Counts a finished run, and describes the time that is left. Returns "" after the last run. */
-  left({ tookMs }: FinishedTask, all: number): string {
+  left({ tookMs }: FinishedTask, totalRuns: number): string {
     this.#tookMs.push(tookMs);
     const mean = this.#tookMs.reduce((sum, ms) => sum + ms, 0) / this.#tookMs.length;
-    const left = Math.max(0, all - this.finished);
+    const left = Math.max(0, totalRuns - this.finished);
     return left === 0 ? "" : `, about ${formatRoughly((mean * left) / this.#jobs)} left`;
   }
 }
@@ -39,6 +39,7 @@ export function describeTrials({ done, all, meanMs }: TrialProgress, clusters: n
 
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";
 
+/** Formats a duration in seconds up to 90 s, in minutes up to 90 min, and in hours beyond that. */
 const formatRoughly = (ms: number): string => {
   const seconds = Math.ceil(ms / 1000);
   if (seconds < 90) return `${seconds} s`;

@@ -1,4 +1,10 @@
-/** `kvtest run --like` for a run with a violation: how often does it occur now? */
+/**
+ * `kvtest run --like` for a run with a violation: counts how often the violation occurs now.
+ *
+ * An attempt repeats a series, which is the list of trials that led to the violation. Before a fix,
+ * the attempts measure the rate of the violation. After the fix, that rate decides how many
+ * attempts without a violation confirm the fix.
+ */
 
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
@@ -35,7 +41,7 @@ export interface RepeatFlags {
   readonly open?: boolean;
 }
 
-/** Returns the exit code. */
+/** Runs the attempts, prints how often the violation occurred, and returns the exit code. */
 export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promise<number> {
   const refused = [
     flags.verbose &&
@@ -68,7 +74,8 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
     onAttempt: (attempt, series) => print(formatAttempt(++count, attempt, series)),
     observer: {
       ...progress.observe(shutdown),
-      // The line of the attempt follows at once, and has the report.
+      // A violation is not printed here, because the line of its attempt follows at once and names
+      // the report.
       violation: undefined,
     },
   }).finally(() => {
@@ -113,7 +120,9 @@ function nameSeries(series: readonly Trial[]): string {
   return series.length === 1 ? name : `${formatCount(series.length, "trial")}, the last: ${name}`;
 }
 
-/** The attempt whose report says most. */
+/**
+ * Chooses the attempt whose report is opened: one with the same violation, or else with another.
+ */
 const findShown = ({ kept }: Repetition): Attempt | undefined =>
   findHit(kept) ?? kept.find(({ result }) => result === "other");
 
@@ -128,7 +137,7 @@ function formatResult(result: Result): string {
 
   const describeKept = (wanted: Attempt["result"], name: string, lead = "") =>
     kept
-      .filter((one) => one.result === wanted)
+      .filter((attempt) => attempt.result === wanted)
       .flatMap(({ text, dir }) => [
         ...field(name, lead + text),
         ...(dir === null ? [] : [`  report     ${join(dir, RUN_FILES.report)}`]),
@@ -150,6 +159,7 @@ function formatResult(result: Result): string {
   ].join("\n");
 }
 
+/** Says whether the attempts confirm a fix and, if they do not, what the user can do next. */
 function describeNextStep({ status, tally, before, measured }: Result): string {
   if (status === "valid") {
     return "Luck is unlikely to explain this. Only these trials were repeated, and the defect may now need a longer fault, so run the whole gate next.";

@@ -86,7 +86,7 @@ const isDirectoryOfRuns = (path: string): boolean =>
 
 /**
  * Writes the reports that are missing, and returns the path of the index. Existing reports stay,
- * because they may have findings of checkers that only their tests have.
+ * because they may have findings of custom checkers, which only the original test can run.
  */
 async function writeMissingReports(out: string, flags: Flags): Promise<string> {
   if (flags.out !== undefined) {

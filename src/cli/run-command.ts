@@ -108,6 +108,7 @@ const OTHER_FLAGS: readonly string[] = [
   "verbose",
 ];
 
+/** Plans the test that is recorded in the run directory `dir`, for --like. */
 async function planRepetition(
   dir: string,
   db: string | undefined,
@@ -130,8 +131,8 @@ async function planRepetition(
 }
 
 /**
- * Whether --like should count how often the violation of the run recurs. That does not apply to a
- * simulation, which repeats itself exactly, or to a missed limit, which is about the whole run.
+ * Whether --like should count how often the violation of the run recurs. Counting does not apply to
+ * a simulation, which repeats itself exactly, or to a missed limit, which is about the whole run.
  */
 function hasViolationToCount({ test, written }: PlannedTest, dir: string): boolean {
   const verdict = test.simulated === true || written === null ? null : readVerdict(dir);
@@ -171,7 +172,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
   }
 
   const quiet = flags.quiet === true || flags.json === true;
-  const status = new ProgressLine(process.stderr, quiet, flags.verbose);
+  const progressLine = new ProgressLine(process.stderr, quiet, flags.verbose);
   const shutdown = handleShutdown((name) => {
     if (!quiet) {
       process.stderr.write(
@@ -192,9 +193,9 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       failFast,
       messages,
       signal: shutdown.signal,
-      observer: status.observe(shutdown),
+      observer: progressLine.observe(shutdown),
     });
-    status.close();
+    progressLine.close();
     process.stdout.write(
       flags.json === true ? formatJson(result) : formatResult(result, flags.verbose === true),
     );
@@ -205,7 +206,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       ? new UsageError(`${test.database.name} cannot be tested:`, [error.message])
       : error;
   } finally {
-    status.close();
+    progressLine.close();
     shutdown.release();
   }
 }

@@ -29,6 +29,7 @@ interface Flags {
   readonly timeout: string;
 }
 
+/** How many of the lines that the user typed are kept for the next shell. */
 const HISTORY_MAX = 1000;
 
 const EXAMPLES = `
@@ -58,7 +59,7 @@ export function shellCommand(): Command {
         problems,
       );
       const open: OpenShell = (control, about, signal) =>
-        shell(control, { node, timeoutMs, about, signal });
+        runShell(control, { node, timeoutMs, about, signal });
       await (flags.join === undefined
         ? startCluster(flags, problems, open)
         : joinCluster(flags.join, problems, open));
@@ -73,6 +74,7 @@ type OpenShell = (
   signal?: AbortSignal,
 ) => Promise<void>;
 
+/** Starts a cluster, runs a shell on it, and stops the cluster when the shell ends. */
 async function startCluster(flags: Flags, problems: string[], open: OpenShell): Promise<void> {
   const options = readTestFlags({ ...flags, timeout: undefined });
   const { seed = 0 } = readOptions({ seed: CLUSTER_OPTIONS.seed }, options, problems);
@@ -116,10 +118,12 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
   }
 }
 
+/** Runs a shell on the cluster of another shell, which stays in charge of that cluster. */
 async function joinCluster(id: string, problems: string[], open: OpenShell): Promise<void> {
-  const up = await listClusters();
-  if (!up.includes(id)) {
-    const hint = up.length === 0 ? "no other shell is open" : `expected ${up.join(" or ")}`;
+  const openIds = await listClusters();
+  if (!openIds.includes(id)) {
+    const hint =
+      openIds.length === 0 ? "no other shell is open" : `expected ${openIds.join(" or ")}`;
     problems.push(invalidValue("--join", id, hint));
   }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
@@ -139,7 +143,7 @@ interface ShellOptions {
   readonly signal: AbortSignal | undefined;
 }
 
-async function shell(
+async function runShell(
   control: Control,
   { node, timeoutMs = 0, about, signal }: ShellOptions,
 ): Promise<void> {
@@ -169,8 +173,10 @@ async function runInteractively(
   names: readonly string[],
   signal?: AbortSignal,
 ): Promise<void> {
-  const past = join(homedir(), ".kvtest_history");
-  const history = existsSync(past) ? readFileSync(past, "utf8").split("\n").filter(Boolean) : [];
+  const historyFile = join(homedir(), ".kvtest_history");
+  const history = existsSync(historyFile)
+    ? readFileSync(historyFile, "utf8").split("\n").filter(Boolean)
+    : [];
   const lines = createInterface({
     input: process.stdin,
     output: process.stdout,
@@ -197,10 +203,13 @@ async function runInteractively(
   }
 
   lines.close();
-  writeFileSync(past, `${history.slice(-HISTORY_MAX).join("\n")}\n`, { mode: 0o600 });
+  writeFileSync(historyFile, `${history.slice(-HISTORY_MAX).join("\n")}\n`, { mode: 0o600 });
 }
 
-/** Scripts stop at the first invalid line, because the following ones depend on it. */
+/**
+ * Reads commands from a pipe or file. Stops at the first invalid line, because the following lines
+ * may depend on it.
+ */
 async function runScript(
   session: ShellSession,
   names: readonly string[],

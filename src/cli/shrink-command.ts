@@ -88,7 +88,7 @@ interface InvalidRun {
   readonly plannedTest: PlannedTest;
   /** The most harmful violation of the run. A smaller test must show it too. */
   readonly violation: FoundViolation;
-  /** The test of a suite that the code comes from, if any. */
+  /** The suite and the test in it that the run was made from, if any. */
   readonly suite?: SuiteTestReference;
 }
 
@@ -106,10 +106,10 @@ async function readInvalidRun(path: string, flags: Flags): Promise<InvalidRun> {
   }
 
   const { db, dbBin, dbImage } = flags;
-  const found = await loadRecordedTest(recorded.value, db, { dbBin, dbImage });
-  if (!found.ok) return refuse(...found.problems);
+  const loaded = await loadRecordedTest(recorded.value, db, { dbBin, dbImage });
+  if (!loaded.ok) return refuse(...loaded.problems);
   const violation = summarizeOutcome(await readFailedRun(path)).violations[0]!;
-  return { plannedTest: found.value, violation, suite: recorded.value.suite };
+  return { plannedTest: loaded.value, violation, suite: recorded.value.suite };
 }
 
 async function shrinkRun(path: string, flags: Flags): Promise<number> {
@@ -153,6 +153,8 @@ function createProgress({ quiet, json }: Flags) {
   const print = (text: string): void => {
     if (quiet !== true && json !== true) process.stderr.write(`${text}\n`);
   };
+  // The warning is due only while the original test runs: before the first candidate has a result,
+  // and again after the fallback to real processes.
   let mayWarn = true;
   return {
     onCandidate({ plannedTest, seed, count }: CandidateResult): void {
@@ -160,7 +162,7 @@ function createProgress({ quiet, json }: Flags) {
       print(`  ${String(count).padStart(3)}  ${describeSize(plannedTest)}: ${result}`);
       mayWarn = false;
     },
-    // Smaller tests often have no verdict. If the original one has none, the user must learn why.
+    // Smaller tests often have no verdict. If the original test has none, the user must learn why.
     onAttempt({ result, text }: Attempt): void {
       if (result !== "unknown" || !mayWarn) return;
       warn(`a run of the original test has no verdict: ${text}`);
@@ -252,7 +254,7 @@ function printResult(
   return exitCode;
 }
 
-/** The times of a fault count from the beginning of its step. */
+/** Lists a line for each fault. The times of a fault count from the beginning of its step. */
 function listStepLines(planned: PlannedTest): readonly string[] {
   const steps = createPlan(planned)
     .known.flatMap((trial) => trial.steps)
@@ -271,6 +273,6 @@ function describeFailureRate({ isSimulated, seed, runs, failures }: ShrinkResult
   if (isSimulated) {
     return `always with seed ${seed}, and with ${failures} of ${formatCount(runs, "seed")} from there on`;
   }
-  const [least] = wilsonInterval(failures, runs);
-  return `in ${failures} of ${formatCount(runs, "run")} (at least ${formatPercent(least)} of all runs, with 95 % confidence)`;
+  const [lowerBound] = wilsonInterval(failures, runs);
+  return `in ${failures} of ${formatCount(runs, "run")} (at least ${formatPercent(lowerBound)} of all runs, with 95 % confidence)`;
 }

@@ -9,14 +9,17 @@ import { EXIT } from "./exit.js";
 export interface Shutdown {
   /** Aborted by the first signal. */
   readonly signal: AbortSignal;
-  /** Registers an action for the second signal or a crash. It must be synchronous. */
+  /**
+   * Registers an action for the second signal or a crash. The action must be synchronous, because
+   * the process exits right after it.
+   */
   onEmergency(act: () => void): void;
   release(): void;
 }
 
 /**
- * Listens for signals until `release` is called. The first one aborts `signal`, so that the command
- * can end in order. The second one runs the emergency actions and exits.
+ * Listens for signals until `release` is called. The first signal aborts `signal`, so that the
+ * command can end in order. The second signal runs the emergency actions and exits.
  */
 export function handleShutdown(onFirstSignal: (name: string) => void): Shutdown {
   const controller = new AbortController();
@@ -40,7 +43,7 @@ export function handleShutdown(onFirstSignal: (name: string) => void): Shutdown 
   const onCrash = (): void => {
     if (!isForeignCode()) emergency();
   };
-  // This must run before the listener of `runProgram`, which exits.
+  // `onCrash` must run before the listener of `runProgram`, which exits.
   process.prependListener("uncaughtException", onCrash);
 
   return {

@@ -1,6 +1,6 @@
 /**
- * Summarizes a verdict for the terminal: what was tested, the scorecard, and then each defect, the
- * missing evidence, or what a pass rests on.
+ * Summarizes a verdict for the terminal: what was tested, the scorecard (a line for each property
+ * that was checked), and then each defect, the missing evidence, or what a pass rests on.
  */
 
 import { formatCount } from "../../checker/base/text.js";
@@ -28,7 +28,7 @@ import type { TrialTable } from "../diagnosis/trial-table.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 
-/** A pass fits in 15 lines, of which the command adds two. */
+/** The output of a pass should fit in 15 lines. The command adds two lines to the summary. */
 const PASS_LINES_MAX = 13;
 
 /** With `isVerbose`, the summary has the table of trials and every check, whatever the verdict. */
@@ -42,7 +42,8 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isValid = status === "valid";
   const isInvalid = status === "invalid";
 
-  // The title of a pass names what was expected, and so does a scorecard without any other row.
+  // The line "expected" is left out where it would repeat something: the title of a pass names what
+  // was expected, and so does a scorecard that has only expected properties.
   const isExpectationPlain = isValid || scorecard.every(({ isExpected }) => isExpected);
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
@@ -52,7 +53,8 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const faults = [effects, situationTotal].filter((text) => text !== "").join("; ");
   const trials = table === null ? "" : `, in ${formatCount(table.rows.length, "trial")}`;
 
-  // A busy machine changes no answer of the scorecard, unless that is a limit.
+  // A warning that operations were sent late matters only for limits on performance, because a busy
+  // machine changes no other answer of the scorecard.
   const statistics = findDetails(verdicts, "statistics") as PerformanceDetails | null;
   const hasLimits = verdicts.some(({ role }) => role === "limit");
   const showsLateness = statistics !== null && (isVerbose || hasLimits);
@@ -97,11 +99,11 @@ function listFailedTrials(table: TrialTable | null): string {
     .filter(({ cells }) => cells.some(({ status }) => status === "invalid"))
     .map(({ name }) => name);
   const others = names.length - FAILED_TRIALS_MAX;
-  const rest = others > 0 ? ` and ${formatCount(others, "other trial")}` : "";
-  return names.slice(0, FAILED_TRIALS_MAX).join(", ") + rest;
+  const suffix = others > 0 ? ` and ${formatCount(others, "other trial")}` : "";
+  return names.slice(0, FAILED_TRIALS_MAX).join(", ") + suffix;
 }
 
-/** A long name, such as that of a limit, does not push the answers of the other rows aside. */
+/** Longer names, such as those of limits, do not widen the column of names for the other rows. */
 const NAME_COLUMNS_MAX = 20;
 const DETAIL_COLUMNS_MIN = 30;
 

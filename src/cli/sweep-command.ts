@@ -1,4 +1,10 @@
-/** `kvtest sweep`: runs the same test with many settings and compares them. */
+/**
+ * `kvtest sweep` runs the same test with many settings and compares them.
+ *
+ * An option with several values is an axis, and the other options are fixed. A setting is one
+ * combination of the values of all axes. The plan of a sweep is stored in its directory, so that
+ * `--resume` can continue the sweep.
+ */
 
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -90,22 +96,23 @@ interface Flags {
 /** Repeated values hide stale reads, so sweeps use distinct values by default. */
 const WORKLOAD = "unique-register";
 /**
- * With few keys, writes replace each other: that hides lost ones, and lets a slow one share the
- * reply of a fast one.
+ * The default number of keys. With few keys, writes replace each other. That hides lost writes, and
+ * lets a slow write share the reply of a fast one.
  */
 const KEYS = "50";
-/** Quorums matter only while some nodes cannot be reached. */
+/** A sweep has faults by default, because quorums matter only while some nodes are unreachable. */
 const DEFAULT_FAULTS = ["partition", "kill"];
 const JOBS_MAX = 64;
 const PROBLEMS_MAX = 20;
 /**
- * Without `--runs`, simulated runs are repeated until each setting has so many writes: enough for a
- * median within a tenth.
+ * Without `--runs`, simulated runs are repeated until each setting has this many writes, which give
+ * the median latency to within a tenth.
  */
 const WRITES_MIN = 1000;
 const REPEAT_MAX = 5;
 /**
- * Simulated runs have no folder. At most this many with a violation are repeated to get a report.
+ * Simulated runs have no folder. At most this many runs with a violation are repeated to get a
+ * report.
  */
 const REPORTS_MAX = 20;
 
@@ -254,13 +261,16 @@ interface SweepControl {
   readonly log: (line: string) => void;
 }
 
+/**
+ * Runs what is left of the plan, adds repetitions if writes are too few, and summarizes all runs.
+ */
 async function runAll(
-  first: SweepPlan,
+  initialPlan: SweepPlan,
   tests: readonly PlannedSetting[],
   control: SweepControl,
 ): Promise<SweepReport> {
   const { dir, jobs, mayRepeat, signal, log } = control;
-  let plan = first;
+  let plan = initialPlan;
 
   const summarize = (): SweepReport => {
     // Parallel runs end in any order, which must not change the examples.
@@ -293,8 +303,10 @@ async function runAll(
 
     // Add repetitions until the setting with the fewest writes has enough for its median.
     const { settings, finished, planned } = summarize();
-    const fewest = Math.min(...settings.map(({ write }) => write.latency?.samples ?? WRITES_MIN));
-    const repeat = Math.min(REPEAT_MAX, Math.ceil((plan.repeat * WRITES_MIN) / fewest));
+    const fewestWrites = Math.min(
+      ...settings.map(({ write }) => write.latency?.samples ?? WRITES_MIN),
+    );
+    const repeat = Math.min(REPEAT_MAX, Math.ceil((plan.repeat * WRITES_MIN) / fewestWrites));
     const isSimulated = plan.fixed["simulate"] !== undefined;
     const isComplete = !signal.aborted && finished >= planned;
     if (!mayRepeat || !isSimulated || !isComplete || repeat <= plan.repeat) break;
@@ -307,7 +319,7 @@ async function runAll(
     properties.flatMap(({ example }) => example ?? []),
   );
   const missing = examples
-    .filter((one) => one.dir === null)
+    .filter((example) => example.dir === null)
     .map(({ setting, repeat }) => ({ setting, repeat }));
   const distinct = new Map(missing.map((task) => [JSON.stringify(task), task]));
   const tasks = [...distinct.values()].slice(0, REPORTS_MAX);
@@ -326,6 +338,7 @@ interface Prepared {
   readonly mayRepeat: boolean;
 }
 
+/** Reads the plan of an interrupted sweep, for --resume. */
 async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   const stored = readPlan(dir);
   if ("problem" in stored) throw new UsageError("cannot continue this sweep:", [stored.problem]);
@@ -374,8 +387,8 @@ function resolveSettings(
 }
 
 /**
- * The options that can choose a program. The directory may come from somebody else, so the user
- * must repeat them.
+ * The options that can choose a program. The directory of a sweep may come from somebody else, so
+ * the user must repeat these options with --resume.
  */
 const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set", "isolation"];
 
@@ -386,8 +399,8 @@ const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set", "isola
 function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readonly string[] {
   const problems: string[] = [];
   const { axes, fixed } = readAxes(flags, problems);
-  const listValues = (all: readonly Setting[], field: string) => [
-    ...new Set(all.flatMap((one) => one[field] ?? [])),
+  const listValues = (sources: readonly Setting[], field: string) => [
+    ...new Set(sources.flatMap((setting) => setting[field] ?? [])),
   ];
   const given = [
     fixed,
@@ -439,11 +452,13 @@ const RESUMED_OPTIONS = [
   ...PROGRAM_OPTIONS,
 ];
 
+/** Returns a problem for each option in a stored plan that a sweep may not set. */
 const findForeignFlags = ({ fixed, settings }: SweepPlan): readonly string[] =>
   [...new Set([fixed, ...settings].flatMap(Object.keys))]
     .filter((field) => field === "set" || !RESUMED_OPTIONS.includes(field.split(" ")[0]!))
     .map((field) => `${SWEEP_FILES.plan}: --${toKebabCase(field)} is not a flag of a sweep`);
 
+/** Plans a new sweep from the options, and logs the defaults that it adds. */
 async function planSweep(
   flags: Flags,
   args: readonly string[],
@@ -459,7 +474,7 @@ async function planSweep(
   const databases = await loadDatabases(
     (flags.db ?? REFERENCE).split(",").map((db) => ({ db: db.trim() })),
   );
-  const hasWorkload = [...databases.values()].some(
+  const hasOwnWorkload = [...databases.values()].some(
     (loaded) =>
       (loaded.workload ??
         loaded.options["workload"] ??
@@ -468,11 +483,11 @@ async function planSweep(
 
   const isReference = (flags.db ?? REFERENCE) === REFERENCE;
   const usual = isReference ? chooseUsualSweep(flags) : {};
-  const isDefault = !hasWorkload && flags["workload"] === undefined;
+  const usesDefaultWorkload = !hasOwnWorkload && flags["workload"] === undefined;
   const read = readAxes(
     {
-      ...(isDefault && { workload: WORKLOAD }),
-      ...(isReference && followersFor(flags)),
+      ...(usesDefaultWorkload && { workload: WORKLOAD }),
+      ...(isReference && chooseNodeCount(flags)),
       ...usual,
       ...flags,
     },
@@ -480,15 +495,17 @@ async function planSweep(
   );
   const { axes } = read;
   const defaults = Object.entries({
-    ...(isDefault && { "set workload.keys": KEYS }),
-    ...(isReference && commonOperations(flags)),
+    ...(usesDefaultWorkload && { "set workload.keys": KEYS }),
+    ...(isReference && chooseCommonOperations(flags)),
   });
   const shared: Setting = {
     ...Object.fromEntries(defaults.filter(([field]) => !axes.some(({ flag }) => flag === field))),
     ...read.fixed,
   };
-  const many = axes.reduce((all, { values }) => all * values.length, 1);
-  if (many > SETTINGS_MAX) problems.push(`${many} settings: more than ${SETTINGS_MAX}`);
+  const settingCount = axes.reduce((product, { values }) => product * values.length, 1);
+  if (settingCount > SETTINGS_MAX) {
+    problems.push(`${settingCount} settings: more than ${SETTINGS_MAX}`);
+  }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
   const combined = combineSettings(axes);
@@ -555,8 +572,8 @@ function chooseUsualSweep(flags: Flags): Setting {
 
   const axes = usual.axes(count);
   if (Object.keys(axes).some((option) => option in flags)) return {};
-  const all = { nodes: String(count), ...axes };
-  return Object.fromEntries(Object.entries(all).filter(([option]) => !(option in flags)));
+  const usualOptions = { nodes: String(count), ...axes };
+  return Object.fromEntries(Object.entries(usualOptions).filter(([option]) => !(option in flags)));
 }
 
 /**
@@ -580,10 +597,10 @@ function chooseDefaultFaults(
 }
 
 /**
- * The default workload uses only operations that all modes support, so that settings are
- * comparable.
+ * Turns compare-and-set off unless it is atomic in all compared modes, so that all settings run the
+ * same operations.
  */
-function commonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags): Setting {
+function chooseCommonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags): Setting {
   const hasCas = String(workload)
     .split(",")
     .every((name) => WORKLOADS.get(name)?.options["cas"] !== undefined);
@@ -595,17 +612,19 @@ function commonOperations({ mode = "leader", workload = WORKLOAD, set }: Flags):
     : {};
 }
 
-/** A write quorum with more followers than the default cluster has requires a larger cluster. */
-function followersFor({ mode = "leader", nodes, writeQuorum }: Flags): { readonly nodes?: string } {
+/** Chooses a larger cluster if a write quorum needs more followers than the default cluster has. */
+function chooseNodeCount({ mode = "leader", nodes, writeQuorum }: Flags): {
+  readonly nodes?: string;
+} {
   if (findMode(mode) !== "leader" || nodes !== undefined || typeof writeQuorum !== "string") {
     return {};
   }
   const values = parseValues(writeQuorum, false);
-  const most =
+  const largestQuorum =
     "problem" in values
       ? 0
       : Math.max(0, ...values.map(Number).filter((value) => !Number.isNaN(value)));
-  return most < DEFAULT_STORE_NODES ? {} : { nodes: String(most + 1) };
+  return largestQuorum < DEFAULT_STORE_NODES ? {} : { nodes: String(largestQuorum + 1) };
 }
 
 /** Problems that would prevent the plot, checked before anything runs. */
@@ -646,16 +665,16 @@ function createProgressPrinter(
   pace: TimeEstimate,
   log: (line: string) => void,
 ): (done: FinishedTask<EvaluationResult<"figures">>) => void {
-  const all = plan.settings.length * plan.repeat;
+  const totalRuns = plan.settings.length * plan.repeat;
   return (done) => {
-    const left = pace.left(done, all);
-    const what =
+    const left = pace.left(done, totalRuns);
+    const outcome =
       done.result === null ? `FAILED: ${done.error ?? ""}` : (done.dir ?? done.result.status);
     const setting = Object.entries(plan.settings[done.setting] ?? {}).filter(([field]) =>
       plan.axes.includes(field),
     );
-    const count = `${String(pace.finished).padStart(String(all).length)}/${all}`;
+    const count = `${String(pace.finished).padStart(String(totalRuns).length)}/${totalRuns}`;
     const name = formatSettingShort(Object.fromEntries(setting));
-    log(`${count}  ${name}  ${(done.tookMs / 1000).toFixed(1)} s  ${what}${left}`);
+    log(`${count}  ${name}  ${(done.tookMs / 1000).toFixed(1)} s  ${outcome}${left}`);
   };
 }

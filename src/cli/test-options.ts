@@ -1,7 +1,7 @@
 /**
- * The declared options as flags, and their help. `--help` shows the common ones;
- * `--help --mode raft` shows the options and settings of that mode, and `--help --all` shows
- * everything.
+ * Turns the declared options of a test (see option.ts) into flags, and formats their help. `--help`
+ * shows the common ones; `--help --mode raft` shows the options and settings of that mode, and
+ * `--help --all` shows everything.
  */
 
 import { type Command, Option } from "commander";
@@ -32,7 +32,7 @@ export function addOptions(command: Command, options: Options): Command {
     const { alias, placeholder = "", form } = readMeta(schema);
     const flag = new Option(
       `${alias === undefined ? "" : `--${alias}, `}--${toKebabCase(name)} ${placeholder}`.trim(),
-      describe(schema),
+      describeOption(schema),
     );
     if (form === "pairs") flag.argParser(collectValues);
     if (form === "list") flag.argParser(joinValues);
@@ -57,7 +57,7 @@ export function readTestFlags(flags: object): GivenOptions {
   return options;
 }
 
-function describe(schema: Options[string]): string {
+function describeOption(schema: Options[string]): string {
   const { default: usual } = readMeta(schema);
   const onOrOff = usual ? "on" : "off";
   const shown = typeof usual === "boolean" ? onOrOff : usual;
@@ -66,14 +66,17 @@ function describe(schema: Options[string]): string {
     : `${schema.description} (default: ${shown})`;
 }
 
-/** The flag and its values that an option requires. */
+/**
+ * The flag, and the values of that flag, without which an option has no effect. The help shows such
+ * an option only if its topic is on the command line.
+ */
 interface Topic {
   readonly flag: "mode" | "workload" | "nemesis";
   /** If this is empty, any value will do. */
   readonly values: readonly string[];
 }
 
-function topicOf(name: string): Topic | null {
+function findTopic(name: string): Topic | null {
   const modes = findModes(name);
   if (modes.length > 0) return { flag: "mode", values: modes };
   return name in NEMESIS_OPTIONS && name !== "nemesis" && name !== "faults"
@@ -81,19 +84,19 @@ function topicOf(name: string): Topic | null {
     : null;
 }
 
-function headingOf(topic: Topic | null): string {
+function formatHeading(topic: Topic | null): string {
   if (topic === null) return MORE_GROUP;
   return topic.values.length === 0
     ? `With --${topic.flag}:`
     : `With --${topic.flag} ${topic.values.join(" or ")}:`;
 }
 
-/** Groups the options and shortens `--help`. To be called when the command has all its options. */
+/** Groups the options and shortens `--help`. The command must already have all its options. */
 export function shortenHelp(command: Command, specs: Options, examples: string): Command {
   for (const option of command.options) {
     const name = option.attributeName();
     option.helpGroupHeading ||=
-      (specs[name] && readMeta(specs[name]).group) ?? headingOf(topicOf(name));
+      (specs[name] && readMeta(specs[name]).group) ?? formatHeading(findTopic(name));
   }
 
   const isAll = (): boolean => command.args.includes("--all");
@@ -107,7 +110,7 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
   return filterHelp(command, (option) => {
     if (isAll()) return true;
     if (!hasTopic()) return !/^(With|More) /.test(option.helpGroupHeading ?? "");
-    const topic = topicOf(option.attributeName());
+    const topic = findTopic(option.attributeName());
     return (
       topic !== null &&
       valuesOf(topic.flag).some(
@@ -144,7 +147,7 @@ const selectFaultSettings = (kinds: readonly string[]): Options =>
 function formatSettings(owner: string, settings: Options, prefix = ""): string {
   const lines = Object.entries(settings).map(
     ([name, schema]) =>
-      `\n  --set ${prefix}${toKebabCase(name)}=${readMeta(schema).placeholder}\n      ${describe(schema)}`,
+      `\n  --set ${prefix}${toKebabCase(name)}=${readMeta(schema).placeholder}\n      ${describeOption(schema)}`,
   );
   return lines.length === 0 ? "" : `\nSettings of ${owner}:${lines.join("")}`;
 }
@@ -159,7 +162,9 @@ A schedule file, faults.yaml:
   - at 7s promote n2
   - { at: 8s, for: 2s, delay: n1 <> n2 latency=50ms jitter=10ms }`;
 
-/** What clients do, and which violations that finds. `kvtest run --workload` prints this list. */
+/**
+ * Lists the operations of each workload and the violations it finds, for `kvtest run --workload`.
+ */
 export function formatWorkloads(): string {
   const rows = [...WORKLOADS].map(([name, { operations, finds }]) => [name, operations, finds]);
   return `${formatTable([["WORKLOAD", "OPERATIONS", "FINDS"], ...rows]).join("\n")}\n`;

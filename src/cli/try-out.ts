@@ -1,4 +1,7 @@
-/** What `kvtest doctor` and `kvtest init` do around a cluster that they only try out. */
+/**
+ * Starts a cluster without running a test on it, so that `kvtest doctor` and `kvtest init` can try
+ * out the definition of a database.
+ */
 
 import { constants } from "node:os";
 import type { LoadedTest } from "../config/loaded-test.js";
@@ -14,7 +17,7 @@ import { handleShutdown } from "./signals.js";
 
 /**
  * Starts the cluster of a definition and calls `work` with it. The command may start again in
- * private namespaces, so nothing should be printed before this.
+ * private namespaces, so nothing should be printed before this call: it would be printed twice.
  * @throws UsageError
  */
 export async function tryOut<T>(
@@ -52,16 +55,20 @@ export async function tryOut<T>(
   }
 }
 
-/** Runs the command line of this process again. Resolves with its exit code. */
+/**
+ * Runs the same command line in a child with a private network. Resolves with the child's exit
+ * code.
+ */
 async function continueInPrivateNetwork(env: PreparedPrograms["env"]): Promise<number> {
   const child = startInPrivateNetwork([...process.execArgv, ...process.argv.slice(1)], env);
   const signals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGWINCH"] as const;
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
   for (const signal of signals) process.on(signal, forward);
   const { exitCode, signal, cause } = await child;
-  for (const one of signals) process.off(one, forward);
+  for (const name of signals) process.off(name, forward);
   if (child.pid === undefined) throw cause;
 
-  // A signal is reported as a shell does it, because the exit code 1 would mean a violation.
+  // Death by a signal is reported as 128 plus its number, as in a shell. The exit code 1 would mean
+  // a violation.
   return exitCode ?? 128 + constants.signals[signal!];
 }

@@ -18,7 +18,7 @@ import { wrap } from "../diagnosis/diagnosis-text.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;
 
-/** Larger counterexamples do not fit into a terminal. */
+/** A counterexample with more operations is not drawn, because it does not fit into a terminal. */
 const DRAWN_MAX = 24;
 
 /**
@@ -50,10 +50,10 @@ export function paint(style: Style, status: Validity, text: string): string {
 /** One line per checker, the smallest counterexample, and the first anomaly. */
 export function formatChecks(verdict: RunVerdict, style: Style): string {
   const isClaimed = ({ checker }: Verdict<unknown>): boolean => verdict.claims.includes(checker);
-  const lines = verdict.verdicts.filter(isClaimed).map((one) => formatCheck(one, style));
-  const others = verdict.verdicts.filter((one) => !isClaimed(one));
-  if (others.length > 0) {
-    lines.push("", "Not required:", ...others.map((one) => formatCheck(one, style)));
+  const lines = verdict.verdicts.filter(isClaimed).map((check) => formatCheck(check, style));
+  const unclaimed = verdict.verdicts.filter((check) => !isClaimed(check));
+  if (unclaimed.length > 0) {
+    lines.push("", "Not required:", ...unclaimed.map((check) => formatCheck(check, style)));
   }
 
   const picture = formatCounterexample(verdict, style);
@@ -72,14 +72,16 @@ function formatCheck(verdict: Verdict<unknown>, style: Style): string {
   return head + lines.join(`\n${" ".repeat(indent)}`);
 }
 
+/** Draws the first counterexample to linearizability. Returns null if there is none. */
 function formatCounterexample(verdict: RunVerdict, style: Style): string | null {
-  const found = verdict.verdicts.find(
+  const refuted = verdict.verdicts.find(
     ({ checker, status }) => checker === "linearizable" && status === "invalid",
   );
-  if (found === undefined) return null;
+  if (refuted === undefined) return null;
 
-  // Created by this version of the checker, or read from verdict.json, where parts may be missing.
-  const first = (found.details as Partial<LinearizabilityDetails> | null)?.counterexamples?.[0];
+  // The details were created by this version of the checker, or read from verdict.json, where parts
+  // may be missing.
+  const first = (refuted.details as Partial<LinearizabilityDetails> | null)?.counterexamples?.[0];
   if (first === undefined) return null;
   if (first.longestOrder !== undefined) {
     return listOrderLines(first.longestOrder, style.columns - 2)
@@ -93,7 +95,7 @@ function formatCounterexample(verdict: RunVerdict, style: Style): string | null 
   return `  (the smallest counterexample found has ${first.operations.length} operations, too many to draw here: see the HTML report)`;
 }
 
-/** Explains why there is no order, if one sentence is not sufficient. */
+/** Explains step by step why the operations are not linearizable, if one sentence is not enough. */
 function formatSteps(example: Counterexample, columns: number): readonly string[] {
   const lines = listSteps(example).flatMap(({ title, steps }) => [
     "",
@@ -117,7 +119,7 @@ function formatAnomaly(verdict: RunVerdict, style: Style): string | null {
   const refuted = verdict.verdicts.find(
     ({ checker, status }) => checker === "isolation" && status === "invalid",
   );
-  // Created by this version of the checker, so it needs no validation.
+  // The details were created by this version of the checker, so they need no validation.
   const details = (refuted?.details ?? null) as IsolationDetails | null;
   const first = details?.anomalies[0];
   if (details === null || first === undefined) return null;
@@ -135,21 +137,22 @@ function formatAnomaly(verdict: RunVerdict, style: Style): string | null {
   const others = Object.entries(details.counts)
     .filter(([type]) => type !== first.type)
     .map(([type, times]) => `${type} ${times}`);
-  if (others.length > 0) output.push(...wrapDetail(`also found: ${names(others)}`));
+  if (others.length > 0) output.push(...wrapDetail(`also found: ${formatNames(others)}`));
   if (details.not.length > 0) {
     const also = details.alsoNot.length === 0 ? "" : ` (and ${details.alsoNot.length} stronger)`;
-    output.push(...wrapDetail(`rules out: ${names(details.not)}${also}`));
+    output.push(...wrapDetail(`rules out: ${formatNames(details.not)}${also}`));
   }
   if (details.strongest.length > 0) {
-    output.push(...wrapDetail(`strongest that holds: ${names(details.strongest)}`));
+    output.push(...wrapDetail(`strongest that holds: ${formatNames(details.strongest)}`));
   }
   return output.join("\n");
 }
 
-const names = (all: readonly string[]): string =>
-  all.slice(0, NAMES_MAX).join(", ") +
-  (all.length > NAMES_MAX ? ` and ${all.length - NAMES_MAX} more` : "");
+const formatNames = (names: readonly string[]): string =>
+  names.slice(0, NAMES_MAX).join(", ") +
+  (names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : "");
 
+/** Replaces the middle of a long anomaly by a line that says how much is left out. */
 function shorten(lines: readonly string[]): readonly string[] {
   if (lines.length <= ANOMALY_LINES_MAX) return lines;
   const first = ANOMALY_LINES_MAX - ANOMALY_LAST_LINES - 1;
