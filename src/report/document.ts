@@ -1,6 +1,6 @@
 /**
- * The frame of every page: one file, no network access, and a policy that allows only its own style
- * and script.
+ * The HTML document around every page. A page is one file that needs no network. Its content
+ * security policy allows only the page's own style and script, which it names by their hashes.
  */
 
 import { createHash } from "node:crypto";

@@ -1,6 +1,6 @@
 /**
- * What the timeline shows besides operations and faults: the trials, and what each node was. Times
- * are in seconds.
+ * The data for two lanes (horizontal bands) of the timeline: the trials, and the states of each
+ * node, such as leader, paused or cut off. Times are in seconds.
  */
 
 import { isObject } from "../../checker/base/json.js";
@@ -13,7 +13,9 @@ import { collectFaults, type RecordedFault } from "../diagnosis/spans.js";
 import type { NodeState } from "./plot-legend.js";
 
 export interface Lanes {
-  /** After `to`, a trial waits for the database to recover and reads back. */
+  /**
+   * The trials. Between one trial's `to` and the next, kvtest waits for recovery and reads back.
+   */
   readonly trials: readonly { readonly name: string; readonly from: number; readonly to: number }[];
   readonly states: readonly NodePeriod[];
 }
@@ -23,7 +25,7 @@ interface NodePeriod {
   readonly state: NodeState;
   readonly from: number;
   readonly to: number;
-  /** How it is known, such as the name of a fault. */
+  /** How the state is known, such as the name of the fault that caused it. */
   readonly source: string;
 }
 
@@ -44,7 +46,8 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
     return listStates(fault, nodes).map(([node, state]) => ({ node, state, from, to, source }));
   });
 
-  // An exit has no length, because it is not recorded when the node runs again.
+  // An exit is a single point in time, because the history does not record when the node runs
+  // again.
   const exits = (readRunRecord(history)?.exits ?? []).map(({ node, time, status }): NodePeriod => {
     const at = toSeconds(time);
     return { node, state: "exited", from: at, to: at, source: status };
@@ -72,22 +75,23 @@ function listStates(
     const cut = new Set(links.flatMap(({ from, to }) => [`${from}\n${to}`, `${to}\n${from}`]));
     const countReached = (node: string): number =>
       nodes.filter((other) => !cut.has(`${node}\n${other}`)).length;
-    const alone = nodes.filter((node) => 2 * countReached(node) <= nodes.length);
-    return alone.length > 0
-      ? alone.map((node) => [node, "cut off"])
+    // `countReached` includes the node itself.
+    const cutOffNodes = nodes.filter((node) => 2 * countReached(node) <= nodes.length);
+    return cutOffNodes.length > 0
+      ? cutOffNodes.map((node) => [node, "cut off"])
       : nodes
           .filter((node) => countReached(node) < nodes.length)
           .map((node) => [node, "links cut"]);
   }
 
-  const kind = FAULT_KINDS.find((one) => one === fault.kind);
-  let halts: "paused" | "down" | null = null;
-  if (kind === "pause") halts = "paused";
-  else if (kind !== undefined && definitionOf(kind).stopsNodes === true) halts = "down";
+  const kind = FAULT_KINDS.find((known) => known === fault.kind);
+  let haltedState: "paused" | "down" | null = null;
+  if (kind === "pause") haltedState = "paused";
+  else if (kind !== undefined && definitionOf(kind).stopsNodes === true) haltedState = "down";
 
-  if (halts === null || !isEffective(fault)) return [];
+  if (haltedState === null || !isEffective(fault)) return [];
 
   // A fault with `downMs` stops and starts its nodes repeatedly, at times that are not recorded.
   const isRepeated = isObject(fault.done) && "downMs" in fault.done;
-  return listNodes(fault).map((node) => [node, isRepeated ? "restarting" : halts]);
+  return listNodes(fault).map((node) => [node, isRepeated ? "restarting" : haltedState]);
 }

@@ -8,7 +8,7 @@ import { OUTCOMES, PERCENTILES, PLOT_HEIGHTS } from "./plot-legend.js";
 
 /**
  * Compiles the specifications for Vega. The build puts the result into the script of the page, so
- * that no run spends a third of a second on it.
+ * that no run spends a third of a second on compiling them.
  */
 export function compilePlots(): { readonly latency: object; readonly throughput: object } {
   return { latency: compile(LATENCY).spec, throughput: compile(THROUGHPUT).spec };
@@ -40,7 +40,8 @@ const SHARED = {
   },
 } satisfies Partial<TopLevelSpec>;
 
-const time = (field: string, hasLabels: boolean) =>
+/** The time axis. Its domain is the parameter `range`, which the page sets to the visible range. */
+const encodeTime = (field: string, hasLabels: boolean) =>
   ({
     field,
     type: "quantitative",
@@ -53,7 +54,7 @@ const time = (field: string, hasLabels: boolean) =>
     },
   }) as const;
 
-const colour = (
+const encodeColour = (
   field: string,
   legend: readonly { readonly name: string; readonly colour: string }[],
 ) =>
@@ -62,25 +63,27 @@ const colour = (
     type: "nominal",
     scale: {
       domain: legend.map(({ name }) => name),
-      range: legend.map((one) => `var(--${one.colour})`),
+      range: legend.map((entry) => `var(--${entry.colour})`),
     },
     legend: null,
   }) as const;
 
+/** The layer that shades the times of faults. */
 const faultBands = (hasLabels: boolean) =>
   ({
     data: { name: "faults" },
     mark: { type: "rect", clip: true, color: "var(--fault-soft)" },
-    encoding: { x: time("from", hasLabels), x2: { field: "to" }, tooltip: { field: "name" } },
+    encoding: { x: encodeTime("from", hasLabels), x2: { field: "to" }, tooltip: { field: "name" } },
   }) as const;
 
-const MS = {
+const LATENCY_AXIS = {
   field: "ms",
   type: "quantitative",
   scale: { type: "log", domain: { expr: "extent" }, nice: false, clamp: true },
   axis: {
     values: { expr: "ticks" },
-    // "0.01 ms" would be wider than the margin of the plot.
+    // Small values are in microseconds, because "0.01 ms" would be wider than the margin of the
+    // plot.
     labelExpr:
       "datum.value < 0.1 ? datum.value * 1000 + ' µs' : datum.value < 1000 ? datum.value + ' ms' : datum.value / 1000 + ' s'",
     title: null,
@@ -96,9 +99,9 @@ const LATENCY: TopLevelSpec = {
       data: { name: "points" },
       mark: { type: "point", filled: true, clip: true },
       encoding: {
-        x: time("at", false),
-        y: MS,
-        color: colour("outcome", OUTCOMES),
+        x: encodeTime("at", false),
+        y: LATENCY_AXIS,
+        color: encodeColour("outcome", OUTCOMES),
         shape: {
           field: "outcome",
           type: "nominal",
@@ -116,11 +119,11 @@ const LATENCY: TopLevelSpec = {
       data: { name: "percentiles" },
       mark: { type: "rule", clip: true, strokeWidth: 2, strokeCap: "round" },
       encoding: {
-        x: time("from", false),
+        x: encodeTime("from", false),
         x2: { field: "to" },
-        y: MS,
+        y: LATENCY_AXIS,
         y2: { field: "toMs" },
-        stroke: colour("name", PERCENTILES),
+        stroke: encodeColour("name", PERCENTILES),
         strokeDash: { condition: { test: "datum.isLowerBound", value: [2, 4] }, value: [1, 0] },
         strokeOpacity: { condition: { test: "datum.isGap", value: 0.3 }, value: 1 },
         tooltip: { field: "text" },
@@ -138,7 +141,7 @@ const THROUGHPUT: TopLevelSpec = {
       data: { name: "rates" },
       mark: { type: "rect", clip: true, x2Offset: -1 },
       encoding: {
-        x: time("from", true),
+        x: encodeTime("from", true),
         x2: { field: "to" },
         y: {
           field: "low",
@@ -147,7 +150,7 @@ const THROUGHPUT: TopLevelSpec = {
           axis: { tickCount: 2, labelExpr: "datum.label + '/s'", format: "~s", title: null },
         },
         y2: { field: "high" },
-        color: colour("outcome", OUTCOMES),
+        color: encodeColour("outcome", OUTCOMES),
         tooltip: { field: "text" },
       },
     },

@@ -40,7 +40,7 @@ export interface PackedOperations {
   readonly unitNs: number;
   /** Bytes per number of each column, in order. */
   readonly widths: readonly number[];
-  /** Size of each list of texts in bytes. They follow the columns. */
+  /** The size of each list of texts, in bytes. In `bytes`, the lists follow the columns. */
   readonly texts: readonly number[];
   readonly bytes: Uint8Array<ArrayBuffer>;
 }
@@ -58,7 +58,7 @@ export interface OperationColumns {
   readonly completed: Uint32Array;
   /** When the operation began, in units of time since the start of the run. */
   readonly start: Uint32Array;
-  /** When it ended, in the same units, or `NO_COMPLETION`. */
+  /** When the operation ended, in the same units, or `NO_COMPLETION`. */
   readonly end: Uint32Array;
   readonly process: Uint32Array;
   /** The outcome, as an index into `OUTCOME_TYPES`. */
@@ -68,7 +68,7 @@ export interface OperationColumns {
   readonly node: Uint32Array;
   readonly what: Uint32Array;
   readonly error: Uint32Array;
-  // The next four columns are those of `classifyOperations`, from which latency is measured.
+  // The next four fields come from `classifyOperations`. Latency is measured from them.
   readonly result: Uint32Array;
   readonly isWrite: Uint32Array;
   readonly isRejected: Uint32Array;
@@ -90,13 +90,14 @@ export const packOperations = (history: History): PackedOperations => {
   const { operations } = history;
   const size = operations.length;
 
-  let last = 0;
-  for (const op of operations) last = Math.max(last, op.invokedTime, op.completedTime ?? 0);
-  // The unit is a microsecond, or more if twice the last time would not fit into 32 bits.
-  const unitNs = Math.max(1000, Math.ceil(last / (2 ** 31 - 2)));
+  let lastNs = 0;
+  for (const op of operations) lastNs = Math.max(lastNs, op.invokedTime, op.completedTime ?? 0);
+  // The unit is a microsecond, or more for a long run: `zigzag` doubles a time, and the result must
+  // fit into 32 bits.
+  const unitNs = Math.max(1000, Math.ceil(lastNs / (2 ** 31 - 2)));
   const units = (ns: number): number => Math.max(0, Math.round(ns / unitNs));
 
-  const texts = TEXTS.map((name) => new Texts(TEXT_MAX[name]));
+  const texts = TEXTS.map((name) => new TextListWriter(TEXT_MAX[name]));
   const [f, key, node, what, error] = texts;
   const columns: {
     readonly [name in ColumnName]: (
@@ -106,6 +107,7 @@ export const packOperations = (history: History): PackedOperations => {
     ) => number;
   } = {
     invoked: (op, before) => op.invoked - (before?.invoked ?? 0),
+    // In `completed` and `duration`, 0 stands for an operation that never completed.
     completed: (op) => (op.completed === null ? 0 : op.completed - op.invoked),
     start: (op, before) => zigzag(units(op.invokedTime) - units(before?.invokedTime ?? 0)),
     duration: (op) =>
@@ -119,6 +121,7 @@ export const packOperations = (history: History): PackedOperations => {
     node: (op) => node?.numberOf(op.node) ?? 0,
     what: (op) => what?.numberOf(formatOperation(toShownOperation(op), TEXT_MAX.what)) ?? 0,
     error: (op) => error?.numberOf(op.error) ?? 0,
+    // Three small numbers share this column: bit 0, bit 1, and the higher bits.
     measured: (_, __, row) => (result[row]! << 2) | (isRejected[row]! << 1) | isWrite[row]!,
     unsentReads: (_, __, row) => unsent?.read[row] ?? 0,
     unsentWrites: (_, __, row) => unsent?.write[row] ?? 0,
@@ -128,7 +131,7 @@ export const packOperations = (history: History): PackedOperations => {
     const valueOf = columns[name];
     const values = new Uint32Array(size);
     for (let i = 0; i < size; i++) values[i] = valueOf(operations[i]!, operations[i - 1], i);
-    return planesOf(values);
+    return splitIntoPlanes(values);
   });
   const encoded = texts.map((each) => each.bytes());
   return {
@@ -136,7 +139,7 @@ export const packOperations = (history: History): PackedOperations => {
     unitNs,
     widths: planes.map((plane) => (size === 0 ? 0 : plane.length / size)),
     texts: encoded.map((each) => each.length),
-    bytes: joined([...planes, ...encoded]),
+    bytes: concatenate([...planes, ...encoded]),
   };
 };
 
@@ -144,27 +147,27 @@ export const packOperations = (history: History): PackedOperations => {
 export const unpackOperations = (packed: PackedOperations): OperationColumns => {
   const { operations: size, bytes, unitNs } = packed;
 
-  const found = new Map<ColumnName, Uint32Array>();
+  const columns = new Map<ColumnName, Uint32Array>();
   let at = 0;
   for (const [c, name] of COLUMNS.entries()) {
     const width = packed.widths[c] ?? 0;
-    found.set(name, columnOf(bytes.subarray(at, at + width * size), size));
+    columns.set(name, joinPlanes(bytes.subarray(at, at + width * size), size));
     at += width * size;
   }
 
-  const texts = new Map<TextName, Lines>();
+  const texts = new Map<TextName, TextListReader>();
   for (const [t, name] of TEXTS.entries()) {
     const length = packed.texts[t] ?? 0;
-    texts.set(name, new Lines(bytes.subarray(at, at + length)));
+    texts.set(name, new TextListReader(bytes.subarray(at, at + length)));
     at += length;
   }
 
   // Turn the differences back into indexes and times.
-  const of = (name: ColumnName): Uint32Array => found.get(name) ?? new Uint32Array(size);
-  const invoked = of("invoked");
-  const completed = of("completed");
-  const start = of("start");
-  const end = of("duration");
+  const getColumn = (name: ColumnName): Uint32Array => columns.get(name) ?? new Uint32Array(size);
+  const invoked = getColumn("invoked");
+  const completed = getColumn("completed");
+  const start = getColumn("start");
+  const end = getColumn("duration");
   for (let i = 0; i < size; i++) {
     invoked[i] = (invoked[i] ?? 0) + (i === 0 ? 0 : (invoked[i - 1] ?? 0));
     start[i] = unzigzag(start[i] ?? 0) + (i === 0 ? 0 : (start[i - 1] ?? 0));
@@ -179,24 +182,24 @@ export const unpackOperations = (packed: PackedOperations): OperationColumns => 
     completed,
     start,
     end,
-    process: of("process"),
-    type: of("type"),
-    f: of("f"),
-    key: of("key"),
-    node: of("node"),
-    what: of("what"),
-    error: of("error"),
-    result: of("measured").map((bits) => bits >> 2),
-    isRejected: of("measured").map((bits) => (bits >> 1) & 1),
-    isWrite: of("measured").map((bits) => bits & 1),
-    unsent: { read: of("unsentReads"), write: of("unsentWrites") },
+    process: getColumn("process"),
+    type: getColumn("type"),
+    f: getColumn("f"),
+    key: getColumn("key"),
+    node: getColumn("node"),
+    what: getColumn("what"),
+    error: getColumn("error"),
+    result: getColumn("measured").map((bits) => bits >> 2),
+    isRejected: getColumn("measured").map((bits) => (bits >> 1) & 1),
+    isWrite: getColumn("measured").map((bits) => bits & 1),
+    unsent: { read: getColumn("unsentReads"), write: getColumn("unsentWrites") },
     textOf: (name, number) => texts.get(name)?.at(number) ?? "",
     textsOf: (name) => texts.get(name)?.all() ?? [""],
   };
 };
 
 /** Collects distinct texts in order of first use, as one JSON string per line. */
-class Texts {
+class TextListWriter {
   readonly #numbers = new Map<string, number>();
   readonly #max: number;
 
@@ -204,6 +207,7 @@ class Texts {
     this.#max = max;
   }
 
+  /** Returns the number of a text, counting from 1 in order of first use. Null is number 0. */
   numberOf(text: string | null): number {
     if (text === null) return 0;
 
@@ -219,8 +223,8 @@ class Texts {
   }
 }
 
-/** JSON strings, one per line, decoded on demand. */
-class Lines {
+/** Reads the texts that `TextListWriter` wrote, and decodes each only when it is asked for. */
+class TextListReader {
   readonly #bytes: Uint8Array;
   readonly #decoder = new TextDecoder();
   #ends: Uint32Array | null = null;
@@ -249,7 +253,7 @@ class Lines {
     return this.#all;
   }
 
-  /** Decodes a line. `Texts` has written it, so it is known to be a string. */
+  /** Decodes a line. `TextListWriter` has written it, so it is known to be a string. */
   #parse(line: Uint8Array): string {
     return JSON.parse(this.#decoder.decode(line)) as string;
   }
@@ -267,12 +271,15 @@ class Lines {
 
 const LINE_BREAK = 10;
 
-/** Maps integers to natural numbers, because the times of imported histories may go backwards. */
+/**
+ * Maps 0, -1, 1, -2, ... to 0, 1, 2, 3, ... The difference between two starts can be negative,
+ * because the times of imported histories may go backwards.
+ */
 const zigzag = (n: number): number => (n < 0 ? -2 * n - 1 : 2 * n);
 const unzigzag = (n: number): number => (n % 2 === 1 ? -(n + 1) / 2 : n / 2);
 
 /** Splits a column into as many planes of bytes as its largest number needs. */
-const planesOf = (column: Uint32Array): Uint8Array => {
+const splitIntoPlanes = (column: Uint32Array): Uint8Array => {
   let usedBits = 0;
   for (const n of column) usedBits |= n;
   const width = Math.ceil((32 - Math.clz32(usedBits)) / 8);
@@ -287,7 +294,7 @@ const planesOf = (column: Uint32Array): Uint8Array => {
 };
 
 /** Joins the planes of bytes of a column with `size` numbers. */
-const columnOf = (bytes: Uint8Array, size: number): Uint32Array => {
+const joinPlanes = (bytes: Uint8Array, size: number): Uint32Array => {
   const column = new Uint32Array(size);
   const width = size === 0 ? 0 : bytes.length / size;
   for (let plane = 0; plane < width; plane++) {
@@ -298,7 +305,7 @@ const columnOf = (bytes: Uint8Array, size: number): Uint32Array => {
   return column;
 };
 
-const joined = (parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> => {
+const concatenate = (parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> => {
   const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
   let at = 0;
   for (const part of parts) {

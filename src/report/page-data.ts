@@ -95,7 +95,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
         describeCheck(each, verdict.claims, { details, faults }),
       ),
       levels: describeLevels(details),
-      stale: staleReads(details),
+      stale: describeStaleReads(details),
       weakSettings: isOrderViolated ? (config?.database.weakSettings ?? []) : [],
       situations: groupSituations(findReached([verdict])),
       ...describeCoverage(input, faults),
@@ -108,7 +108,10 @@ export const buildPageContent = (input: ReportInput): PageContent => {
   };
 };
 
-/** Checkers of what clients may read, in contrast to the state of the replicas. */
+/**
+ * The checkers of what clients may read, in contrast to the state of the replicas. The page lists
+ * the weak settings of a database only for a violation that one of these checkers found.
+ */
 const ORDER_CHECKERS: ReadonlySet<string> = new Set([
   "linearizable",
   "consistency",
@@ -137,7 +140,8 @@ function describeCoverage(
     "Files from before the run": readRunRecord(history)?.earlierFiles?.join(", ") ?? "",
   });
 
-  // Other tools may have injected faults without recording them.
+  // Missing faults are named only for a run of kvtest, which has a config. Other tools may have
+  // injected faults without recording them.
   const missing = COMMON_FAULTS.filter((kind) => faults.every((fault) => fault.kind !== kind));
   const isMissingKnown = config !== null && verdict.status === "valid" && missing.length > 0;
   const otherFaults = { what: [`${formatList(missing)} faults`], why: "add them with --nemesis" };
@@ -193,7 +197,10 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
     : [["Log of kvtest", "kvtest.log in the directory of the run"] as const]),
 ];
 
-/** The stored trace of a violation. There may be none if the history has been checked again. */
+/**
+ * Finds the trace (the requests and log lines) that the run stored for a violation. There may be
+ * none if the history has been checked again since.
+ */
 const findTrace = (
   { key, operations }: IllustratedViolation["violation"],
   { traces = [], config }: ReportInput,
@@ -204,9 +211,10 @@ const findTrace = (
       trace.key === (key && `${config?.database.keyPrefix}${key}`),
   ) ?? null;
 
-/** A message that took longer than this is shown as late. Unaffected links are faster. */
+/** A message that took longer than this is shown as late. Links without a fault are faster. */
 const DELAYED_MS = 1;
 
+/** Lists the recorded messages that belong to the operations of a violation. */
 const describeMessages = (
   violation: IllustratedViolation,
   messages: readonly RecordedMessage[],
@@ -218,10 +226,10 @@ const describeMessages = (
   return (listMessages(proof, messages, format)?.messages ?? []).map(
     ({ message: { sent, arrived, from, to }, of, label }) => {
       const client = of === null ? "clients" : `client ${of.process}`;
-      const late = arrived === null ? 0 : (arrived - sent) / 1e6;
+      const transitMs = arrived === null ? 0 : (arrived - sent) / 1e6;
       let delivery = "";
       if (arrived === null) delivery = "never arrived";
-      else if (late > DELAYED_MS) delivery = `arrived ${formatDuration(late)} later`;
+      else if (transitMs > DELAYED_MS) delivery = `arrived ${formatDuration(transitMs)} later`;
 
       return {
         sent,
@@ -245,7 +253,7 @@ interface FaultContext {
 
 const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): FaultOnPage => {
   const { nodes, end, history, performance } = context;
-  const measured = performance.faults.find((one) => one.id === fault.id);
+  const measured = performance.faults.find((impact) => impact.id === fault.id);
   const { id, kind, begin, done, evidence } = fault;
   const until = fault.end?.time ?? end;
   const links = cutLinks(fault);
@@ -334,7 +342,7 @@ const describeCheck = (
   };
 };
 
-/** The levels that databases promise. */
+/** The isolation levels that databases commonly promise. The page lists only these. */
 const LEVELS = [
   "strict-serializable",
   "serializable",
@@ -343,7 +351,7 @@ const LEVELS = [
   "read-committed",
 ];
 
-/** Says for each level that databases promise whether the history has it. */
+/** Says for each level that databases promise whether the history satisfies that level. */
 const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
   if (isolation === null) return [];
 
@@ -363,7 +371,7 @@ const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
     });
 };
 
-const staleReads = ({ fresh }: CheckerDetails): StaleReads | null =>
+const describeStaleReads = ({ fresh }: CheckerDetails): StaleReads | null =>
   fresh === null
     ? null
     : {
@@ -381,10 +389,10 @@ function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summ
     return { title, what: joinTexts(what), why: [ADVICE[nextStep]] };
   }
 
-  // Linearizability is always proved. Of other properties, only the words of their checker say
-  // whether it has a proof, or has just found nothing.
+  // Linearizability is always proved. For any other property the reason of its checker is quoted,
+  // because only that text says whether the checker has a proof or has just found nothing.
   const { verdicts, claims } = verdict;
-  const required = verdicts.filter((one) => claims.includes(one.checker) && !isEvidence(one));
+  const required = verdicts.filter((check) => claims.includes(check.checker) && !isEvidence(check));
   const main = required.find(({ checker }) => checker !== "converges") ?? required[0];
   const held =
     main?.checker === "linearizable" ? [] : [main?.because ?? "No property was required"];

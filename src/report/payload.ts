@@ -21,13 +21,13 @@ export interface Payload {
   /** Shown instead of a violation if the run is valid or inconclusive. */
   readonly summary: Summary;
   readonly violations: readonly IllustratedViolation[];
-  /** Beside violations: the required checks that could not decide. */
+  /** The required checks that could not decide. They are listed only if there is a violation. */
   readonly undecided: readonly string[];
   /** For each violation, the messages of its operations, if they were recorded. */
   readonly messages: readonly (readonly MessageOnPage[])[];
   /** For each violation, its requests and log lines, if the database is an external one. */
   readonly traces: readonly (Trace | null)[];
-  /** The cluster was running already, so kvtest has no logs of its nodes. */
+  /** Set if the cluster was running already, so that kvtest has no logs of its nodes. */
   readonly isAttached?: true;
   /** The command that repeats the run; null for imported histories. */
   readonly command: string | null;
@@ -53,19 +53,19 @@ export interface Payload {
   readonly logs: readonly NodeLog[];
   /** The lines in which nodes reported their own failure, each after the name of its node. */
   readonly logged: readonly string[];
-  /** The time that the figures cover. */
+  /** The part of the run in which latency and availability were measured. */
   readonly span: TimeRange | null;
   /** Describes the content of the element `columns`: the operations, deflated and in base64. */
   readonly packed: Omit<PackedOperations, "bytes">;
 }
 
 export interface MessageOnPage {
-  /** When it was sent, in nanoseconds since the start of the run. */
+  /** When the message was sent, in nanoseconds since the start of the run. */
   readonly sent: number;
   readonly from: string;
   readonly to: string;
   readonly label: string;
-  /** How it was delayed or lost; empty if it arrived at once. */
+  /** How the message was delayed or lost. Empty if it arrived at once. */
   readonly delivery: string;
 }
 
@@ -78,7 +78,7 @@ export interface Summary {
 export interface Check {
   readonly name: string;
   readonly status: Validity;
-  /** Whether the verdict depends on it. */
+  /** Whether the verdict depends on this check. */
   readonly isRequired: boolean;
   readonly because: string;
 }
@@ -86,21 +86,21 @@ export interface Check {
 export interface FaultOnPage {
   readonly id: string;
   readonly kind: string;
-  /** Such as `the partition "leader isolated"`. */
+  /** The name of the fault in a sentence, such as `the partition "leader isolated"`. */
   readonly name: string;
-  /** When it began and ended, in seconds since the start of the run. */
+  /** When the fault began and ended, in seconds since the start of the run. */
   readonly from: number;
   readonly to: number;
   readonly description: string;
-  /** The name of the trial in which it began; empty if the history has no trials. */
+  /** The name of the trial in which the fault began. Empty if the history has no trials. */
   readonly trial: string;
   readonly cuts: readonly Cut[];
   /** Nodes that were affected as a whole. */
   readonly nodes: readonly string[];
-  /** Whether it took effect, or null if that was not recorded. */
+  /** Whether the fault took effect, or null if that was not recorded. */
   readonly isEffective: boolean | null;
   readonly evidence: string;
-  /** Number of operations in progress meanwhile. */
+  /** The number of operations that were in progress during the fault. */
   readonly operations: number;
   readonly impact: ByKind<FaultImpact>;
 }

@@ -23,7 +23,10 @@ import { OUTCOMES, PERCENTILES } from "./plot-legend.js";
 const NAMES = { read: "Reads", write: "Writes" } as const;
 const STATISTICS = ["p50", "p95", "p99", "max"] as const;
 
-/** Histories of other tools may have thousands of nodes. */
+/**
+ * The table has rows for at most this many places (nodes or datacenters), because histories of
+ * other tools may have thousands of nodes.
+ */
 const PLACES_MAX = 100;
 
 export function renderPerformance(details: PerformanceDetails): Html {
@@ -62,8 +65,9 @@ export function renderPerformance(details: PerformanceDetails): Html {
 }
 
 /**
- * Describes speed, as in `134/s; p50 4.2 ms, p99 31 ms`. It has no counts, because the figures
- * cover only the trials, and the verdict counts all operations.
+ * Describes speed, as in `134/s; p50 4.2 ms, p99 31 ms`. The text has no counts, which would
+ * contradict the verdict: the figures cover only the trials, while the verdict counts all
+ * operations.
  */
 function describeSpeed({ throughput, latency }: Figures): string {
   const rate = throughput === null ? "" : `${formatRate(throughput)}; `;
@@ -71,7 +75,9 @@ function describeSpeed({ throughput, latency }: Figures): string {
   return `${rate}p50 ${formatLatency(latency.p50)}, p99 ${formatLatency(latency.p99)}`;
 }
 
-/** Throughput is measured for periods, but not for places. */
+/**
+ * Renders a row of the table. The figures of a place have no throughput, so that cell stays empty.
+ */
 function renderRow(name: string, figures: Figures | PlaceFigures | null): Html {
   if (figures === null) return EMPTY_HTML;
 
@@ -81,7 +87,9 @@ function renderRow(name: string, figures: Figures | PlaceFigures | null): Html {
   const cells = [
     show(availability, formatPercent),
     show(longestOutageMs, formatDuration),
-    ...STATISTICS.map((one) => (latency === null ? NOT_MEASURED : formatLatency(latency[one]))),
+    ...STATISTICS.map((statistic) =>
+      latency === null ? NOT_MEASURED : formatLatency(latency[statistic]),
+    ),
     "throughput" in figures ? show(figures.throughput, formatRate) : "",
   ];
   return html`<tr><th scope="row">${name}</th>${cells.map((cell) => html`<td>${cell}</td>`)}</tr>`;

@@ -1,6 +1,10 @@
 /**
- * Draws what proves a violation as SVG of a given width. Time runs to the right; events are spaced
- * evenly, because a read of 0.3 ms and a timeout of 1 s must both be visible.
+ * Draws the proof of a violation as SVG of a given width. There are four kinds of drawings: the
+ * path of a value between nodes, operations as intervals, transactions with their dependencies, and
+ * the final state of the replicas.
+ *
+ * Time runs to the right; events are spaced evenly, because a read of 0.3 ms and a timeout of 1 s
+ * must both be visible.
  */
 
 import { assignRows } from "../../checker/counterexample/picture.js";
@@ -27,9 +31,9 @@ import type { IllustratedViolation, Picture, Violation } from "../diagnosis/viol
 // All positions and sizes in this file are in pixels.
 
 /** Below this width labels are shorter and stand above their rows. */
-const SMALL = 560;
+const SMALL_WIDTH = 560;
 /** The average width of a character in a label. */
-const CHARACTER = 7.2;
+const CHARACTER_WIDTH = 7.2;
 
 /** Draws the picture of a violation, with its sentences as the text for screen readers. */
 export const drawViolation = (
@@ -70,7 +74,7 @@ const text = (x: number, y: number, words: string, name = "", anchor: Anchor = "
 const px = (n: number): number => Math.round(n * 10) / 10;
 /** Truncates a text to what fits into a width. */
 const fit = (words: string, room: number): string =>
-  truncate(words, Math.max(2, Math.floor(room / CHARACTER)));
+  truncate(words, Math.max(2, Math.floor(room / CHARACTER_WIDTH)));
 const show = (value: Json, max = 12): string => (value === null ? "nil" : formatJson(value, max));
 
 interface Bar {
@@ -83,7 +87,7 @@ interface Bar {
   readonly operation: number;
 }
 
-/** A bar is a link that selects its operation. */
+/** Draws an operation as a bar. A click on the bar selects the operation. */
 const bar = ({ x, y, width, height, words, kind, operation }: Bar): Html =>
   html`<g class="bar ${kind}" data-operation="${operation}"><rect x="${px(x)}" y="${px(y)}" width="${px(width)}" height="${height}" rx="4"/>${text(x + width / 2, y + height / 2 + 4.5, fit(words, width - 6), "", "middle")}</g>`;
 
@@ -107,25 +111,25 @@ const drawPath = (
   { violation, faults, width }: PathContext,
 ): Drawing => {
   // The bars of the old write, the new write and the read begin at x0, x1 and x2.
-  const small = width < SMALL;
+  const small = width < SMALL_WIDTH;
   const left = small ? 30 : 116;
-  const bars = small ? 62 : 118;
+  const barWidth = small ? 62 : 118;
   const tail = small ? 52 : 130;
   const slots = source === null ? 2 : 3;
-  const gap = (width - left - bars * slots - tail) / slots;
-  const starts = Array.from({ length: slots }, (_, i) => left + gap * (i + 0.6) + bars * i);
+  const gap = (width - left - barWidth * slots - tail) / slots;
+  const starts = Array.from({ length: slots }, (_, i) => left + gap * (i + 0.6) + barWidth * i);
   const [x0, x1, x2] =
     source === null ? [left, starts[0]!, starts[1]!] : [starts[0]!, starts[1]!, starts[2]!];
-  const confirmed = x1 + bars;
+  const confirmedX = x1 + barWidth;
   const writes = [{ op: write, x: x1 }];
   if (source !== null) writes.unshift({ op: source, x: x0 });
 
   // The upper edges of the four rows, and the middle between the nodes.
   const top = 19;
-  const writer = 62;
-  const reader = 116;
+  const writerY = 62;
+  const readerY = 116;
   const bottom = 160;
-  const middle = (writer + 20 + reader) / 2;
+  const middle = (writerY + 20 + readerY) / 2;
 
   const oldValue = show(violation.observed?.value ?? null);
   const newValue = show(violation.missed?.value ?? null);
@@ -134,89 +138,97 @@ const drawPath = (
   const strip = (from: number, to: number, y: number, words: string, kind = ""): Html =>
     html`<rect x="${px(from)}" y="${y}" width="${px(to - from - 1)}" height="20" class="strip ${kind}"/>${text(from + 7, y + 14.5, fit(words, to - from - 8), kind === "" ? "" : "red")}`;
 
-  // The name of the fault must not hide the mark of the message that it held.
+  // A cross at `heldX` marks the message that the fault held. The name of the fault moves to the
+  // right of the cross if it would cover it.
   const { delivery } = violation;
   const fault = faults.find(({ id }) => id === delivery?.fault?.id);
-  const cut = fault === undefined ? 0 : cutStart(fault, { source, write, left, x0, x1, bars });
-  const held = confirmed - 8;
+  const faultX =
+    fault === undefined ? 0 : cutStart(fault, { source, write, left, x0, x1, bars: barWidth });
+  const heldX = confirmedX - 8;
   const faultName = fault?.kind ?? "";
-  const faultLeft = cut + faultName.length * CHARACTER + 30 > held ? held + 12 : cut + 4;
+  const faultLeft =
+    faultX + faultName.length * CHARACTER_WIDTH + 30 > heldX ? heldX + 12 : faultX + 4;
 
   let late = `${newValue} never arrives`;
   if (delivery !== null && delivery.arrived !== null) {
     const delay = formatDuration((delivery.arrived - delivery.sent) / 1e6);
     late = `${newValue} arrives ${fault === undefined ? "too" : delay} late`;
   }
-  const lateWidth = late.length * CHARACTER + 12;
+  const lateWidth = late.length * CHARACTER_WIDTH + 12;
 
   return {
     height: 208,
     content: [
       fault === undefined
         ? EMPTY_HTML
-        : html`<g data-fault="${fault.id}"><rect x="${px(cut)}" y="${writer + 20}" width="${px(width - cut)}" height="${reader - writer - 20}" fill="url(#hatch)"/></g>`,
+        : html`<g data-fault="${fault.id}"><rect x="${px(faultX)}" y="${writerY + 20}" width="${px(width - faultX)}" height="${readerY - writerY - 20}" fill="url(#hatch)"/></g>`,
       // What a node held is recorded only where it acknowledged a write or answered a read.
-      [writer, reader].map((y) => html`<path d="M${left} ${y + 10}H${width}" class="row"/>`),
-      source === null ? EMPTY_HTML : strip(x0, x0 + bars, writer, name(oldValue)),
-      strip(x1, confirmed, writer, name(newValue)),
+      [writerY, readerY].map((y) => html`<path d="M${left} ${y + 10}H${width}" class="row"/>`),
+      source === null ? EMPTY_HTML : strip(x0, x0 + barWidth, writerY, name(oldValue)),
+      strip(x1, confirmedX, writerY, name(newValue)),
       strip(
-        confirmed,
-        x2 + bars,
-        reader,
+        confirmedX,
+        x2 + barWidth,
+        readerY,
         small ? `no ${newValue}` : `has not received ${newValue}`,
         "old",
       ),
       text(
         left - 8,
-        writer + 14.5,
+        writerY + 14.5,
         truncate(findAnsweringNode(write) ?? "", small ? 4 : 14),
         "",
         "end",
       ),
       text(
         left - 8,
-        reader + 14.5,
+        readerY + 14.5,
         truncate(findAnsweringNode(read) ?? "", small ? 4 : 14),
         "",
         "end",
       ),
       writes.map(({ op, x }) => [
         text(x, top - 7, `client ${op.process}`, "dim"),
-        arrow(`M${px(x + bars * 0.6)} ${top + 24}V${writer - 1}`, "write"),
+        arrow(`M${px(x + barWidth * 0.6)} ${top + 24}V${writerY - 1}`, "write"),
         bar({
           x,
           y: top,
-          width: bars,
+          width: barWidth,
           height: 24,
           words: small ? shorten(op) : formatOperation(op, 17),
           kind: "write",
           operation: op.invoked,
         }),
       ]),
-      arrow(`M${px(held)} ${writer + 20}V${middle}H${width - 4}`, "bad", true),
+      arrow(`M${px(heldX)} ${writerY + 20}V${middle}H${width - 4}`, "bad", true),
       fault === undefined
         ? EMPTY_HTML
-        : html`${label(faultLeft, middle, faultName, "purple")}<circle cx="${px(held)}" cy="${middle}" r="7" class="fill-bad"/><path d="M${px(held - 2.5)} ${middle - 2.5}l5 5m0-5l-5 5" class="cross"/>`,
+        : html`${label(faultLeft, middle, faultName, "purple")}<circle cx="${px(heldX)}" cy="${middle}" r="7" class="fill-bad"/><path d="M${px(heldX - 2.5)} ${middle - 2.5}l5 5m0-5l-5 5" class="cross"/>`,
       small ? EMPTY_HTML : label(width - lateWidth - 18, middle, late, "red"),
-      html`<path d="M${px(confirmed + 0.5)} 5V204" class="moment"/>`,
+      html`<path d="M${px(confirmedX + 0.5)} 5V204" class="moment"/>`,
       text(
-        confirmed - 7,
+        confirmedX - 7,
         198,
         small ? "confirmed" : `write of ${newValue} confirmed`,
         "dim",
         "end",
       ),
-      arrow(`M${px(x2 + bars * 0.4)} ${reader + 20}V${bottom - 1}`, "bad"),
+      arrow(`M${px(x2 + barWidth * 0.4)} ${readerY + 20}V${bottom - 1}`, "bad"),
       bar({
         x: x2,
         y: bottom,
-        width: bars,
+        width: barWidth,
         height: 24,
         words: small ? shorten(read) : formatOperation(read, 17),
         kind: "bad",
         operation: read.invoked,
       }),
-      text(x2 + bars + 8, bottom + 16.5, small ? `not ${newValue}` : `misses ${newValue}`, "red"),
+      text(
+        x2 + barWidth + 8,
+        bottom + 16.5,
+        small ? `not ${newValue}` : `misses ${newValue}`,
+        "red",
+      ),
       text(x2, bottom + 38, `client ${read.process}`, "dim"),
     ],
   };
@@ -227,7 +239,7 @@ const shorten = ({ f, value }: ShownOperation): string =>
 
 /** Draws a text on a background of its own, centred vertically on `y`. */
 const label = (x: number, y: number, words: string, name: string): Html =>
-  html`<rect x="${px(x)}" y="${px(y - 9)}" width="${px(words.length * CHARACTER + 12)}" height="18" rx="4" class="ground"/>${text(x + 6, y + 4.5, words, name)}`;
+  html`<rect x="${px(x)}" y="${px(y - 9)}" width="${px(words.length * CHARACTER_WIDTH + 12)}" height="18" rx="4" class="ground"/>${text(x + 6, y + 4.5, words, name)}`;
 
 /** The x coordinate at which a fault begins, in its order among the operations. */
 const cutStart = (
@@ -264,11 +276,11 @@ const drawIntervals = (
     return { height: 24, content: text(0, 16, "The checker names no operations.", "dim") };
   }
 
-  const small = width < SMALL;
+  const small = width < SMALL_WIDTH;
   const left = small ? 24 : 116;
   const rows = assignRows(operations);
   const clients = rows.map(([first]) => first!.process);
-  const row = clients.length > 5 && order === undefined ? 26 : 44;
+  const rowHeight = clients.length > 5 && order === undefined ? 26 : 44;
   const events = operations.flatMap((op) =>
     isOpen(op) ? [op.invoked] : [op.invoked, op.completed ?? op.invoked],
   );
@@ -276,16 +288,22 @@ const drawIntervals = (
   const boxOf = (op: ShownOperation): Box => ({
     x: at(op.invoked),
     end: isOpen(op) ? width : at(op.completed ?? op.invoked),
-    y: rows.findIndex((own) => own.includes(op)) * row + 8,
+    y: rows.findIndex((own) => own.includes(op)) * rowHeight + 8,
   });
   const path = traceOrder(steps.map(boxOf), rejected.map(boxOf), order?.earlier ?? 0);
 
   return {
-    height: clients.length * row + 6,
+    height: clients.length * rowHeight + 6,
     content: [
       clients.map((process, i) => [
-        html`<path d="M${left} ${i * row + 20}H${width}" class="row"/>`,
-        text(left - 8, i * row + 24.5, small ? String(process) : `client ${process}`, "dim", "end"),
+        html`<path d="M${left} ${i * rowHeight + 20}H${width}" class="row"/>`,
+        text(
+          left - 8,
+          i * rowHeight + 24.5,
+          small ? String(process) : `client ${process}`,
+          "dim",
+          "end",
+        ),
       ]),
       path.lines,
       operations.map((op) => {
@@ -311,12 +329,12 @@ const drawIntervals = (
             x,
             y,
             width: Math.max(4, end - x),
-            height: row > 30 ? 24 : 20,
+            height: rowHeight > 30 ? 24 : 20,
             words,
             kind,
             operation: op.invoked,
           }),
-          row > 30 && order === undefined
+          rowHeight > 30 && order === undefined
             ? text(
                 x + 1,
                 y + 35,
@@ -338,8 +356,9 @@ interface Box {
 }
 
 /**
- * Numbers a point below each step, at which it can have taken effect, and connects them. Dashed
- * lines lead to what does not fit.
+ * Draws a legal order of operations: a numbered point below each step, at a time at which the step
+ * can have taken effect, and a line through the points. Dashed lines lead from the last point to
+ * the rejected operations, which cannot come next. `earlier` counts the steps that are not drawn.
  */
 function traceOrder(steps: readonly Box[], rejected: readonly Box[], earlier: number) {
   const points = steps.map(({ y }, i) => {
@@ -360,8 +379,8 @@ function traceOrder(steps: readonly Box[], rejected: readonly Box[], earlier: nu
     y: y + 29,
   }));
 
-  const connect = (all: readonly { x: number; y: number }[], name: string): Html =>
-    html`<polyline points="${all.map(({ x, y }) => `${px(x)},${y}`).join(" ")}" class="arrow ${name}"/>`;
+  const connect = (corners: readonly { x: number; y: number }[], name: string): Html =>
+    html`<polyline points="${corners.map(({ x, y }) => `${px(x)},${y}`).join(" ")}" class="arrow ${name}"/>`;
   const mark = ({ x, y }: { x: number; y: number }, words: string, name: string): Html =>
     html`<g class="step ${name}"><rect x="${px(x - 4 - words.length * 4)}" y="${y - 8}" width="${8 + words.length * 8}" height="16" rx="8"/>${text(x, y + 4, words, "", "middle")}</g>`;
 
@@ -391,9 +410,10 @@ const describeWithin = (op: ShownOperation, room: number): string => {
   const long = formatOperation(op, 60) + unknown;
   const hasInitial = op.f === "read" || op.f === "write";
   const value = op.f === "read" && op.type !== "ok" ? "?" : show(op.value, 60) + unknown;
-  return hasInitial && long.length * CHARACTER > room ? `${op.f.charAt(0)} ${value}` : long;
+  return hasInitial && long.length * CHARACTER_WIDTH > room ? `${op.f.charAt(0)} ${value}` : long;
 };
 
+/** Whether an operation may still take effect, so that its bar extends to the right edge. */
 const isOpen = (op: ShownOperation): boolean => op.completed === null || op.type === "info";
 
 /**
@@ -421,16 +441,19 @@ const spread = (
 /* Transactions, and what each of them missed */
 
 const TRANSACTIONS_MAX = 8;
+/** The room that a micro-operation should have, and the least room that it gets. */
+const CELL_WIDTH = 100;
+const CELL_WIDTH_MIN = 44;
 
 const drawTransactions = (
-  { transactions: all, edges }: Extract<Picture, { readonly kind: "transactions" }>,
+  { transactions: allTransactions, edges }: Extract<Picture, { readonly kind: "transactions" }>,
   width: number,
 ): Drawing => {
-  const small = width < SMALL;
+  const small = width < SMALL_WIDTH;
   const left = small ? 0 : 116;
-  const transactions = all.slice(0, TRANSACTIONS_MAX);
-  const roomyRow = small ? 112 : 100;
-  const row = transactions.length > 4 ? 68 : roomyRow;
+  const transactions = allTransactions.slice(0, TRANSACTIONS_MAX);
+  const roomyRowHeight = small ? 112 : 100;
+  const rowHeight = transactions.length > 4 ? 68 : roomyRowHeight;
   const top = small ? 18 : 6;
 
   // The boxes need room for their text, and a gap between two of them only has to be visible.
@@ -447,7 +470,7 @@ const drawTransactions = (
   const boxes = transactions.map((txn, i) => {
     const x = Math.max(left + 1, at(txn.invoked ?? -1));
     const end = Math.min(width - 1, at(txn.completed ?? Number.MAX_SAFE_INTEGER));
-    const y = top + i * row;
+    const y = top + i * rowHeight;
     const involved = edges.flatMap(({ from, to, fromMop, toMop }) => [
       ...(from === txn.name && fromMop !== null ? [fromMop] : []),
       ...(to === txn.name && toMop !== null ? [toMop] : []),
@@ -462,7 +485,12 @@ const drawTransactions = (
         cells.set(`${txn.name} ${position}`, { x: place.x + cell / 2, y: y + 21 });
         const involvedKind = isReadStep(f) ? "bad" : "write";
         const kind = involved.includes(position) ? involvedKind : "failed";
-        const words = formatMicroOperation(f, key, value, Math.floor((cell - 12) / CHARACTER));
+        const words = formatMicroOperation(
+          f,
+          key,
+          value,
+          Math.floor((cell - 12) / CHARACTER_WIDTH),
+        );
         return bar({
           ...place,
           width: cell - 4,
@@ -476,27 +504,28 @@ const drawTransactions = (
   });
 
   const arrows = edges.flatMap(({ from, to, fromMop, toMop, kind, key, nextValue }, i) => {
-    const a = transactions.findIndex(({ name }) => name === from);
-    const b = transactions.findIndex(({ name }) => name === to);
-    if (a === -1 || b === -1 || a === b) return [];
+    const fromRow = transactions.findIndex(({ name }) => name === from);
+    const toRow = transactions.findIndex(({ name }) => name === to);
+    if (fromRow === -1 || toRow === -1 || fromRow === toRow) return [];
 
-    const down = b > a;
-    const edge = (
+    const pointsDown = toRow > fromRow;
+    const locateEnd = (
       index: number,
       mop: number | null,
       isStart: boolean,
     ): { readonly x: number; readonly y: number } => {
       const txn = transactions[index]!;
       const known = mop === null ? undefined : cells.get(`${txn.name} ${mop}`);
-      const y = top + index * row + (isStart === down ? 42 : 0);
+      const y = top + index * rowHeight + (isStart === pointsDown ? 42 : 0);
       if (known !== undefined) return { x: known.x, y };
       const event = isStart ? (txn.completed ?? Number.MAX_SAFE_INTEGER) : (txn.invoked ?? -1);
       return { x: Math.min(width - 8, Math.max(left + 8, at(event))), y };
     };
-    const start = edge(a, fromMop, true);
-    const end = edge(b, toMop, false);
+    const start = locateEnd(fromRow, fromMop, true);
+    const end = locateEnd(toRow, toMop, false);
 
-    // Both orders of two writes are drawn if each leads to a contradiction. Neither is a fact.
+    // Two writes to a key have an arrow in each direction if either order leads to a contradiction.
+    // Each of these arrows is an assumption, not a fact.
     const isAssumed = edges.some(
       (other) =>
         kind === "ww" &&
@@ -511,14 +540,14 @@ const drawTransactions = (
 
     // Arrows in opposite directions cross in the middle, so labels are placed near the start of
     // each arrow.
-    const share = Math.abs(a - b) > 1 ? 0.18 : 0.24 + (i % 2) * 0.06;
+    const share = Math.abs(fromRow - toRow) > 1 ? 0.18 : 0.24 + (i % 2) * 0.06;
     const middle = {
       x: start.x + (end.x - start.x) * share,
       y: start.y + (end.y - start.y) * share,
     };
     const x = Math.min(
-      width - words.length * CHARACTER - 12,
-      Math.max(0, middle.x - (words.length * CHARACTER + 12) / 2),
+      width - words.length * CHARACTER_WIDTH - 12,
+      Math.max(0, middle.x - (words.length * CHARACTER_WIDTH + 12) / 2),
     );
 
     const isBad = kind === "rw" || kind === "rwp" || kind === "differs" || kind === "own";
@@ -532,8 +561,8 @@ const drawTransactions = (
     ];
   });
 
-  const omitted = all.length - transactions.length;
-  const height = top + (transactions.length - 1) * row + 44;
+  const omitted = allTransactions.length - transactions.length;
+  const height = top + (transactions.length - 1) * rowHeight + 44;
   const more =
     omitted === 0 ? EMPTY_HTML : text(left, height + 16, `and ${omitted} more transactions`, "dim");
   return { height: omitted === 0 ? height : height + 22, content: [boxes, arrows, more] };
@@ -551,16 +580,22 @@ const EDGE_WORDS: { readonly [kind: string]: string } = {
   differs: "contradicts",
 };
 
-/** The micro-operations that prove something, and the others if there is room for all. */
+/**
+ * Chooses the micro-operations (the reads and writes of a transaction) to draw in `room` pixels:
+ * all if they fit, or else only those that are part of the proof.
+ */
 const chooseCells = (
   { value }: ShownTransaction,
   involved: ReadonlySet<number>,
   room: number,
 ): readonly number[] => {
-  const all = value.map((_, i) => i);
-  if (all.length * 100 <= room) return all;
-  const chosen = all.filter((i) => involved.has(i));
-  return (chosen.length === 0 ? all : chosen).slice(0, Math.max(1, Math.floor(room / 44)));
+  const positions = value.map((_, i) => i);
+  if (positions.length * CELL_WIDTH <= room) return positions;
+  const chosen = positions.filter((i) => involved.has(i));
+  return (chosen.length === 0 ? positions : chosen).slice(
+    0,
+    Math.max(1, Math.floor(room / CELL_WIDTH_MIN)),
+  );
 };
 
 const formatMicroOperation = (f: string, key: Json, value: Json, room: number): string => {
@@ -569,9 +604,9 @@ const formatMicroOperation = (f: string, key: Json, value: Json, room: number): 
 
   if (isPredicateStep(f)) {
     const rows = Object.keys(value ?? {}).length;
-    const found = rows === 0 ? "none" : formatCount(rows, "row");
-    const long = `${f} ${formatPredicate(f, key)} → ${found}`;
-    return long.length <= room ? long : `${f} → ${found}`;
+    const rowCount = rows === 0 ? "none" : formatCount(rows, "row");
+    const long = `${f} ${formatPredicate(f, key)} → ${rowCount}`;
+    return long.length <= room ? long : `${f} → ${rowCount}`;
   }
 
   if (f !== "r") {
@@ -583,7 +618,7 @@ const formatMicroOperation = (f: string, key: Json, value: Json, room: number): 
     return long.length <= room ? long : `${name} ${f === "w" ? "=" : "+"} ${show(value)}`;
   }
 
-  // The last elements distinguish the versions of a list.
+  // A long list is shown by its last two elements, because these distinguish its versions.
   let list = show(value, 16);
   if (Array.isArray(value) && value.length > 2) {
     const last = value.slice(-2).map((each: Json) => show(each));

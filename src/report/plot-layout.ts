@@ -1,4 +1,7 @@
-/** Where the plots show their figures, and the bands of faults with their names. */
+/**
+ * Computes positions in the plots: the measured part of a range, the bands and names of faults, and
+ * the segments of the percentile lines.
+ */
 
 import type { TimeRange } from "../../checker/run/performance-details.js";
 import { escapeInvisible } from "../diagnosis/format.js";
@@ -9,7 +12,8 @@ interface Seconds {
 }
 
 /**
- * The part of a range that the figures cover, and its width in pixels, or null if there is none.
+ * Returns the part of the visible range that lies in the measured `span`, and the width of that
+ * part in pixels. Returns null if the two do not overlap.
  */
 export function clipToSpan<View extends Seconds>(
   view: View,
@@ -32,8 +36,8 @@ export interface NamedPeriod extends Seconds {
 const NAME_MIN = 30;
 
 /**
- * Places each name at the beginning of its period, with the room until the next one begins, in px.
- * The periods are in the order of their beginnings.
+ * Places each name at the beginning of its period, with the room until the next period begins, in
+ * pixels. The periods are in the order of their beginnings.
  */
 export function listNames(periods: readonly NamedPeriod[], view: Seconds, width: number) {
   const locate = (seconds: number): number =>
@@ -46,7 +50,7 @@ export function listNames(periods: readonly NamedPeriod[], view: Seconds, width:
   });
 }
 
-/** Even the shortest fault gets a band of two pixels. */
+/** Lists the bands that shade the faults. Even the shortest fault gets a band of two pixels. */
 export const listFaultBands = (faults: readonly NamedPeriod[], view: Seconds, width: number) =>
   faults
     .filter(({ to }) => to >= view.from)

@@ -1,4 +1,7 @@
-/** Who could reach whom during a partition: groups of nodes, with an arrow for each direction. */
+/**
+ * Draws which nodes could reach each other during a partition: pairs of groups of nodes, with an
+ * arrow for each direction.
+ */
 
 import { addTo } from "../../checker/base/lists.js";
 import { truncate } from "../diagnosis/format.js";
@@ -9,7 +12,7 @@ export interface Cut {
   /** The smaller group, so that "cannot send" and "cannot receive" differ only in their arrows. */
   readonly left: readonly string[];
   readonly right: readonly string[];
-  /** Whether messages from the left group got through, and whether those to it did. */
+  /** Whether messages from the left group got through, and whether messages to that group did. */
   readonly canSend: boolean;
   readonly canReceive: boolean;
 }
@@ -19,7 +22,10 @@ interface Link {
   readonly to: string;
 }
 
-/** Describes the directed links that were cut by a few pairs of groups. No other link was cut. */
+/**
+ * Summarizes the directed links that were cut as a few pairs of groups. The pairs imply no cut of
+ * any other link.
+ */
 export function groupCuts(links: readonly Link[]): readonly Cut[] {
   const nameLink = (from: string, to: string): string => JSON.stringify([from, to]);
   const cut = new Set(links.map(({ from, to }) => nameLink(from, to)));
@@ -45,7 +51,7 @@ export function groupCuts(links: readonly Link[]): readonly Cut[] {
   return [...bothWays, ...oneWay];
 }
 
-/** The senders that have the same receivers, the smallest group first. */
+/** Groups the senders that have the same receivers. The smallest group comes first. */
 function groupSenders(links: readonly Link[]) {
   const receiversOf = new Map<string, string[]>();
   for (const { from, to } of links) addTo(receiversOf, from, to);
@@ -62,7 +68,10 @@ function groupSenders(links: readonly Link[]) {
 export const drawNodes = (nodes: readonly string[]): Html =>
   html`<span class="nodes">${truncate(nodes.join(" "), 60)}</span>`;
 
-/** The upper arrow leads to the right group and the lower one back. A cross marks a cut. */
+/**
+ * Draws two groups. The upper arrow leads to the right group and the lower one back. A cross marks
+ * a cut.
+ */
 export function drawCut({ left, right, canSend, canReceive }: Cut): Html {
   const drawArrow = (line: string, y: number, isOpen: boolean): Html =>
     isOpen

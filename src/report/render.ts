@@ -38,7 +38,9 @@ export const renderReportParts = (input: ReportInput): RenderedReport => {
 /** The width at which the picture is drawn for readers without scripts. */
 const PICTURE_WIDTH = 880;
 
-/** What the page shows without its script. The script fills the timeline and the other tabs. */
+/**
+ * Renders what the page shows without its script. The script fills the timeline and the other tabs.
+ */
 const renderBody = (
   payload: Payload,
   trials: Html,
@@ -83,7 +85,8 @@ ${renderLegend(payload)}
 
 function renderScorecard(verdict: RunVerdict): Html {
   const renderRow = ({ name, status, answer, detail, isExpected }: Score): Html => {
-    // A red row must not look like the reason for a verdict that it has not decided.
+    // A property can be violated in a valid run if it was not expected. The row then says
+    // "allowed", so that it does not seem to contradict the verdict.
     const isAllowed = status === "invalid" && verdict.status === "valid";
     // The defect behind a broken expectation is explained in full beside the scorecard.
     const text = status === "invalid" && isExpected ? truncate(detail, 90) : detail;

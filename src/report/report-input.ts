@@ -14,7 +14,7 @@ export interface ReportInput {
   readonly config: RunConfig | null;
   readonly history: History;
   readonly verdict: RunVerdict;
-  /** From `diagnose`, if it is known already. */
+  /** The result of `diagnose`, if the caller has it already. Otherwise it is computed. */
   readonly diagnosis?: Diagnosis;
   /** Messages recorded on the links. Absent if none were recorded. */
   readonly messages?: readonly RecordedMessage[];
@@ -24,7 +24,7 @@ export interface ReportInput {
   readonly traces?: readonly Trace[];
   /** What was assumed when an imported history was read. */
   readonly notes?: readonly string[];
-  /** Title if there is no config, for example the file name. */
+  /** The title of the page if there is no config, for example the name of the file. */
   readonly title: string;
 }
 

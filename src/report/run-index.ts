@@ -12,14 +12,15 @@ import { PAGE_FILES, type PageSummary } from "./page-summary.js";
 import { NONE, renderExperimentTable, renderScores } from "./runs-page.js";
 
 export interface IndexEntry extends PageSummary {
-  /** The name of its directory. */
+  /** The name of the directory that has the page. */
   readonly id: string;
   readonly hasPage: boolean;
 }
 
-/** Distinguishes an index from any other page of that name. */
+/** An attribute that only this page has. It tells kvtest's index from any other index.html. */
 export const INDEX_MARK = 'id="kvtest-runs"';
 
+/** The script of the page. It hides the rows that do not match the filters and the search. */
 const SCRIPT = `
 const form = document.querySelector("form");
 const rows = [...document.querySelectorAll("tbody tr")];
@@ -40,6 +41,7 @@ form.addEventListener("input", filter);
 form.addEventListener("submit", (event) => event.preventDefault());
 addEventListener("pageshow", filter);`;
 
+/** The filters above the table, each with the values under which an entry is found. */
 const FILTERS: { readonly [name: string]: (entry: IndexEntry) => readonly string[] } = {
   kind: ({ kind }) => [kind],
   verdict: ({ status }) => [status],

@@ -37,7 +37,9 @@ ${note === null ? null : html`<p class="note">${note}</p>`}
 ${content}</section>
 `;
 
-/** Lines of text that belong below each other, so they are not wrapped. */
+/**
+ * Renders a drawing made of text. Its lines are aligned with each other, so they are not wrapped.
+ */
 export const renderDiagram = (lines: readonly string[]): Html =>
   html`<pre class="diagram" tabindex="0">${lines.join("\n")}</pre>`;
 
@@ -58,8 +60,8 @@ export const renderScores = (scorecard: PageSummary["scorecard"] = []): Content 
       );
 
 /**
- * Renders a table in which the first cell of each row names it. Columns without any value are left
- * out. On narrow screens each row becomes a card.
+ * Renders a table in which the first cell of each row names the row. Columns in which every cell is
+ * `NONE` are left out. On narrow screens each row becomes a card.
  */
 export const renderExperimentTable = (
   label: string,

@@ -28,7 +28,8 @@ import type { Picture, Violation } from "../diagnosis/violations.js";
 import { renderTrace } from "./trace-section.js";
 
 /**
- * Names in a sentence are buttons. They highlight the client, node, key or fault, and filter by it.
+ * Renders a part of a sentence. The name of a client, node, key or fault becomes a button, which
+ * highlights that name on the page and filters by it.
  */
 const renderPhrase = (phrase: Phrase): Content =>
   typeof phrase === "string"
@@ -83,7 +84,7 @@ export function describeExample(picture: Picture): readonly [title: string, note
   ];
 }
 
-/** A ring of many nodes has more cuts than anyone would read. */
+/** At most this many cuts are drawn. A ring of many nodes has more cuts than anyone would read. */
 const CUTS_MAX = 5;
 
 /** The links that a fault cut, or else its kind and the nodes that it hit. */
@@ -154,7 +155,8 @@ export function renderCoverage({ situations, coverage, untested, faults, status 
 export const renderSituations = (groups: Payload["situations"]): readonly Html[] =>
   groups.map(({ title, situations }, i) => {
     const list = html`<dl class="situations">${situations.map(({ name, count }) => html`<dt>${count}</dt><dd>${name}</dd>`)}</dl>`;
-    // The first group has those that were reached. The zeros are folded under their reasons.
+    // The first group has the situations that were reached. Each later group has situations that
+    // were not, folded under the reason why.
     return i === 0
       ? html`<p>${title}</p>${list}`
       : html`<details class="zeros"><summary>${situations.length} ${title.replace(/:$/, "")}</summary>${list}</details>`;
@@ -181,7 +183,7 @@ interface Step {
   readonly sentence: Sentence;
 }
 
-/** The events behind a violation in their order. */
+/** Renders the events behind a violation in the order of time. */
 const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   const drawn = violations[chosen];
   if (drawn === undefined) return EMPTY_HTML;
@@ -189,7 +191,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   const steps = [...listSteps(drawn.picture), ...listDeliverySteps(drawn.violation, faults)];
   if (steps.length === 0) return EMPTY_HTML;
 
-  // In a history without times, all are 0.
+  // In a history without times, all times are 0, and the indexes of the events are shown instead.
   const hasTimes = steps.some(({ time }) => time !== 0);
   const items = steps
     .toSorted((a, b) => a.time - b.time || (a.event ?? 0) - (b.event ?? 0))
@@ -200,7 +202,7 @@ const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   return html`<h2>How it happened</h2><ol class="steps">${items}</ol>`;
 };
 
-/** The steps that a picture shows. One with a legal order has a table of its own instead. */
+/** Lists the steps that a picture shows. A picture with a legal order has a table instead. */
 function listSteps(picture: Picture): readonly Step[] {
   if (picture.kind === "transactions") return picture.transactions.flatMap(listTransactionSteps);
   if (picture.kind === "path") {
@@ -245,7 +247,10 @@ function listTransactionSteps(transaction: ShownTransaction): readonly Step[] {
   return steps;
 }
 
-/** When the fault began that held the missed write, and when that write arrived. */
+/**
+ * The steps for the write that a read missed: when the fault began that held the write, and when
+ * the write arrived.
+ */
 function listDeliverySteps({ delivery }: Violation, faults: Payload["faults"]): readonly Step[] {
   const steps: Step[] = [];
 
@@ -332,5 +337,5 @@ ${
     : "Valid means that no check found a contradiction in what the clients saw under these faults. Another run may find one."
 }</p>`;
 
-export const countText = (count: number, one: string): string =>
-  `${formatNumber(count)} ${one}${count === 1 ? "" : "s"}`;
+export const countText = (count: number, noun: string): string =>
+  `${formatNumber(count)} ${noun}${count === 1 ? "" : "s"}`;

@@ -1,6 +1,6 @@
 /**
- * The colours of every page, and its whole style sheet. Colours are never the only distinction:
- * shape, height or a word repeats them.
+ * The colours of every page, and its whole style sheet. Colours are never the only distinction: a
+ * shape, a height or a word says the same.
  */
 
 import { readFileSync } from "node:fs";

@@ -33,9 +33,11 @@ export function renderTrace(trace: Trace | null, surroundings: Surroundings): Ht
 
   const names = matchNames(key, values);
   const highlight = (text: string): Content =>
+    // The pattern captures each name, so the names are the odd parts of the split.
     text.split(names).map((part, i) => (i % 2 === 0 ? part : html`<mark>${part}</mark>`));
 
-  // The last line of a quiet node may be much older. The faults since then would bury the rest.
+  // The period begins at most a second before the first request. The last log line of a quiet node
+  // may be much older, and the faults since then would bury the lines that matter.
   const firstRequest = lines.find(({ kind }) => kind === "request") ?? lines[0]!;
   const from = Math.max(lines[0]!.time / 1e9, firstRequest.time / 1e9 - 1);
   const period = { from, to: lines.at(-1)!.time / 1e9 };
@@ -51,7 +53,10 @@ export function renderTrace(trace: Trace | null, surroundings: Surroundings): Ht
 <div tabindex="0" role="region" aria-label="Requests, replies and logs"><table>${rows.toSorted((a, b) => a.time - b.time).map(renderRow)}</table></div></div>`;
 }
 
-/** Says which log lines are shown. The style sheet unfolds the others, so that needs no script. */
+/**
+ * Says which log lines are shown. A checkbox unfolds the other lines through the style sheet,
+ * without a script.
+ */
 function renderNotes({ lines, omitted }: Trace, isAttached: boolean): Html {
   if (isAttached) {
     return html`<p class="note">kvtest did not start these nodes, so it has none of their log lines.</p>`;
@@ -62,7 +67,7 @@ function renderNotes({ lines, omitted }: Trace, isAttached: boolean): Html {
 
   const count = (wanted: TraceLine["kind"]) => lines.filter(({ kind }) => kind === wanted).length;
   const folded = count("other");
-  const rest = omitted === 0 ? "" : ` (${formatCount(omitted, "more line")} in logs/)`;
+  const omittedNote = omitted === 0 ? "" : ` (${formatCount(omitted, "more line")} in logs/)`;
   // The counts show what is further down in the list.
   const shown = [
     count("failure") > 0 &&
@@ -78,10 +83,13 @@ function renderNotes({ lines, omitted }: Trace, isAttached: boolean): Html {
       : html`From the logs: ${shown.map((part, i) => html`${i === 0 ? "" : ", "}${part}`)}.`;
 
   return html`<p class="note">${choice} A line has the time at which kvtest saw it, usually within 20 ms.</p>
-${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(folded, "other line")} of that time${rest}</label>`}`;
+${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(folded, "other line")} of that time${omittedNote}</label>`}`;
 }
 
-/** Who led during a period. If none is known at its beginning, the one before is the best hint. */
+/**
+ * Lists the leaders during a period. The last leader before the period is included, because it is
+ * the best hint if no leader is known at the beginning.
+ */
 function listLeaders({ states }: Payload["lanes"], period: Period): readonly Row[] {
   const leaders = states.filter(({ state }) => state === "leader");
   const latest = leaders.findLast(({ from }) => from <= period.from);

@@ -1,4 +1,7 @@
-/** The table of trials: what each one did, which properties held in it, and what it cost. */
+/**
+ * The table of trials. A trial is one situation of a run, such as a killed leader. Its row shows
+ * its faults, which properties held, and its costs: the outages and the time to recover.
+ */
 
 import { countEach } from "../../checker/base/lists.js";
 import type { History } from "../../checker/history/operation.js";
@@ -18,7 +21,9 @@ import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import type { FaultOnPage } from "./payload.js";
 import { drawFault, formatRecovery } from "./sections.js";
 
-/** A trial may have hundreds of faults. The timeline has all of them. */
+/**
+ * The table shows only a few faults, because a trial may have hundreds. The timeline has them all.
+ */
 const PICTURES_MAX = 2;
 const FAULT_ROWS_MAX = 12;
 
@@ -37,20 +42,24 @@ export function renderTrials(
   const trials = table?.rows ?? [];
   const columns =
     table === null ? [] : listTableCells(table)[0]!.slice(1, table.columns.length + 1);
-  const turns = countEach(listTrials(history).map(({ name }) => name));
+  const timesByName = countEach(listTrials(history).map(({ name }) => name));
   // One row for a whole schedule would not say which of its faults caused an outage.
   const hasFaultRows = trials.length === 0 || (trials.length === 1 && faults.length > 1);
 
   const trialRows = trials.map(({ name, trial, cells }) => {
-    const own = faults.filter((fault) => fault.trial === name);
-    const times = turns.get(name)!;
-    return renderRow(`${trial}${times > 1 ? `, ${times} times` : ""}`, hasFaultRows ? [] : own, [
-      cells.map(
-        ({ text, status }, i) =>
-          html`<td data-label="${columns[i]!}" class="${status}">${text}</td>`,
-      ),
-      renderCosts((kind) => describeOutage(name, kind, performance), own),
-    ]);
+    const trialFaults = faults.filter((fault) => fault.trial === name);
+    const times = timesByName.get(name)!;
+    return renderRow(
+      `${trial}${times > 1 ? `, ${times} times` : ""}`,
+      hasFaultRows ? [] : trialFaults,
+      [
+        cells.map(
+          ({ text, status }, i) =>
+            html`<td data-label="${columns[i]!}" class="${status}">${text}</td>`,
+        ),
+        renderCosts((kind) => describeOutage(name, kind, performance), trialFaults),
+      ],
+    );
   });
 
   const faultRows = (hasFaultRows ? faults : [])
@@ -80,7 +89,7 @@ export function renderTrials(
 </section>`;
 }
 
-/** The picture of a fault is a button that opens its details. */
+/** Renders a row. The picture of each fault is a button that opens the details of the fault. */
 function renderRow(name: string, faults: readonly FaultOnPage[], cells: Content): Html {
   const pictures = faults
     .slice(0, PICTURES_MAX)
@@ -94,7 +103,10 @@ function renderRow(name: string, faults: readonly FaultOnPage[], cells: Content)
 const RECOVERY = "time to recover";
 const nameOutage = (kind: OperationKind): string => `outage of ${kind}s`;
 
-/** A narrow screen has no room for the head of the table, so each cell carries its label. */
+/**
+ * Renders the cells for outages and recovery. A narrow screen has no room for the head of the
+ * table, so each cell carries its label.
+ */
 const renderCosts = (
   describe: (kind: OperationKind) => Content,
   faults: readonly FaultOnPage[],
@@ -113,8 +125,8 @@ const findLongestOutage = (services: readonly Service[]): number | undefined =>
   services.flatMap(({ longestOutageMs }) => longestOutageMs ?? []).sort((a, b) => b - a)[0];
 
 /**
- * The longest outage in the trials of this name. If the database as a whole had none, the nodes
- * that had one are named.
+ * The longest outage in the trials of this name. If the database as a whole had no outage, the
+ * nodes that had an outage are named.
  */
 function describeOutage(name: string, kind: OperationKind, details: PerformanceDetails): Content {
   const turns = details[kind]?.trials.filter((trial) => trial.name === name) ?? [];

@@ -55,7 +55,10 @@ const ENTITIES: { readonly [character: string]: string } = {
 export const escapeText = (text: string): string =>
   escapeInvisible(text).replace(/[&<>"']/g, (character) => ENTITIES[character] ?? "");
 
-/** JSON for a script element: it contains no `<`, and therefore neither `</script` nor `<!--`. */
+/**
+ * Serializes a value for a script element. Every `<` is escaped, so that the text can contain
+ * neither `</script` nor `<!--`.
+ */
 export const jsonInScript = (value: unknown): Html =>
   new Html(
     JSON.stringify(value).replace(

@@ -8,7 +8,7 @@ import type { TopLevelSpec } from "vega-lite";
 import { COLOURS_OF_LIGHT } from "../style.js";
 import { html, type Html, trusted } from "./html.js";
 
-/** The width of the plot area in a file of its own, in pixels. */
+/** The width of the plot area in a standalone SVG file, in pixels. */
 const FILE_PX = 640;
 
 export const CHART_CONFIG = {
@@ -82,14 +82,15 @@ export async function renderSvgFile(chart: Chart): Promise<string> {
     (_, name: string) => COLOURS_OF_LIGHT.get(name) ?? "#000",
   );
 
-  const end = svg.indexOf(">") + 1;
+  // The title and the background are inserted right after the opening tag.
+  const tagEnd = svg.indexOf(">") + 1;
   const background = COLOURS_OF_LIGHT.get("bg") ?? "#fff";
   const title = html`<title>${chart.label}</title>`.markup;
-  return `${svg.slice(0, end)}${title}<rect width="100%" height="100%" fill="${background}"/>${svg.slice(end)}\n`;
+  return `${svg.slice(0, tagEnd)}${title}<rect width="100%" height="100%" fill="${background}"/>${svg.slice(tagEnd)}\n`;
 }
 
 async function renderSvg({ spec }: Chart, width: number): Promise<string> {
-  // Imported here, because loading them takes a third of a second.
+  // Vega and vega-lite are imported only here, because loading them takes a third of a second.
   const [{ compile }, { parse, View }] = await Promise.all([import("vega-lite"), import("vega")]);
   const view = new View(parse(compile(spec(width)).spec), { renderer: "none" });
   const text = await view.toSVG();

@@ -3,7 +3,7 @@
 import type { Validity } from "../../../checker/verdict.js";
 import { html, type Html } from "./html.js";
 
-/** Each verdict has its own shape, so that it does not depend on colour. */
+/** Draws the icon. Each verdict has its own shape, so that readers do not depend on its colour. */
 export const renderVerdictIcon = (status: Validity): Html => {
   const inner = {
     valid: html`<circle cx="12" cy="12" r="11"/><path d="M6.5 12.5l3.8 3.8 7.4-8.2"/>`,

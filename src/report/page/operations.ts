@@ -1,6 +1,7 @@
 /**
- * The operations of a run for the timeline and the panel: columns in seconds, with the findings of
- * the verdict.
+ * The operations of a run, as the timeline and the panel need them: in columns, with times in
+ * seconds, and marked with the findings of the verdict. The payload names an operation by an event,
+ * which is the index of its invocation or completion in the history.
  */
 
 import { escapeInvisible } from "../../diagnosis/format.js";
@@ -13,7 +14,10 @@ import { countBelow } from "../../../checker/base/lists.js";
 export const OK = 0;
 export const FAILED = 1;
 
-/** The operations as columns. An operation is known by its position, which is the same in each. */
+/**
+ * The operations as columns. An operation is known by its position, which is the same in each
+ * column.
+ */
 export interface Operations
   extends Pick<OperationColumns, "result" | "isWrite" | "isRejected" | "unsent"> {
   readonly count: number;
@@ -21,14 +25,14 @@ export interface Operations
   readonly invoked: Uint32Array;
   /** When each operation began, in seconds. */
   readonly start: Float64Array;
-  /** Its duration in seconds. One that never completed lasts until the end of the run. */
+  /** How long each operation took, in seconds. Without a completion it lasts until the run ends. */
   readonly duration: Float64Array;
   /** The longest of the durations. */
   readonly longest: number;
   readonly latency: LatencyColumns;
   /** The number of the client. */
   readonly process: Uint32Array;
-  /** Index into `threads`. */
+  /** The position of each operation's client in `threads`. */
   readonly thread: Uint32Array;
   /** The numbers of all clients, ascending. */
   readonly threads: readonly number[];
@@ -38,7 +42,10 @@ export interface Operations
   readonly key: Uint32Array;
   /** For how many milliseconds the returned value was out of date, or 0 if it was not stale. */
   readonly staleMs: Float32Array;
-  /** 1 for a wrong result, and for all operations of a violation that has no single wrong one. */
+  /**
+   * 1 for an operation with a wrong result. If a violation has no single wrong result, 1 for all of
+   * its operations.
+   */
   readonly isProof: Uint8Array;
   /** 1 for a read. */
   readonly isRead: Uint8Array;
@@ -78,6 +85,7 @@ export const readOperations = (table: OperationColumns, payload: Payload): Opera
   const staleMs = new Float32Array(count);
   for (const [event, ms] of payload.stale?.worst ?? []) {
     const at = find(event);
+    // A stale read must get a value above 0, because 0 means that a read was not stale.
     if (at !== null) staleMs[at] = Math.max(ms, 0.001);
   }
   const isProof = new Uint8Array(count);
@@ -127,9 +135,9 @@ export const readOperations = (table: OperationColumns, payload: Payload): Opera
 
 /** The distinct clients in order, and for each operation the position of its client among them. */
 const assignThreads = (process: Uint32Array): readonly [readonly number[], Uint32Array] => {
-  const known = [...new Set(process)].sort((a, b) => a - b);
-  const places = new Map(known.map((each, i) => [each, i]));
-  return [known, process.map((each) => places.get(each)!)];
+  const clients = [...new Set(process)].sort((a, b) => a - b);
+  const places = new Map(clients.map((each, i) => [each, i]));
+  return [clients, process.map((each) => places.get(each)!)];
 };
 
 /**

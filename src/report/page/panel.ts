@@ -35,6 +35,7 @@ export const renderTabs = ({ tab }: View, { violations }: Payload): Html => {
   )}`;
 };
 
+/** Renders the chosen tab. The tab "why" shows the selected operation or fault, if there is one. */
 export const renderPanel = (view: View, data: PanelData): Html => {
   const { payload } = data;
   if (view.tab === "checks") return renderAllChecks(payload);
@@ -59,6 +60,7 @@ const renderOperation = (i: number, { operations }: PanelData): Html => {
   const nodeName = nodes[node[i]!] ?? "";
   const error = operations.error(i);
 
+  // Collect the latest earlier operations on the same key that may have changed it.
   const writes: number[] = [];
   for (let j = i - 1; j >= 0 && writes.length < WRITES_MAX && key[i]! > 0; j--) {
     const mayHaveWritten = operations.isRead[j] === 0 && outcome[j] !== FAILED;
@@ -106,7 +108,10 @@ ${OPERATION_KINDS.map((kind) => {
 <div class="actions"><button type="button" data-zoom="${fault.from} ${fault.to}">Zoom to it</button></div>`;
 };
 
+/** The tab "operations" lists at most this many of the operations in view. */
 const LISTED_MAX = 200;
+/** With more nodes than this, the shares of stale reads are not broken down by node. */
+const SHARE_NODES_MAX = 9;
 
 const renderList = (view: View, { operations }: PanelData): Html => {
   const { start, duration, process, outcome, staleMs, invoked, keys, key } = operations;
@@ -136,37 +141,44 @@ const renderList = (view: View, { operations }: PanelData): Html => {
 <table><thead><tr><th>Start</th><th>Client</th><th>Operation</th><th>Took</th></tr></thead><tbody>${listed.map(renderRow)}</tbody></table>`;
 };
 
-/** What stale reads have in common, compared with all reads in view. */
+/**
+ * Shows what the stale reads in view have in common: which share of them happened during a fault or
+ * at each node, beside the same share of all reads.
+ */
 const renderShares = (view: View, { payload, operations }: PanelData): Html => {
   const { staleMs, isRead, outcome, start, node, nodes } = operations;
-  const names = payload.nodes.length <= 9 ? payload.nodes : [];
+  const names = payload.nodes.length <= SHARE_NODES_MAX ? payload.nodes : [];
   const passes = createFilter(operations, view);
 
-  // Count the reads in rows. Row 0 has those during a fault, and each later row those of one node.
+  // Count the reads in rows. Row 0 has the reads during a fault, and each later row the reads of
+  // one node.
   const rowOfNode = nodes.map((name) => names.indexOf(name) + 1);
-  const stale = new Uint32Array(names.length + 1);
-  const all = new Uint32Array(names.length + 1);
+  const staleByRow = new Uint32Array(names.length + 1);
+  const readsByRow = new Uint32Array(names.length + 1);
   let staleCount = 0;
   let count = 0;
   for (let i = operations.firstFrom(view.from); i < operations.firstFrom(view.to); i++) {
     if (isRead[i] === 0 || outcome[i] !== OK || !passes(i)) continue;
 
-    // Like the scorecard, this counts a read-back only if it is stale.
+    // A read-back after a trial is not measured. As in the scorecard, it counts only if it is
+    // stale.
     const isStale = staleMs[i]! > 0 ? 1 : 0;
     if (isStale === 0 && operations.result[i] === UNMEASURED) continue;
 
-    const isDuring = payload.faults.some(({ from, to }) => from <= start[i]! && start[i]! <= to);
+    const isDuringFault = payload.faults.some(
+      ({ from, to }) => from <= start[i]! && start[i]! <= to,
+    );
     count++;
     staleCount += isStale;
-    if (isDuring) {
-      all[0]!++;
-      stale[0]! += isStale;
+    if (isDuringFault) {
+      readsByRow[0]!++;
+      staleByRow[0]! += isStale;
     }
 
     const row = rowOfNode[node[i]!]!;
     if (row === 0) continue;
-    all[row]!++;
-    stale[row]! += isStale;
+    readsByRow[row]!++;
+    staleByRow[row]! += isStale;
   }
   if (staleCount === 0) return EMPTY_HTML;
 
@@ -179,9 +191,9 @@ const renderShares = (view: View, { payload, operations }: PanelData): Html => {
 
   return html`<h2>What the ${isSample ? "most stale reads" : "stale reads"} have in common</h2>${rows.map(
     ({ row, name }) => {
-      const bad = stale[row]! / staleCount;
-      const usual = all[row]! / count;
-      return html`<div class="share"><span>${name}</span><svg viewBox="0 0 100 12" preserveAspectRatio="none" aria-hidden="true"><rect width="${bad * 100}" height="7" class="fill-bad"/><rect y="8.5" width="${usual * 100}" height="3" class="fill-plain"/></svg><b>${Math.round(bad * 100)} %</b><span>${Math.round(usual * 100)} %</span></div>`;
+      const staleShare = staleByRow[row]! / staleCount;
+      const readShare = readsByRow[row]! / count;
+      return html`<div class="share"><span>${name}</span><svg viewBox="0 0 100 12" preserveAspectRatio="none" aria-hidden="true"><rect width="${staleShare * 100}" height="7" class="fill-bad"/><rect y="8.5" width="${readShare * 100}" height="3" class="fill-plain"/></svg><b>${Math.round(staleShare * 100)} %</b><span>${Math.round(readShare * 100)} %</span></div>`;
     },
   )}<p class="note">Red: stale reads. Grey: all reads.</p>`;
 };

@@ -1,6 +1,7 @@
 /**
- * The data of the plots for one range and width. Its size depends on the width, not on the number
- * of operations.
+ * Computes the data of the latency and throughput plots for one range of time and one width in
+ * pixels. Operations are merged into bins, so the amount of data depends on the width and not on
+ * the number of operations.
  */
 
 import { countWhile } from "../../../checker/base/lists.js";
@@ -19,6 +20,7 @@ type Range = Pick<View, "from" | "to" | "only">;
 /** The outcome of an operation, as an index into `OUTCOMES`. */
 const outcomeOf = ({ outcome, isRejected }: Operations, i: number): number => {
   if (outcome[i] === 0) return 0;
+  // `OUTCOMES` has "rejected" at index 1, which moves "failed" and "unknown" up by one.
   return isRejected[i] === 1 ? 1 : outcome[i]! + 1;
 };
 /** The index in `OUTCOMES` of operations that were due, but could not be sent. */
@@ -33,7 +35,7 @@ function visitOperations(operations: Operations, view: Range, visit: (i: number)
   }
 }
 
-/** The operations of a kind that began in the range. */
+/** Lists the positions of the reads, or of the writes, that began in the range. */
 export function listRows(
   operations: Operations,
   view: Range,
@@ -49,7 +51,8 @@ export function listRows(
 
 /**
  * Counts operations by the bin in which they began: `counts[bin * OUTCOMES.length + outcome]`.
- * Those that were not sent are spread over the time of the operation that was in their way.
+ * Operations that were due but not sent are spread over the duration of the operation that blocked
+ * them.
  */
 function countOutcomes(
   operations: Operations,
@@ -79,6 +82,7 @@ function countOutcomes(
   return counts;
 }
 
+/** The least width of a bar of the throughput plot, in pixels, unless that gives too few bars. */
 const BAR_PX = 10;
 /** Fewer operations per bar would show only noise. */
 const PER_BAR = 15;
@@ -111,10 +115,11 @@ export function listRates(
 export interface PlotSize {
   /** The width of the plot, in pixels. */
   readonly width: number;
-  /** The number of operations in it. */
+  /** The number of operations in the plot. */
   readonly count: number;
 }
 
+/** The width and height of a cell of the latency plot, in pixels. */
 const CELL_PX = 3;
 
 /**
@@ -150,7 +155,7 @@ export function listPoints(
     else cell.count++;
   }
 
-  const most = [...cells.values()].reduce((found, { count }) => Math.max(found, count), 2);
+  const countMax = [...cells.values()].reduce((max, { count }) => Math.max(max, count), 2);
   const isSparse = rows.length < width;
   // Failures are drawn last and larger, so that successes do not cover them.
   return [...cells.values()]
@@ -162,7 +167,8 @@ export function listPoints(
         ms,
         outcome: OUTCOMES[outcome]!.name,
         size: outcome > 1 ? 44 : usualSize,
-        opacity: outcome > 1 || isSparse ? 0.85 : 0.3 + (0.55 * Math.log(count)) / Math.log(most),
+        opacity:
+          outcome > 1 || isSparse ? 0.85 : 0.3 + (0.55 * Math.log(count)) / Math.log(countMax),
       };
     });
 }
@@ -171,8 +177,8 @@ export function listPoints(
 const WINDOW_PX = 14;
 
 /**
- * The lines of the percentiles. No window spans the beginning or end of a fault, unless those are
- * too close together. A percentile with too few samples is left out, unless it falls among
+ * The lines of the percentiles. No window spans the beginning or end of a fault, unless these edges
+ * are too close together. A percentile with too few samples is left out, unless it falls among
  * timeouts.
  */
 export function listPercentiles(
@@ -188,7 +194,8 @@ export function listPercentiles(
   const findRow = (seconds: number): number =>
     countWhile(rows.length, (i) => operations.start[rows[i]!]! < seconds);
 
-  // Operations that a fault caught in progress belong to it.
+  // Moves the beginning of a fault back to the start of the operations that the fault caught in
+  // progress, because their latency is an effect of the fault.
   const widen = (from: number): number => {
     const caught = rows
       .slice(findRow(from - shortest), findRow(from))

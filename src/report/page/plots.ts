@@ -15,7 +15,7 @@ import type { Operations } from "./operations.js";
 import { listPercentiles, listPoints, listRates, listRows } from "./plot-data.js";
 import type { View } from "./view.js";
 
-/** The build defines it. */
+/** The compiled specifications of the plots. The build defines this constant (see build.mjs). */
 declare const PLOTS: ReturnType<typeof compilePlots>;
 
 /** The room for the axes, in pixels. */
@@ -39,10 +39,10 @@ export function showPlots(options: PlotOptions): () => void {
   if (box === null) return () => {};
   const drawn = new Map<Element, { readonly theme: string; readonly plot: VegaView }>();
 
-  // If one trial has several faults, the bands are named after the faults instead.
+  // If one trial has several faults, the bands are named after the faults instead of the trial.
   const { faults, lanes } = payload;
   const isByTrial = lanes.trials.length > 1 || lanes.trials.length >= faults.length;
-  const named = isByTrial ? lanes.trials : faults.map((one) => ({ ...one, name: one.kind }));
+  const named = isByTrial ? lanes.trials : faults.map((fault) => ({ ...fault, name: fault.kind }));
   const names = document.getElementById("plots-names");
 
   const measureWidth = (): number => Math.max(50, box.clientWidth - PADDING.left - PADDING.right);
@@ -53,9 +53,9 @@ export function showPlots(options: PlotOptions): () => void {
     input: { data: object; signals: object },
   ): Promise<unknown> => {
     const theme = useThemeColours(spec);
-    let found = drawn.get(container);
-    if (found?.theme !== theme) {
-      found?.plot.finalize();
+    let cached = drawn.get(container);
+    if (cached?.theme !== theme) {
+      cached?.plot.finalize();
       // The same version of kvtest compiled the specification. The interpreter evaluates its
       // expressions without `eval`, which the page's policy forbids.
       const runtime = parse(JSON.parse(theme) as Spec, {}, { ast: true });
@@ -65,11 +65,11 @@ export function showPlots(options: PlotOptions): () => void {
         hover: false,
         expr: expressionInterpreter,
       });
-      found = { theme, plot };
-      drawn.set(container, found);
+      cached = { theme, plot };
+      drawn.set(container, cached);
     }
 
-    const { plot } = found;
+    const { plot } = cached;
     plot.width(measureWidth()).padding({ ...PADDING, bottom: spec === PLOTS.latency ? 7 : 22 });
     for (const [name, value] of Object.entries(input.signals)) plot.signal(name, value);
     for (const [name, rows] of Object.entries(input.data)) plot.data(name, rows);
@@ -77,22 +77,22 @@ export function showPlots(options: PlotOptions): () => void {
   };
 
   const draw = async (): Promise<void> => {
-    const now = view();
+    const currentView = view();
     const width = measureWidth();
-    const range = [now.from, now.to];
+    const range = [currentView.from, currentView.to];
     const { extent, ticks } = chooseLatencyScale(operations);
-    // Vega marks the rows that it is given, so each plot gets its own.
-    const listFaults = () => listFaultBands(payload.faults, now, width);
-    if (names !== null) writeNames(names, named, { view: now, width });
+    // Vega marks the rows that it is given, so each plot gets its own copy of the faults.
+    const listFaults = () => listFaultBands(payload.faults, currentView, width);
+    if (names !== null) writeNames(names, named, { view: currentView, width });
 
-    const main = clipToSpan(now, width, payload.span);
+    const main = clipToSpan(currentView, width, payload.span);
     for (const kind of OPERATION_KINDS) {
       const latency = document.getElementById(`${kind}-latency`);
       const throughput = document.getElementById(`${kind}-throughput`);
       if (!latency || !throughput) continue;
 
-      const rows = listRows(operations, now, kind);
-      const points = listPoints(operations, rows, { view: now, width, extent });
+      const rows = listRows(operations, currentView, kind);
+      const points = listPoints(operations, rows, { view: currentView, width, extent });
       const percentiles =
         main === null ? [] : listPercentiles(operations, rows, { ...main, faults: payload.faults });
       await drawPlot(latency, PLOTS.latency, {
@@ -124,19 +124,25 @@ export function showPlots(options: PlotOptions): () => void {
   };
 }
 
-/** The axis of latency. It is the same for reads, writes and every range, so that they compare. */
+/**
+ * Chooses the axis of latency. The axis is the same for reads, writes and every range, so that the
+ * plots can be compared.
+ */
 function chooseLatencyScale({ count, duration, result }: Operations) {
-  let least = Number.POSITIVE_INFINITY;
-  let most = 0.1;
+  let fastestMs = Number.POSITIVE_INFINITY;
+  let slowestMs = 0.1;
   for (let i = 0; i < count; i++) {
     if (result[i] === UNMEASURED) continue;
-    least = Math.min(least, Math.max(0.01, duration[i]! * 1000));
-    most = Math.max(most, duration[i]! * 1000);
+    fastestMs = Math.min(fastestMs, Math.max(0.01, duration[i]! * 1000));
+    slowestMs = Math.max(slowestMs, duration[i]! * 1000);
   }
 
   // The axis begins at a power of ten, and leaves 4 % of room above the slowest operation.
-  const low = Math.floor(Math.log10(Math.min(least, most)));
-  const extent = [10 ** low, Math.max(10 ** (low + 1), most) * (most / 10 ** low) ** 0.04] as const;
+  const low = Math.floor(Math.log10(Math.min(fastestMs, slowestMs)));
+  const extent = [
+    10 ** low,
+    Math.max(10 ** (low + 1), slowestMs) * (slowestMs / 10 ** low) ** 0.04,
+  ] as const;
   const ticks = Array.from({ length: Math.floor(Math.log10(extent[1])) - low + 1 }, (_, i) =>
     Number(`1e${low + i}`),
   );

@@ -1,6 +1,6 @@
 /**
- * Pointer and wheel on the timeline: drag zooms into a range, Shift or a finger pans, the wheel
- * zooms at the pointer.
+ * Handles the pointer and the wheel on the timeline. Dragging zooms into a range, dragging with
+ * Shift or a finger pans, and the wheel zooms at the pointer.
  */
 
 import type { Hit, Timeline } from "./timeline.js";
@@ -19,9 +19,11 @@ export interface PointerOptions {
 }
 
 /** A pointer that moved fewer pixels than this has clicked. */
-const CLICK = 4;
+const CLICK_PX = 4;
 /** The zoom for each pixel that the wheel turns, as the logarithm of its factor. */
 const ZOOM_PER_PIXEL = 0.002;
+/** An edge of the overview's window can be grabbed from this many pixels away. */
+const HANDLE_PX = 10;
 
 export const listenToPointer = (options: PointerOptions): void => {
   const { timeline, view } = options;
@@ -74,7 +76,7 @@ export const listenToPointer = (options: PointerOptions): void => {
     if (ended === null) return;
 
     showCursor(x, null);
-    if (Math.abs(x - ended.from) < CLICK) {
+    if (Math.abs(x - ended.from) < CLICK_PX) {
       options.choose(timeline.hit(view(), x, y));
     } else if (ended.kind === "zoom") {
       options.zoomTo(timeAt(Math.min(x, ended.from)), timeAt(Math.max(x, ended.from)));
@@ -92,8 +94,8 @@ export const listenToPointer = (options: PointerOptions): void => {
 
   const onWheel = (event: WheelEvent): void => {
     // On a page that scrolls, the wheel belongs to the page unless Ctrl is held.
-    const scrolls = document.documentElement.scrollHeight > innerHeight + 2;
-    if (scrolls && !event.ctrlKey) return;
+    const isPageScrollable = document.documentElement.scrollHeight > innerHeight + 2;
+    if (isPageScrollable && !event.ctrlKey) return;
 
     event.preventDefault();
     const isSideways = Math.abs(event.deltaX) > Math.abs(event.deltaY) || event.shiftKey;
@@ -108,7 +110,10 @@ export const listenToPointer = (options: PointerOptions): void => {
   listenToOverview(options);
 };
 
-/** The overview shows the whole run: its window can be moved and resized. */
+/**
+ * Handles the overview, a strip that shows the whole run with a window around the visible range.
+ * Dragging an edge of the window resizes the range, and dragging elsewhere moves it.
+ */
 const listenToOverview = ({ seconds, view, zoomTo, pan }: PointerOptions): void => {
   const overview = document.getElementById("overview") as HTMLCanvasElement;
   const timeAt = (x: number): number => (x / overview.clientWidth) * seconds;
@@ -119,7 +124,7 @@ const listenToOverview = ({ seconds, view, zoomTo, pan }: PointerOptions): void 
     overview.setPointerCapture(pointerId);
     const { from, to } = view();
     const time = timeAt(offsetX);
-    const near = timeAt(10);
+    const near = timeAt(HANDLE_PX);
 
     if (Math.abs(time - from) < near) handle = "from";
     else if (Math.abs(time - to) < near) handle = "to";

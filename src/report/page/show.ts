@@ -1,4 +1,8 @@
-/** Makes the report page interactive. */
+/**
+ * Makes the report page interactive. All state is in one `View` (see view.ts). Every click, key and
+ * drag calls `change` with a part of the view, which redraws what depends on that part and writes
+ * the view into the address of the page.
+ */
 
 import { html, type Html } from "../chart/html.js";
 import { formatDuration, formatTime, escapeInvisible } from "../../diagnosis/format.js";
@@ -43,6 +47,10 @@ const ROWS_MAX = 40;
 const PANEL_REST_MS = 160;
 /** A violation or fault is shown with this share of its length on either side. */
 const MARGIN = 0.15;
+/** The key + shrinks the range to this share of its length, and the key - undoes that. */
+const KEY_ZOOM = 0.6;
+/** An arrow key pans by this share of the range. */
+const KEY_PAN = 0.2;
 
 const element = (id: string): HTMLElement => document.getElementById(id) as HTMLElement;
 /** Replaces the content of an element. An `Html` is escaped already. */
@@ -97,7 +105,8 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       );
     }
 
-    // The first name of a column stands for none, so a choice needs more than two.
+    // Rows by node or key are offered only if there are at least two nodes or keys. The first entry
+    // of each list of names does not count, because it stands for "none".
     const groups = ROWS.filter(([kind]) => {
       if (kind === "client") return true;
       const names = kind === "node" ? operations.nodes : operations.keys;
@@ -131,7 +140,7 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     fill("plots-zoom", zoomButtons);
   };
 
-  /** The only place that changes the view. */
+  /** Changes a part of the view, and updates what depends on that part. */
   const change = (part: Partial<View>): void => {
     const before = view;
     const next = { ...view, ...part };
@@ -186,11 +195,11 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
 
     const chosen = (position + count) % count;
     const { violation } = payload.violations[chosen]!;
-    const found = violation.operations.flatMap((event) => operations.find(event) ?? []);
-    const from = Math.min(violation.time / 1e9, ...found.map((i) => operations.start[i]!));
+    const positions = violation.operations.flatMap((event) => operations.find(event) ?? []);
+    const from = Math.min(violation.time / 1e9, ...positions.map((i) => operations.start[i]!));
     const to = Math.max(
       violation.time / 1e9,
-      ...found.map((i) => operations.start[i]! + operations.duration[i]!),
+      ...positions.map((i) => operations.start[i]! + operations.duration[i]!),
     );
     const margin = Math.max(0.0005, (to - from) * MARGIN);
     change({ violation: chosen, selected: null, tab: "why", from: from - margin, to: to + margin });
@@ -220,7 +229,7 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     });
   };
 
-  /** Actions for clicks on elements with one of these attributes. */
+  /** The action for a click on an element with the attribute `data-NAME`, by that name. */
   const actions: { readonly [name: string]: (value: string, target: HTMLElement) => void } = {
     operation: (event) => select(operations.find(Number(event))),
     fault: selectFault,
@@ -245,11 +254,13 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     .map((name) => `[data-${name}]`)
     .join(",");
   element("report").addEventListener("click", ({ target }) => {
-    const found =
+    const control =
       target instanceof Element ? target.closest<HTMLElement | SVGElement>(ACTION_SELECTOR) : null;
     const [name, value] =
-      Object.entries(found?.dataset ?? {}).find(([each]) => each in actions) ?? [];
-    if (found !== null && name !== undefined) actions[name]?.(value ?? "", found as HTMLElement);
+      Object.entries(control?.dataset ?? {}).find(([each]) => each in actions) ?? [];
+    if (control !== null && name !== undefined) {
+      actions[name]?.(value ?? "", control as HTMLElement);
+    }
   });
   markNames(element("report"));
 
@@ -276,14 +287,14 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
   const move = (direction: number): void =>
     view.selected?.kind === "operation"
       ? stepFrom(view.selected.position, direction)
-      : pan(direction * 0.2);
+      : pan(direction * KEY_PAN);
 
   const shortcuts: { readonly [key: string]: () => void } = {
     ArrowLeft: () => move(-1),
     ArrowRight: () => move(1),
-    "+": () => zoom(0.6),
-    "=": () => zoom(0.6),
-    "-": () => zoom(1 / 0.6),
+    "+": () => zoom(KEY_ZOOM),
+    "=": () => zoom(KEY_ZOOM),
+    "-": () => zoom(1 / KEY_ZOOM),
     "0": () => change({ from: 0, to: payload.seconds }),
     n: () => goToViolation(view.violation + 1),
     p: () => goToViolation(view.violation - 1),
@@ -352,7 +363,8 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     draw();
     redrawPlots();
   });
-  // This element has the width of the lanes but no height, so `layOut` does not trigger it again.
+  // This element has the width of the lanes but no height, so `layOut`, which changes the height of
+  // the lanes, does not trigger the observer again.
   followSize.observe(element("heads"));
 
   const followAddress = (): void => {

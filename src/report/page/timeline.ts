@@ -1,9 +1,13 @@
 /**
  * The timeline: trials, faults, nodes, stale reads and operations over one time range, on a canvas.
  *
- * Operations narrower than a few pixels are merged into bins of one pixel, where the most
- * remarkable one decides the colour, so that drawing time depends on the width, not on their
- * number.
+ * The timeline is a stack of lanes, one for each of these things. The lane of operations has a row
+ * for each client, node or key, and a row has tracks so that concurrent operations do not cover
+ * each other.
+ *
+ * Operations narrower than a few pixels are merged into bins of one pixel, so that the time for
+ * drawing depends on the width and not on the number of operations. The most remarkable operation
+ * in a bin decides its colour.
  */
 
 import {
@@ -126,7 +130,7 @@ export class Timeline {
     return this.#width;
   }
 
-  /** Call this after a change of size, theme or rows. */
+  /** Computes the sizes of all lanes. Call this after a change of size, theme or rows. */
   layOut(view: View): void {
     const style = getComputedStyle(document.documentElement);
     this.#colours = new Map(
@@ -180,11 +184,8 @@ export class Timeline {
       wanted.push(["faults", "Faults", (Math.max(...this.#faultTracks) + 1) * FAULT_TRACK]);
     }
 
-    if (
-      nodes.length > 0 &&
-      nodes.length <= NODES_MAX &&
-      (lanes.states.length > 0 || hasStaleReads)
-    ) {
+    const doNodesFit = nodes.length > 0 && nodes.length <= NODES_MAX;
+    if (doNodesFit && (lanes.states.length > 0 || hasStaleReads)) {
       // A leader may be cut off, so leading has a track of its own.
       const tracks = lanes.states.some(({ state }) => state === "leader") ? 2 : 1;
       wanted.push(["nodes", "Nodes", nodes.length * (PERIOD * tracks + 4)]);
@@ -238,7 +239,7 @@ export class Timeline {
     this.#heads.replaceChildren(...heads, ...this.#nameRows());
   }
 
-  /** Row names are buttons that filter by the row. */
+  /** Creates the names of the rows, as buttons that filter by the row. */
   #nameRows(): readonly HTMLElement[] {
     const named = (
       laneId: string,
@@ -249,6 +250,7 @@ export class Timeline {
       if (lane === undefined || names.length === 0) return [];
 
       const height = lane.height / names.length;
+      // If the rows are too low for a name each, only every n-th row is named.
       const every = Math.ceil(ROW.client / height);
       return names.flatMap((name, i) => {
         if (i % every !== 0) return [];
@@ -405,8 +407,8 @@ export class Timeline {
     const rowHeight = lane.height / Math.max(1, rows);
     const trackHeight = (rowHeight - (tracks === 1 ? 1 : 3)) / tracks;
 
-    // Sort the visible operations: narrow ones into bins of a pixel, and wide ones into a flat list
-    // of positions and levels.
+    // Sort the visible operations. A narrow operation goes into the bin of its pixel. A wide one is
+    // appended to `wide` as two numbers, its position and its level.
     const bins = new Uint8Array(pixels * rows * tracks);
     const wide: number[] = [];
     const summary = createSummary(Math.ceil(this.#width / BIN), operations.nodes.length);
@@ -419,9 +421,9 @@ export class Timeline {
       if (begin + length < view.from) continue;
 
       const at = x(begin);
-      const isIn = passes(i);
+      const passesFilter = passes(i);
       const stale = staleMs[i]!;
-      if (isIn && begin >= view.from) {
+      if (passesFilter && begin >= view.from) {
         const bin = Math.min(summary.bins - 1, Math.floor(at / BIN));
         summary.count++;
         if (stale > 0) {
@@ -433,7 +435,7 @@ export class Timeline {
       const row = this.#rowOf[i]!;
       if (row >= rows) continue;
       let level: number = WRITTEN;
-      if (!isIn) level = FILTERED;
+      if (!passesFilter) level = FILTERED;
       else if (stale > 0 || isProof[i] === 1) level = WRONG;
       else if (outcome[i] === 2) level = UNKNOWN;
       else if (isRead[i] === 1 || outcome[i] === FAILED) level = UNREMARKABLE;
@@ -552,7 +554,7 @@ export class Timeline {
     if (fitting !== undefined) context.fillText(fitting, Math.max(left, 0) + 5, y + room / 2 + 0.5);
   }
 
-  /** Draws what each node was, and below that when it returned stale values. */
+  /** Draws the states of each node, and below them the times at which it returned stale values. */
   #drawNodes(
     context: CanvasRenderingContext2D,
     summary: Summary,
@@ -590,7 +592,7 @@ export class Timeline {
     }
   }
 
-  /** Each stale read is a dot. Higher dots are staler. */
+  /** Draws each stale read as a dot. The staler the read, the higher the dot. */
   #drawStale(
     context: CanvasRenderingContext2D,
     { stale }: Summary,
@@ -600,14 +602,14 @@ export class Timeline {
     if (lane === undefined) return;
 
     const { staleMs, isProof, start } = this.#operations;
-    const most = stale.reduce((found, i) => Math.max(found, staleMs[i]!), 1) * 1.08;
+    const axisMaxMs = stale.reduce((max, i) => Math.max(max, staleMs[i]!), 1) * 1.08;
     context.fillStyle = this.#colour("bad");
     for (const i of stale) {
       const radius = isProof[i] === 1 ? 3.4 : 1.7;
       context.beginPath();
       context.arc(
         x(start[i]!),
-        lane.y + lane.height - (staleMs[i]! / most) * lane.height,
+        lane.y + lane.height - (staleMs[i]! / axisMaxMs) * lane.height,
         radius,
         0,
         2 * Math.PI,
@@ -643,19 +645,19 @@ export class Timeline {
     }
   }
 
-  /** The lanes' labels carry the numbers, for the visible range and filter. */
+  /** Writes the counts for the visible range and filter below the names of the lanes. */
   #writeFigures(summary: Summary, view: View): void {
     const { stale, violations } = this.#payload;
     const { staleMs, count } = this.#operations;
     const separator = this.#isSmall ? ", " : "\n";
     const oldest = summary.stale.reduce((most, i) => Math.max(most, staleMs[i]!), 0);
     // The page knows only the most stale reads, so for the whole run the count is the checker's.
-    const found = this.#isWhole(view) ? (stale?.count ?? 0) : summary.stale.length;
+    const staleCount = this.#isWhole(view) ? (stale?.count ?? 0) : summary.stale.length;
     writeHead(
       "stale",
-      found === 0
+      staleCount === 0
         ? "none"
-        : `${formatNumber(found)}${separator}up to ${formatDuration(oldest)} old`,
+        : `${formatNumber(staleCount)}${separator}up to ${formatDuration(oldest)} old`,
     );
     writeHead("violations", `${violations.length} shown`);
     writeHead(
@@ -699,8 +701,10 @@ export class Timeline {
       for (const { violation } of violations) count(violation.time / 1e9);
     }
     context.fillStyle = this.#colour("bad");
-    for (const [i, found] of counts.entries()) {
-      if (found > 0) context.fillRect(i * 2, height, 1.5, -Math.min(height - 4, 5 + found * 2.5));
+    for (const [i, barCount] of counts.entries()) {
+      if (barCount > 0) {
+        context.fillRect(i * 2, height, 1.5, -Math.min(height - 4, 5 + barCount * 2.5));
+      }
     }
 
     const left = x(from);
@@ -718,12 +722,12 @@ export class Timeline {
   hit(view: View, at: number, y: number): Hit {
     const time = view.from + (at / this.#width) * (view.to - view.from);
     const slack = (4 / this.#width) * (view.to - view.from);
-    const isIn = (id: string): boolean => {
+    const isInLane = (id: string): boolean => {
       const lane = this.#lanes.get(id);
       return lane !== undefined && y >= lane.y - 3 && y <= lane.y + lane.height + 3;
     };
 
-    if (isIn("faults")) {
+    if (isInLane("faults")) {
       const track = Math.floor((y - this.#lanes.get("faults")!.y) / FAULT_TRACK);
       const fault = this.#payload.faults.find(
         ({ from, to }, i) =>
@@ -735,7 +739,7 @@ export class Timeline {
     const { nodes, lanes } = this.#payload;
     const isNow = ({ from, to }: { from: number; to: number }): boolean =>
       from <= time + slack && time - slack <= to;
-    if (isIn("trials")) {
+    if (isInLane("trials")) {
       const trial = lanes.trials.find(isNow);
       return {
         text:
@@ -743,7 +747,7 @@ export class Timeline {
       };
     }
 
-    if (isIn("nodes")) {
+    if (isInLane("nodes")) {
       const { y: top, height } = this.#lanes.get("nodes")!;
       const name = nodes[Math.floor(((y - top) / height) * nodes.length)];
       const lines = lanes.states
@@ -758,13 +762,13 @@ export class Timeline {
     const operations = this.#operations;
     const lane = this.#lanes.get("operations")!;
     const place = ((y - lane.y) / lane.height) * this.#rowNames.length;
-    const isStaleLane = isIn("stale");
+    const isStaleLane = isInLane("stale");
     if (!isStaleLane && place < 0) return null;
 
     // Find the nearest stale read, or the nearest operation in the track under the pointer.
     const track = Math.min(this.#trackCount - 1, Math.floor((place % 1) * this.#trackCount));
-    let best = -1;
-    let least = slack;
+    let nearest = -1;
+    let nearestDistance = slack;
     const end = operations.firstFrom(time + slack);
     for (let i = operations.firstFrom(time - operations.longest - slack); i < end; i++) {
       const isCandidate = isStaleLane
@@ -775,12 +779,12 @@ export class Timeline {
       const start = operations.start[i]!;
       const last = isStaleLane ? start : start + operations.duration[i]!;
       const distance = time < start ? start - time : Math.max(0, time - last);
-      if (distance <= least) {
-        best = i;
-        least = distance;
+      if (distance <= nearestDistance) {
+        nearest = i;
+        nearestDistance = distance;
       }
     }
-    return best === -1 ? null : { operation: best };
+    return nearest === -1 ? null : { operation: nearest };
   }
 }
 
@@ -790,7 +794,7 @@ interface Summary {
   readonly bins: number;
   /** The positions of the stale reads. */
   readonly stale: number[];
-  /** Their number, at `bin * nodes + node`. */
+  /** The number of stale reads by bin and node, at the index `bin * nodes + node`. */
   readonly staleByNode: Uint32Array;
 }
 
@@ -801,7 +805,9 @@ const createSummary = (bins: number, nodes: number): Summary => ({
   staleByNode: new Uint32Array(bins * nodes),
 });
 
-/** Writes the first label that fits between two positions, or the beginning of the last one. */
+/**
+ * Writes the first label that fits between two positions, or else the beginning of the last label.
+ */
 function writeLabel(
   context: CanvasRenderingContext2D,
   labels: readonly string[],
@@ -831,8 +837,8 @@ const FAULT_TRACKS = 3;
 const packFaults = (faults: readonly FaultOnPage[]): readonly number[] => {
   const free = Array.from({ length: FAULT_TRACKS }, () => 0);
   return faults.map(({ from, to }) => {
-    const found = free.findIndex((end) => end <= from);
-    const track = found === -1 ? FAULT_TRACKS - 1 : found;
+    const firstFree = free.findIndex((end) => end <= from);
+    const track = firstFree === -1 ? FAULT_TRACKS - 1 : firstFree;
     free[track] = Math.max(free[track]!, to);
     return track;
   });

@@ -1,6 +1,6 @@
 /**
- * State of the page: one time range, one filter and one selection. The address of the page contains
- * all of it.
+ * The state of the page: one time range, one filter and one selection. The address of the page
+ * contains the whole state, so that a link shows another reader the same view.
  */
 
 export type RowKind = "client" | "node" | "key";
@@ -17,7 +17,7 @@ export interface View {
   readonly from: number;
   readonly to: number;
   readonly rows: RowKind;
-  /** An absent filter matches everything. */
+  /** The client, node and key whose operations are shown. An absent field matches everything. */
   readonly only: { readonly client?: string; readonly node?: string; readonly key?: string };
   readonly selected: Selection;
   /** Index into the list of violations. */
@@ -25,6 +25,7 @@ export interface View {
   readonly tab: Tab;
 }
 
+/** What is needed of the run to check an address, and to translate between address and view. */
 export interface Bounds {
   readonly seconds: number;
   readonly violations: number;
@@ -34,7 +35,7 @@ export interface Bounds {
 }
 
 /** The shortest range that can be shown, in seconds. */
-const SHORTEST = 2e-5;
+const RANGE_MIN_SECONDS = 2e-5;
 
 /** Keeps a range within the run. */
 export const clampRange = (
@@ -42,7 +43,7 @@ export const clampRange = (
   to: number,
   seconds: number,
 ): { readonly from: number; readonly to: number } => {
-  const width = Math.max(SHORTEST, Math.min(to - from, seconds));
+  const width = Math.max(RANGE_MIN_SECONDS, Math.min(to - from, seconds));
   const start = Math.max(0, Math.min(from, seconds - width));
   return { from: start, to: start + width };
 };
@@ -50,7 +51,7 @@ export const clampRange = (
 /** Reads the view from the fragment of the address. Whatever is invalid there gets its default. */
 export const readAddress = (hash: string, { seconds, violations, find }: Bounds): View => {
   const text = hash.replace(/^#/, "");
-  // Sentences and other tools use the form `#op-573`.
+  // The short form `#op-573` means `#op=573`.
   const values = new URLSearchParams(text.replace(/^op-(\d+)$/, "op=$1"));
 
   const [from = 0, to = 0] = (values.get("t") ?? "").split("-").map(Number);
