@@ -1,6 +1,6 @@
 /**
- * Sends administrative requests directly to the nodes, not through the links, which the nemesis may
- * have cut.
+ * Sends administrative requests directly to the nodes. They bypass the links (the proxies in which
+ * network faults are injected), because a fault may have cut those.
  */
 
 import { REAL_TIME } from "../../nemesis/index.js";

@@ -24,8 +24,8 @@ export interface AdminClient {
 }
 
 /**
- * The timeout of a membership change. It is longer than a node waits for one, and shorter than the
- * nemesis waits for an injection.
+ * The timeout of a membership change. It is longer than a node's own timeout for the change, and
+ * shorter than the time that the nemesis allows for injecting a fault.
  */
 const CHANGE_TIMEOUT_MS = 25_000;
 const PROMOTION_TIMEOUT_MS = 5_000;
@@ -61,12 +61,16 @@ async function changeMembers(
   const done = await poll(
     CHANGE_TIMEOUT_MS,
     async () => {
-      for (const one of admin.runningNodes()) {
-        const answer = await admin.request(one, { op: "voters", change, node }, REQUEST_TIMEOUT_MS);
+      for (const asked of admin.runningNodes()) {
+        const answer = await admin.request(
+          asked,
+          { op: "voters", change, node },
+          REQUEST_TIMEOUT_MS,
+        );
         if (answer?.ok === true) return true;
         if (answer === null) continue;
 
-        lastProblem = `${one}: ${answer.message}`;
+        lastProblem = `${asked}: ${answer.message}`;
         if (answer.error === "bad-request" || answer.error === "unsupported") {
           throw new Error(lastProblem);
         }
@@ -81,15 +85,15 @@ async function changeMembers(
 }
 
 /**
- * Reads the member list from a node that has the latest one: the raft leader, or a ring member with
- * no change in progress.
+ * Reads the member list from a node that has the latest list: the raft leader, or a ring member
+ * with no change in progress.
  */
 async function fetchMembers(admin: AdminClient): Promise<readonly string[]> {
   const members = await poll(
     CHANGE_TIMEOUT_MS,
     async () => {
-      for (const one of admin.runningNodes()) {
-        const answer = await admin.request(one, { op: "health" }, HEALTH_TIMEOUT_MS);
+      for (const node of admin.runningNodes()) {
+        const answer = await admin.request(node, { op: "health" }, HEALTH_TIMEOUT_MS);
         const latest = answer?.ok === true ? readMembers(answer.value) : null;
         if (latest !== null) return latest;
       }
@@ -102,6 +106,10 @@ async function fetchMembers(admin: AdminClient): Promise<readonly string[]> {
   return members;
 }
 
+/**
+ * Reads the members from a health reply: the `voters` in raft mode, or the `ring` in quorum mode.
+ * Returns null if the list of this node may be out of date.
+ */
 function readMembers(health: Json): readonly string[] | null {
   if (!isObject(health)) return null;
   const { ring, step, voters } = health;
@@ -111,8 +119,8 @@ function readMembers(health: Json): readonly string[] | null {
 }
 
 /**
- * Repeats the request until the node leads: it can win the election only once it has the latest
- * writes.
+ * Repeats the request until the node leads, because the node can win the election only once it has
+ * the latest writes.
  */
 async function promote(admin: AdminClient, node: string): Promise<void> {
   let lastProblem = "it does not answer";

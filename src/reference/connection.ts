@@ -23,8 +23,8 @@ export interface Channel {
   /** False once the connection is broken or closed. */
   readonly usable: boolean;
   /**
-   * Never rejects. `operation`: index of the operation's invocation in the history, so that message
-   * logs can be matched with it. Nodes ignore it.
+   * Sends a request, and never rejects. `operation` is the index of the operation's invocation in
+   * the history, by which message logs are matched with the history. Nodes ignore that index.
    */
   request(
     request: Request | NodeRequest,
@@ -40,8 +40,8 @@ export type DialResult =
 
 /**
  * Opens a channel to the named node. Resolves with the reason when the node does not answer in
- * time. `from`: the node from whose data centre the client asks, whose links are then used.
- * Default: the client is next to the node.
+ * time. With `from`, the client is in the data centre of that node and uses its links. Without
+ * `from`, the client is next to the node that it asks.
  */
 export type Dial = (node: string, timeoutMs: number, from?: string) => Promise<DialResult>;
 
@@ -80,7 +80,7 @@ export class ReplicaConnection implements Channel {
     return ReplicaConnection.over(connect({ ...address, noDelay: true }), timeoutMs);
   }
 
-  /** Does the same over an existing stream, which may still be connecting. */
+  /** Like `open`, but over an existing stream, which may still be connecting. */
   static async over(stream: Duplex, timeoutMs: number): Promise<DialResult> {
     const connection = new ReplicaConnection(stream);
     const hello = await connection.request({ op: "health" }, timeoutMs);
@@ -94,8 +94,8 @@ export class ReplicaConnection implements Channel {
   }
 
   /**
-   * Never rejects. After a timeout, close the connection: the node may still be working on the
-   * request.
+   * Sends a request, and never rejects. After a timeout the caller must close the connection,
+   * because the node may still be working on the request.
    */
   request(
     request: Request | NodeRequest,
@@ -118,7 +118,10 @@ export class ReplicaConnection implements Channel {
     this.#break("closed by the client");
   }
 
-  /** One timer for all requests: it is usually set for an earlier deadline already. */
+  /**
+   * Makes sure that the timer fires by `deadline`. All requests share one timer, which is usually
+   * set for an earlier deadline already, so most requests cost no timer of their own.
+   */
   #setTimer(deadline: number): void {
     if (this.#timer !== null && this.#timerDeadline <= deadline) return;
     if (this.#timer !== null) clearTimeout(this.#timer);
@@ -147,7 +150,7 @@ export class ReplicaConnection implements Channel {
     for (const line of lines) {
       let reply: ReplyLine;
       try {
-        // Written by the reference store, so only the id is checked.
+        // The reference store wrote the line, so only the id is checked.
         reply = JSON.parse(line) as ReplyLine;
       } catch {
         this.#break(`invalid reply from the node (expected JSON): ${line.slice(0, 80)}`);

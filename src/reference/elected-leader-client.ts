@@ -1,7 +1,8 @@
 /**
  * Client of clusters that elect their leader (raft mode, and leader mode with failover). It sends
- * reads, writes, cas and transactions to the current leader. With sessions, an operation takes
- * effect once even when it is sent again.
+ * reads, writes, cas and transactions to the current leader. With sessions, each request carries
+ * the client's name and a sequence number, so that the store applies it only once even if it is
+ * sent again.
  */
 
 import type { Json } from "../../checker/history/event.js";
@@ -15,9 +16,7 @@ import { completionTypeOf } from "../../checker/history/outcome.js";
 
 export interface ElectedLeaderClientOptions extends LeaderRouterOptions {
   readonly timeoutMs: number;
-  /**
-   * Maps operations to transactions; null: the operations are reads, writes and cas of single keys.
-   */
+  /** Maps operations to transactions. Null if they are reads, writes and cas of single keys. */
   readonly mapping: TxnMapping | null;
   /**
    * Whether the store has sessions. Without them, an operation that may have taken effect is not
@@ -38,7 +37,7 @@ export class ElectedLeaderClient implements Client {
     this.#router = new LeaderRouter(options);
   }
 
-  /** The node that is asked first. The completion names the one that answered. */
+  /** The node that is asked first. The completion names the node that answered. */
   nodeFor(op: Invocation): string {
     return this.#fixedNode(this.#buildRequest(op, null)) ?? this.#router.likelyLeader;
   }
@@ -78,9 +77,7 @@ export class ElectedLeaderClient implements Client {
     this.#router.close();
   }
 
-  /**
-   * The node that executes this operation regardless of who leads; null: the leader executes it.
-   */
+  /** The node that executes this request whoever leads, or null if the leader executes it. */
   #fixedNode(request: Request): string | null {
     const { readFrom = null } = this.#options;
     const isRead = request.op === "read" || (request.op === "txn" && isReadOnlyTxn(request.ops));

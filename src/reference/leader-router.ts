@@ -1,6 +1,6 @@
 /**
- * Sends requests to the current leader. It follows the leader hints in replies and tries another
- * node when one is silent.
+ * Sends requests to the current leader. It follows the leader hints in replies and tries the next
+ * node when a node does not answer.
  *
  * A request that may have been received is sent again only if it is idempotent: a read, or a
  * request with a session. An operation of that kind has an unknown outcome only when the client's
@@ -26,7 +26,7 @@ export interface RoutedResult {
   readonly answer: RequestResult;
 }
 
-/** Share of the timeout after which a silent node is given up for another one. */
+/** After this share of the timeout without an answer, the router asks another node. */
 const ATTEMPT_SHARE = 1 / 3;
 /** Delay before the next attempt when no node named a leader. */
 const RETRY_DELAY_MS = 20;
@@ -109,7 +109,7 @@ export class LeaderRouter {
     this.#connections.clear();
   }
 
-  /** Chooses the node to ask next. Returns whether the reply named it as the leader. */
+  /** Chooses the node to ask next. Returns whether the reply named that node as the leader. */
   #chooseNext(from: string, answer: RequestResult): boolean {
     const { nodes } = this.#options;
     const named = answer.ok === false ? answer.leader : undefined;
@@ -118,6 +118,9 @@ export class LeaderRouter {
   }
 }
 
+/**
+ * Whether sending the request twice is safe: it changes nothing, or its session detects the retry.
+ */
 function isRepeatable(request: Request): boolean {
   if (["read", "dump", "health"].includes(request.op)) return true;
   return "session" in request && request.session !== undefined;

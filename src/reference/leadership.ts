@@ -3,7 +3,7 @@
 import type { Json } from "../../checker/history/event.js";
 import { isObject } from "../../checker/base/json.js";
 
-/** The term in which the node leads, from its health reply; null: it is not a leader. */
+/** Reads from a node's health reply the term in which it leads. Null if it is not a leader. */
 export function leaderTerm(health: Json): number | null {
   if (!isObject(health)) return null;
   const { role, term } = health;
@@ -11,7 +11,8 @@ export function leaderTerm(health: Json): number | null {
 }
 
 /**
- * The leader with the latest term, since a deposed leader may not know yet; null: no node leads.
+ * Returns the leader with the latest term, or null if no node leads. Several nodes may claim to
+ * lead, because a deposed leader may not have learned of its successor yet.
  */
 export function latestLeader(
   nodes: readonly { readonly name: string; readonly term: number | null }[],

@@ -1,4 +1,8 @@
-/** The `Database` of the reference store: a cluster of processes, or its simulation. */
+/**
+ * The reference store is kvtest's own replicated key-value store. This file presents it to the
+ * harness as a `Database`: it says what the store supports and promises, starts a cluster of
+ * processes or a simulation, and opens clients.
+ */
 
 import { DUMP } from "../../checker/history/operation.js";
 import { toKebabCase } from "../../checker/base/text.js";
@@ -47,7 +51,6 @@ export const REFERENCE = "reference";
  * the number of nodes.
  * @param own the mode and its settings, by their names in camel case. The settings of a test
  * override them.
- *
  *
  * @example
  * await runTest({ database: reference({ mode: "quorum", readQuorum: 1 }), nodes: 3 });
@@ -99,8 +102,9 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
       registers,
       transactions: PROMISED_LEVELS[isolation ?? "serializable"] ?? isolation ?? null,
       underFaults: true,
-      // A setting that weakens a mode keeps all its expectations, so that the run shows what it
-      // costs.
+      // A setting that weakens a mode keeps all expectations, so that the run shows what the
+      // setting costs. So convergence is limited to lossless faults only if linearizability is not
+      // expected.
       ...(mode.repairsReplicas?.(protocol) === false &&
         registers !== "linearizable" && { convergesUnder: LOSSLESS_FAULTS }),
     },
@@ -182,25 +186,26 @@ function describeStoreSupport(
     ? describeSimulatedSupport({ hasLeader, more })
     : describeProcessSupport({ network, hardware: "reference", hasLeader, more });
 
-  const obstacle = mode.findTransactionProblem?.(protocol);
+  const transactionProblem = mode.findTransactionProblem?.(protocol);
   const transactional = MODE_NAMES.filter(
     (name) => MODES[name].findTransactionProblem !== undefined,
   );
   const operations = ["read", "write", "dump"];
   if (mode.cas !== "none") operations.push("cas");
-  if (obstacle === null) operations.push("transact");
+  if (transactionProblem === null) operations.push("transact");
 
   return {
     operations,
     scans: true,
     lacks: {
       cas: `--mode ${protocol.mode} has no compare-and-set`,
-      transact: obstacle
-        ? `with ${obstacle.option}, ${obstacle.reason}`
+      transact: transactionProblem
+        ? `with ${transactionProblem.option}, ${transactionProblem.reason}`
         : `expected --mode ${transactional.join(" or ")}`,
     },
     hasWeakCas: mode.cas === "weak",
-    // Clients reach other data centres over the links of their nodes.
+    // With data centres there are no faults of clients, because clients then share the links of
+    // their nodes.
     faults: datacenters === undefined ? addClientKinds(faults) : faults,
     fixedLeader: typeof leadership === "object" ? leadership.always : undefined,
     hub: mode.hub?.(protocol),
@@ -220,7 +225,8 @@ function listChoices(settings: Given): readonly Choices[] {
 
   return MODE_NAMES.filter((name) => name === (mode ?? name)).flatMap((name) =>
     MODES[name].campaign
-      // Other settings may not keep what these expect.
+      // Choices with their own `expect` are left out if the user has configured the mode, because
+      // the user's settings may not meet that expectation.
       .filter((choices) => !isConfigured || !("expect" in choices))
       .map((choices) => ({ mode: [name], ...SHARED_CHOICES, ...choices })),
   );
@@ -269,16 +275,16 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
 }
 
 /**
- * The modes promise nothing with a planted bug, or under faults that the claims matrix does not
- * test, such as wrong clocks.
+ * Lists what the store guarantees. It guarantees nothing without fsync, with a planted bug, or
+ * under faults that the claims matrix does not test, such as wrong clocks.
  */
 function listGuarantees(
   { protocol, nodes, bug, fsync }: StoreConfig,
   faults: readonly string[],
 ): Guarantees {
-  const all = modeOf(protocol).guarantees?.(protocol, nodes.length) ?? {};
+  const guarantees = modeOf(protocol).guarantees?.(protocol, nodes.length) ?? {};
   const isTested = faults.every((kind) => MATRIX_FAULTS.some((tested) => tested === kind));
-  return bug === undefined && fsync && isTested ? all : { meanings: all.meanings };
+  return bug === undefined && fsync && isTested ? guarantees : { meanings: guarantees.meanings };
 }
 
 type ClientConfig = Pick<StoreConfig, "protocol" | "nodes" | "datacenters"> & {

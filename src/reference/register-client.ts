@@ -12,15 +12,15 @@ export interface RegisterClientOptions {
   readonly home: string;
   readonly nodes: readonly string[];
   /**
-   * The node that executes requests. Absent: the client uses one node for everything, at first its
-   * home.
+   * The node that executes requests. Without a leader, the client sends everything to one node,
+   * which at first is its home.
    */
   readonly leader?: string;
-  /** The node that answers reads. Default: as for other requests. */
+  /** The node that answers reads. Default: the node that executes the other requests. */
   readonly readFrom?: string;
-  /** A delete leaves a tombstone. Default: it writes null. */
+  /** Whether a delete leaves a tombstone. By default a delete writes null. */
   readonly tombstones?: boolean;
-  /** Use the next node when this one does not answer. Default: false. */
+  /** Whether the client moves to the next node when its node does not answer. Default: false. */
   readonly switchesNodes?: boolean;
   readonly dial: Dial;
   readonly timeoutMs: number;
@@ -49,11 +49,13 @@ export class RegisterClient implements Client {
   async invoke(op: Invocation, operation?: number): Promise<Completion> {
     const node = this.nodeFor(op);
     const connection = this.#connections.get(node);
-    const done = await (connection?.usable === true
+    const completion = await (connection?.usable === true
       ? this.#send(connection, node, op, operation)
       : this.#connectAndSend(node, op, operation));
-    if (this.#options.switchesNodes === true && this.#isUnreachable(node, done)) this.#switchNode();
-    return done;
+    if (this.#options.switchesNodes === true && this.#isUnreachable(node, completion)) {
+      this.#switchNode();
+    }
+    return completion;
   }
 
   close(): void {

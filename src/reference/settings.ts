@@ -63,7 +63,7 @@ export const REFERENCE_OPTIONS = {
   }),
 };
 
-/** The settings of all modes. */
+/** The settings that all modes share. */
 export const SHARED_SETTINGS = {
   quorumTimeout: option(
     "how long a node waits for its quorum; the default grows with delays above 200 ms",
@@ -87,7 +87,7 @@ export type ReferenceSettings = Omit<
     | { readonly mode: "abd" }
   );
 
-/** The settings of all modes, for their names. */
+/** Every setting of every mode. It serves to look up names, because modes may share a name. */
 const ALL: Options = Object.assign(
   {},
   SHARED_SETTINGS,
@@ -104,7 +104,7 @@ export const formatStoreSetting = (name: string, value: unknown): string =>
     ? `--${toKebabCase(name)} ${String(value)}`
     : `--set ${toKebabCase(name)}=${String(value)}`;
 
-/** The modes that have a setting; none if it does not depend on the mode. */
+/** Lists the modes that have a setting. The list is empty if the setting belongs to no mode. */
 export const findModes = (name: string): readonly ModeName[] =>
   MODE_NAMES.filter((mode) =>
     [...MODES[mode].shared, ...Object.keys(MODES[mode].settings)].includes(name),
@@ -124,7 +124,10 @@ export interface StoreConfig {
 
 export const DEFAULT_STORE_NODES = 5;
 
-/** Adds to `problems`, and returns a usable configuration anyway. */
+/**
+ * Turns settings into the configuration of the store. Appends what is wrong to `problems`, and
+ * returns a usable configuration anyway, so that the caller can report all problems at once.
+ */
 export function configureStore(
   settings: Given,
   { nodes = nameNodes(DEFAULT_STORE_NODES), datacenters }: Pick<Placement, "nodes" | "datacenters">,
@@ -203,7 +206,7 @@ function normalizeNames(settings: Given, problems: string[]): [string, unknown][
     }
 
     const known = Object.keys(ALL)
-      .filter((one) => !(one in REFERENCE_OPTIONS))
+      .filter((setting) => !(setting in REFERENCE_OPTIONS))
       .map(toKebabCase)
       .join(", ");
     const expected = `the reference store has ${known}, other databases need --db`;
@@ -212,7 +215,7 @@ function normalizeNames(settings: Given, problems: string[]): [string, unknown][
   return entries;
 }
 
-/** The default timeouts suffice for delays up to this, ms. */
+/** The default timeouts suffice for delays up to this long. */
 const DELAY_COVERED_MS = 200;
 
 /** By how much default timeouts grow, so that configured delays alone cause no timeout. */

@@ -29,7 +29,9 @@ export interface SimulatedClusterOptions {
   readonly datacenters?: DatacenterConfig;
   /** Name of a planted bug that all nodes have. */
   readonly bug?: BugName;
-  /** What differs from a local network and a solid-state disk. */
+  /**
+   * Overrides the defaults of the simulation, which model a local network and a solid-state disk.
+   */
   readonly network?: Partial<SimulationOptions>;
 }
 
@@ -38,8 +40,8 @@ const LATENCY_MS = [0.2, 2] as const;
 /** The bounds of the time of a write, as on a solid-state disk. */
 const DISK_WRITE_MS = [0.1, 2] as const;
 /**
- * The most events in a row that do not let the work continue. This ends a run whose work waits for
- * something that never happens, while timers keep the simulation going.
+ * The most events in a row that do not let the work continue. The limit ends a run whose work waits
+ * for something that never happens, while timers keep the simulation going.
  */
 const IDLE_EVENTS_MAX = 5_000_000;
 /** After this many batches of events, the event loop of this process gets a turn. */
@@ -53,8 +55,8 @@ export class SimulatedCluster implements TestCluster {
   readonly simulation: Simulation;
   readonly #channels = new Map<string, Set<SimulatedChannel>>();
   /**
-   * A timer action has run since the last check, so code outside of the simulation may be able to
-   * continue.
+   * Whether a timer action has run since the last check. If so, code outside of the simulation may
+   * be able to continue.
    */
   #hasWork = false;
 
@@ -134,7 +136,7 @@ export class SimulatedCluster implements TestCluster {
 
     await runPendingCallbacks();
     for (let batches = 1; !state.isDone; batches++) {
-      // Lets signals and messages to this process through.
+      // Without a turn of the event loop, this process would handle no signal or message.
       if (batches % BATCHES_PER_TURN === 0) await turn();
       this.#runUntilWork();
       await runPendingCallbacks();
@@ -257,8 +259,8 @@ class SimulatedChannel implements Channel {
 }
 
 /**
- * Waits for all callbacks of the latest event. Two ticks, since one callback may schedule another.
- * A tick comes after all promise callbacks and costs a tenth of a turn of the event loop.
+ * Waits for all callbacks of the latest event. It waits two ticks, since one callback may schedule
+ * another. A tick comes after all promise callbacks and costs a tenth of a turn of the event loop.
  */
 async function runPendingCallbacks(): Promise<void> {
   await new Promise<void>((resolve) => process.nextTick(resolve));

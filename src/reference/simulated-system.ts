@@ -66,7 +66,7 @@ export function createSimulatedSystem(options: SimulatedSystemOptions): System {
   };
 }
 
-/** Administrative requests use the same path as those of clients. */
+/** Creates a client whose administrative requests take the same path as requests of clients. */
 function createAdminClient({ sim, nodes, time }: SimulatedSystemOptions): AdminClient {
   return {
     runningNodes: () => nodes.filter((node) => sim.isUp(node)),
@@ -104,7 +104,7 @@ function createTarget(sim: Simulation, name: string, onDown: (node: string) => v
   return {
     name,
     kill,
-    // A simulated node has no shutdown of its own.
+    // A simulated node has no graceful shutdown, so terminating it kills it.
     terminate: kill,
     async start() {
       sim.start(name);

@@ -1,4 +1,4 @@
-/** Runs the reference store as the nodes of a cluster. */
+/** Starts the reference store as a cluster of real processes, one for each node. */
 
 import { resolve } from "node:path";
 import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
@@ -107,12 +107,12 @@ function createReferenceProgram(options: ReferenceProgramOptions): NodeProgram {
       return true;
     },
     async ports(count) {
-      const all =
+      const allPorts =
         portBase === null
           ? await findFreePorts(2 * count)
           : Array.from({ length: 2 * count }, (_, i) => portBase + i);
-      httpPorts = all.filter((_, i) => i % 2 === 1);
-      return all.filter((_, i) => i % 2 === 0);
+      httpPorts = allPorts.filter((_, i) => i % 2 === 1);
+      return allPorts.filter((_, i) => i % 2 === 0);
     },
     // The node simulates hardware faults itself, so its launch command does not change.
     openHardware: async ({ name, index, host }, { ready }) => {

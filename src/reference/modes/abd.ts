@@ -1,4 +1,6 @@
-/** ABD mode: an atomic register over majorities, without a leader. */
+/**
+ * ABD mode (after Attiya, Bar-Noy and Dolev): an atomic register over majorities, without a leader.
+ */
 
 import { guaranteeAll } from "../../core/guarantees.js";
 import type { AbdConfig } from "../server/protocol/wire.js";

@@ -1,6 +1,7 @@
 /**
- * What configurations of a mode promise, as rows of the claims matrix, which the conformance tests
- * check.
+ * The claims matrix says what the reference store promises. It has a row for each configuration of
+ * a mode and a column for each property, and a cell lists the faults under which the property
+ * holds. The conformance tests check the matrix.
  */
 
 /** The columns of the matrix, in order. */
@@ -22,7 +23,7 @@ export type MatrixFault = (typeof MATRIX_FAULTS)[number];
 /** What one configuration of a mode promises. */
 export interface ModeClaim {
   readonly name: string;
-  /** Options and settings besides --mode, in camel case. Absent: none. */
+  /** Options and settings besides --mode, in camel case. By default there are none. */
   readonly settings?: { readonly [name: string]: string };
   /**
    * Options and settings that override those of all rows, if violations of unclaimed properties
@@ -37,18 +38,21 @@ export interface MatrixRowSpec extends ModeClaim {
   readonly settings: { readonly mode: string; readonly [name: string]: string };
 }
 
-/** The faults that lose no message, for configurations that never resend one. */
+/** The faults that lose no message, for configurations that never resend a lost message. */
 export const UNLESS_LOST: readonly MatrixFault[] = ["none", "pause", "delay"];
 
+/** The claims of a configuration that has every property under every fault. */
 export const EVERYTHING = {
   linearizable: MATRIX_FAULTS,
   session: MATRIX_FAULTS,
   converges: MATRIX_FAULTS,
   survives: MATRIX_FAULTS,
 } as const;
+/** The claims of an eventually consistent configuration that repairs its replicas. */
 export const EVENTUAL = { converges: MATRIX_FAULTS, survives: MATRIX_FAULTS } as const;
 
 /**
- * One key for all clients, so that a session often reads it from different replicas during a write.
+ * One key for all clients, so that a session often reads that key from different replicas during a
+ * write.
  */
 export const ONE_KEY = { "workload.keys": "1", replicationDelay: "0..50" } as const;

@@ -7,8 +7,8 @@ import { MATRIX_FAULTS, EVENTUAL, UNLESS_LOST } from "./claims.js";
 import { type Mode, type ModeInput, INTERVAL, readModeSettings } from "./mode.js";
 
 /**
- * A lost write is detected only if no later write of the key succeeds. So each key gets few
- * operations, and replication is slow enough that writes overlap.
+ * A load that reveals lost writes. A lost write is detected only if no later write of the key
+ * succeeds. So each key gets few operations, and replication is slow enough that writes overlap.
  */
 const SHORT_LIVED_KEYS = {
   "workload.keys": "2",

@@ -18,8 +18,8 @@ import {
 } from "./mode.js";
 
 /**
- * Slow replication, so that a killed leader loses writes, and enough keys that some of them are not
- * overwritten.
+ * A load that reveals lost writes. Replication is slow, so that a killed leader loses writes, and
+ * there are enough keys that some lost writes are never overwritten.
  */
 const SLOW_REPLICATION = {
   "workload.keys": "50",
@@ -200,11 +200,11 @@ function listGuarantees(
   const meanings = { writeQuorum: { unit: "followers besides the leader", value: followers } };
   if (failover === "naive") return { meanings };
 
-  const overlaps = writeQuorum + 1 + (readFrom === "quorum" ? readQuorum : 1) > nodes;
+  const doQuorumsOverlap = writeQuorum + 1 + (readFrom === "quorum" ? readQuorum : 1) > nodes;
   const atLeader = "the leader answers all reads";
   return {
     meanings,
-    ...(overlaps && { fresh: "every read asks a node that has the write" }),
+    ...(doQuorumsOverlap && { fresh: "every read asks a node that has the write" }),
     ...(readFrom === "leader" && { fresh: atLeader, linearizable: atLeader }),
     ...(writeQuorum > 0 && { durable: `each write is stored on ${writeQuorum + 1} nodes` }),
   };
@@ -216,26 +216,26 @@ function listWeakSettings({
   failover,
   isolation,
 }: LeaderConfig): readonly SettingProblem[] {
-  const found: SettingProblem[] = [];
+  const weakSettings: SettingProblem[] = [];
   if (readFrom === "any") {
     const reason = "Followers answer reads from their own state, which can be out of date.";
-    found.push({ option: "--read-from any", reason });
+    weakSettings.push({ option: "--read-from any", reason });
   }
   if (writeQuorum === 0 && (readFrom !== "leader" || failover !== undefined)) {
-    found.push({
+    weakSettings.push({
       option: "--write-quorum 0",
       reason: "The leader confirms writes before any follower has them.",
     });
   }
   if (failover === "naive") {
-    found.push({
+    weakSettings.push({
       option: "--set failover=naive",
       reason: "Two nodes can believe that they are the leader.",
     });
   }
   if (isolation !== undefined && isolation !== "serializable") {
     const reason = "Concurrent transactions are not isolated from each other completely.";
-    found.push({ option: `--isolation ${isolation}`, reason });
+    weakSettings.push({ option: `--isolation ${isolation}`, reason });
   }
-  return found;
+  return weakSettings;
 }

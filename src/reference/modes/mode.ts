@@ -1,6 +1,7 @@
 /**
- * The description of a protocol mode of the reference store. Each mode is one record in its own
- * file.
+ * The interface of a mode, which is a replication protocol that the reference store can run. Each
+ * mode is one record in its own file. The record tells the rest of kvtest how to configure the mode
+ * and what it promises. The protocols themselves are in `../server`.
  */
 
 import { majorityOf } from "../../../checker/base/quorum.js";
@@ -22,8 +23,8 @@ import type { NodeName, LeaderConfig, ProtocolConfig } from "../server/protocol/
 import type { ModeClaim } from "./claims.js";
 
 /**
- * The functions use method syntax, so that the record of one mode is assignable to `Mode`. `modeOf`
- * returns the record that fits a configuration.
+ * Describes one mode. The functions use method syntax, because only then is a `Mode<RaftConfig>`,
+ * for example, assignable to `Mode`. `modeOf` returns the record that fits a configuration.
  */
 export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
   /** The options of `MODE_OPTIONS` that this mode has. */
@@ -39,22 +40,23 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
    */
   readonly claims: readonly ModeClaim[];
   /**
-   * The model of registers that a run expects by default; null: none. Absent: linearizable. A
-   * setting that weakens the mode keeps the expectation, so that the run shows what it costs.
+   * The consistency model of registers that a run expects by default, or null for none. Without
+   * this method, a run expects linearizability. A setting that weakens the mode does not lower the
+   * expectation, so that the run shows what the setting costs.
    */
   expectedModel?(protocol: Config, nodes: number): string | null;
   /**
    * Whether replicas get the writes that they missed. If not, they need not converge after a lost
-   * message. Absent: they do.
+   * message. Default: true.
    */
   repairsReplicas?(protocol: Config): boolean;
   /** Settings that permit violations of linearizability. */
   listWeakSettings(protocol: Config, nodes: number): readonly SettingProblem[];
-  /** What these settings rule out. Absent: nothing. */
+  /** The properties that these settings guarantee, each with its reason. Default: none. */
   guarantees?(protocol: Config, nodes: number): Guarantees;
   /**
-   * The options with which `kvtest sweep` compares its sensible settings, on so many nodes by
-   * default.
+   * What `kvtest sweep` compares if the user names nothing: the default number of nodes, and the
+   * values of each option for a number of nodes.
    */
   readonly sweep?: {
     readonly nodes: number;
@@ -64,33 +66,40 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
    * The configurations that `kvtest campaign` draws from. None of them weakens what a run expects.
    */
   readonly campaign: readonly Choices[];
-  /** What faults the mode tolerates. Absent: the usual ones, noticed after the quorum timeout. */
+  /**
+   * Which faults the mode tolerates, and how long it takes to notice them. By default it tolerates
+   * the usual faults and notices them after the quorum timeout.
+   */
   tolerance?(protocol: Config): Tolerance;
   leadership(protocol: Config): Leadership;
-  /** Returns the setting that excludes transactions, or null. Absent: the mode never has them. */
+  /**
+   * Returns the setting that excludes transactions, or null. A mode without this method has no
+   * transactions.
+   */
   findTransactionProblem?(protocol: Config): SettingProblem | null;
-  /** The kind of compare-and-set. If it is weak, two can succeed from the same value. */
+  /**
+   * The kind of compare-and-set. If it is weak, two cas operations can succeed from the same value.
+   */
   readonly cas: "atomic" | "weak" | "none";
-  /** Whether nodes can join and leave. Absent: they cannot. */
+  /** Whether nodes can join and leave. Default: false. */
   supportsMembershipChange?(protocol: Config, nodes: number): boolean;
   /** Whether a follower can be promoted. Default: false. */
   supportsPromotion?(protocol: Config): boolean;
-  /** The node that all requests of clients go to at first. Absent: clients use any node. */
+  /** The node that all requests of clients go to at first. By default clients use any node. */
   hub?(protocol: Config): NodeName;
-  /** Whether clients read from their own node although there is a leader. Absent: they do not. */
+  /** Whether clients read from their own node although there is a leader. Default: false. */
   readsAnywhere?(protocol: Config): boolean;
   readonly client?: ClientTraits;
-  /**
-   * Whether a node answers reads from its own state, without asking others. Absent: it asks others.
-   */
+  /** Whether a node answers reads from its own state, without asking others. Default: false. */
   readonly readsLocally?: true;
   /**
-   * How many replicas a read and a write wait for, including the asked one. Absent: there is no
-   * fixed number.
+   * How many replicas a read and a write wait for, including the node that the client asked. A mode
+   * without this method has no fixed quorums.
    */
   quorums?(protocol: Config, nodes: number): Quorums;
   /**
-   * The settings to change if only some of the nodes remain; null: they are too few. Absent: none.
+   * Returns the settings that must change if only some of the nodes remain, or null if too few
+   * nodes remain. Without this method no setting changes.
    */
   restrict?(protocol: Config, nodes: RemainingNodes): Given | null;
 }
@@ -138,7 +147,9 @@ export interface ModeInput {
   readonly nodes: number;
   readonly datacenters: DatacenterConfig | null;
   readonly shared: Shared;
-  /** For the defaults of timeouts, see `scaleTimeout`. */
+  /**
+   * The factor by which default timeouts are stretched for configured delays. See `scaleTimeout`.
+   */
   readonly timeoutFactor: number;
   readonly problems: string[];
 }
@@ -184,7 +195,7 @@ export interface RemainingNodes {
   readonly remaining: readonly string[];
 }
 
-/** Parses `--read-quorum` and `--write-quorum`, where each is at least one of all replicas. */
+/** Parses `--read-quorum` and `--write-quorum`. Each counts replicas, from 1 to all. */
 export const parseReplicaQuorums = (
   { readQuorum = "majority", writeQuorum = "majority" }: Given,
   nodes: number,
@@ -194,7 +205,7 @@ export const parseReplicaQuorums = (
   writeQuorum: parseReplicaQuorum("--write-quorum", String(writeQuorum), nodes, problems),
 });
 
-/** Parses a quorum of at least one of all replicas. */
+/** Parses a quorum that counts replicas, from 1 to all. */
 export const parseReplicaQuorum = (
   flag: string,
   text: string,
@@ -208,6 +219,7 @@ export const parseReplicaQuorum = (
     problems,
   );
 
+/** Parses a number, "majority" or "all". For invalid text, appends a problem and returns `min`. */
 export function parseQuorum(
   flag: string,
   text: string,
@@ -240,7 +252,10 @@ export const scaleQuorums = (
   writeQuorum: scaleQuorum(writeQuorum, before, now),
 });
 
-/** A majority stays a majority. Any other quorum keeps its size, limited to the number of nodes. */
+/**
+ * Adapts a quorum to fewer nodes. A majority stays a majority. Any other quorum keeps its size,
+ * limited to the number of nodes.
+ */
 export function scaleQuorum(quorum: number, before: number, now: number): number {
   return quorum === majorityOf(before) ? majorityOf(now) : Math.min(quorum, now);
 }

@@ -1,4 +1,7 @@
-/** Quorum mode: without a leader, as Dynamo. */
+/**
+ * Quorum mode has no leader, like Dynamo. Each key has N replicas. A read waits for R of them, and
+ * a write for W.
+ */
 
 import { formatDuration, toKebabCase, invalidValue } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
@@ -17,8 +20,8 @@ import {
 } from "./mode.js";
 
 /**
- * Replication slower than the coordinator's timeout, so that sloppy quorums are used even without
- * faults.
+ * A load whose replication is slower than the coordinator's timeout, so that sloppy quorums are
+ * used even without faults.
  */
 const SLOWER_THAN_TIMEOUT = { "workload.keys": "1", replicationDelay: "0..200" } as const;
 
@@ -84,7 +87,7 @@ const REPAIRS = {
   hintedHandoff: [null, "50"],
   antiEntropy: [null, "100"],
 };
-/** No drawn fault holds a message for as long. */
+/** An upper bound on how long a fault of a campaign holds back a message. */
 const DELAY_MAX_MS = 5000;
 const DELAYING_FAULTS = ["partition", "pause", "delay", "bandwidth", "packet", "starve", "disk"];
 const CRASHING_FAULTS = ["kill", "crash-loop", "rolling", "damage", "remove"];
@@ -119,7 +122,8 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
       claims: EVENTUAL,
     },
   ],
-  // Quorums that overlap return every acknowledged write, but a write in progress may come and go.
+  // Overlapping quorums return every acknowledged write, but reads may see a write in progress and
+  // then miss it, so they are only regular. Weaker settings are held to linearizability.
   expectedModel: (protocol, nodes) =>
     listWeakSettings(protocol, nodes).some(({ option }) => option !== "--mode quorum")
       ? "linearizable"
@@ -131,7 +135,8 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
     REPAIRS,
     { ...REPAIRS, nodes: ["5"], replicas: ["3"] },
     { ...REPAIRS, versioning: ["vector-clock"] },
-    // Tombstones must outlast the timeout, after which a coordinator still makes a hint of a write.
+    // Tombstones must outlast the quorum timeout, because a coordinator turns a write into a hint
+    // as late as that.
     {
       ...REPAIRS,
       versioning: ["vector-clock"],
@@ -144,7 +149,8 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
     readRepair || antiEntropyMs !== undefined || hintedHandoffMs !== undefined,
   tolerance({ readRepair, antiEntropyMs, hintedHandoffMs, tombstoneGcMs = DELAY_MAX_MS }) {
     const withoutFaults: string[] = [];
-    // A node that is killed before it has written a hint loses it.
+    // If hints are the only repair, a node that is killed before it has persisted a hint loses that
+    // hint, and the replicas never converge.
     const reliesOnHints =
       !readRepair && antiEntropyMs === undefined && hintedHandoffMs !== undefined;
     if (reliesOnHints) withoutFaults.push(...CRASHING_FAULTS);
@@ -194,7 +200,7 @@ function configureQuorum(input: ModeInput): QuorumConfig {
     versioning: setting.versioning,
     readRepair: setting.readRepair,
     ...shared,
-    // Only some fields are left out, so the others keep their types.
+    // The filter only removes fields that are undefined, so the cast is safe.
     ...(Object.fromEntries(
       Object.entries(optional).filter(([, value]) => value !== undefined),
     ) as typeof optional),
@@ -208,7 +214,7 @@ const unless = <Value, const Usual extends Value>(
   usual: Usual,
   value: Value,
 ): Exclude<Value, Usual> | undefined =>
-  value === usual ? undefined : (value as Exclude<Value, Usual>); // compared just now
+  value === usual ? undefined : (value as Exclude<Value, Usual>);
 
 function readLevel(
   level: keyof typeof LEVELS | undefined,
@@ -254,14 +260,14 @@ function checkCombinations(
     tombstoneGcMs,
     tombstoneConfirm,
   } = protocol;
-  const partial = `requires --set replicas below ${nodes} (otherwise every node holds every key)`;
+  const needsFewerReplicas = `requires --set replicas below ${nodes} (otherwise every node holds every key)`;
   reject(
     "replicas",
     datacenters !== null,
     "cannot be combined with --datacenters (every node holds every key)",
   );
-  reject("virtualNodes", replicas >= nodes, partial);
-  reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, partial);
+  reject("virtualNodes", replicas >= nodes, needsFewerReplicas);
+  reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, needsFewerReplicas);
 
   for (const name of ["siblings", "versionsMax"] as const) {
     reject(name, versioning === "lww", "requires --set versioning=vector-clock");
@@ -324,28 +330,28 @@ const describeInterval = (ms: number | undefined, name: string): readonly string
 
 function listWeakSettings(protocol: QuorumConfig, nodes: number): readonly SettingProblem[] {
   const { readQuorum, writeQuorum, quorumScope, replicas = nodes } = protocol;
-  const found: SettingProblem[] = [];
+  const weakSettings: SettingProblem[] = [];
   if (quorumScope === "local") {
     const reason = "A read in one data centre and a write in another use different replicas.";
-    found.push({ option: "--set consistency-level=LOCAL_QUORUM", reason });
+    weakSettings.push({ option: "--set consistency-level=LOCAL_QUORUM", reason });
   }
   if (quorumScope === undefined && readQuorum + writeQuorum <= replicas) {
-    found.push({
+    weakSettings.push({
       option: `--read-quorum ${readQuorum} --write-quorum ${writeQuorum}`,
       reason: `A read and a write can use different replicas, because R + W is not greater than N = ${replicas}.`,
     });
   }
   if (protocol.sloppyQuorum === true) {
-    found.push({
+    weakSettings.push({
       option: "--set sloppy-quorum=on",
       reason: "Other nodes can replace the replicas of a key.",
     });
   }
   if (protocol.tombstones === false) {
-    found.push({ option: "--set tombstones=off", reason: "Deleted values can return." });
+    weakSettings.push({ option: "--set tombstones=off", reason: "Deleted values can return." });
   }
 
-  if (found.length > 0) return found;
+  if (weakSettings.length > 0) return weakSettings;
   const reason =
     "A failed write can stay on some replicas, so that reads see it, miss it and see it again.";
   return [{ option: "--mode quorum", reason }];
@@ -365,9 +371,9 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
     listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
 
   const unit = `of ${replicas} replicas`;
-  // A data centre may have a single node.
+  // A local quorum does not make a write durable, because a data centre may have a single node.
   const isDurable = writeQuorum > 1 && quorumScope !== "local" && sloppyQuorum !== true;
-  // A write from a node whose clock is behind loses against an older one.
+  // A write from a node whose clock is behind loses against an older write.
   const needsClocks =
     (isStrict || isDurable) && [protocol.versioning, protocol.siblings].includes("lww");
 
@@ -391,12 +397,12 @@ function restrictQuorum(protocol: QuorumConfig, { before, now }: RemainingNodes)
   const { replicas } = protocol;
   const replicasBefore = replicas ?? before;
   const replicasNow = Math.min(replicasBefore, now);
-  // Both options need nodes that do not store the key.
+  // Sloppy quorums and virtual nodes both need nodes that do not store the key.
   const needsOthers = protocol.sloppyQuorum === true || protocol.virtualNodes !== undefined;
   if (needsOthers && replicasNow === now) return null;
 
   return {
-    // The quorums that a consistency level stood for replace it.
+    // The consistency level is replaced by the quorums that it stood for, scaled to fewer nodes.
     consistencyLevel: undefined,
     ...scaleQuorums(protocol, replicasBefore, replicasNow),
     ...(replicas === undefined ? {} : { replicas: replicasNow }),

@@ -75,8 +75,8 @@ function configureSequencer({ given, nodes, shared, problems }: ModeInput): Sequ
     mode: "sequencer",
     sequencer: "n1",
     consistency,
-    // All replicas apply the same order, so an eventual read from one of them returns a prefix of
-    // it.
+    // The read quorum is 1 by default. All replicas apply the same order, so even an eventual read
+    // from a single replica sees a prefix of that order.
     ...parseReplicaQuorums({ ...given, readQuorum: given["readQuorum"] ?? "1" }, nodes, problems),
     ...shared,
   };

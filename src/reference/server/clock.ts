@@ -1,4 +1,7 @@
-/** The monotonic and the wall clock time that every input of a core carries. */
+/**
+ * The monotonic and the wall clock time that every input of a protocol core (see
+ * protocol/protocol.ts) carries.
+ */
 
 import { emulatedClockSkew } from "./hardware.js";
 import type { Now } from "./protocol/protocol.js";
@@ -19,9 +22,10 @@ function skewed(trueMs: number): number {
 }
 
 /**
- * `Date.now()` has a resolution of 1 ms, but a node performs several writes within one. The
- * fraction therefore comes from the monotonic clock. It is corrected whenever the two disagree
- * about the millisecond, so that it follows every jump of the wall clock.
+ * Returns the wall clock with a fraction. `Date.now()` has a resolution of 1 ms, but a node
+ * performs several writes within a millisecond. The fraction therefore comes from the monotonic
+ * clock. The offset between the two clocks is corrected whenever they disagree about the
+ * millisecond, so that the result follows every jump of the wall clock.
  */
 function wallClock(nowMs: number, dateMs: number): number {
   const estimateMs = nowMs + offsetMs;

@@ -1,4 +1,4 @@
-/** Creates the protocol core for a configuration. */
+/** Creates the core for a configuration: the state machine that implements its protocol. */
 
 import type { GossipConfig, ProtocolConfig, QuorumConfig } from "./protocol/wire.js";
 import { AbdCore } from "./protocol/abd.js";

@@ -45,15 +45,15 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
   try {
     hits = Number(fs.readFileSync(`${hardwareFile}.hits`, "utf8"));
   } catch {
-    // The first start of this node.
+    // There is no such file at the first start of this node.
   }
 
   return {
     read(file) {
       if (faultFor("read") !== null) throw systemError("EIO", "read");
       const bytes = SYSTEM_DISK.read(file);
-      // It is unknown which part was synced before a restart, so everything that survived it counts
-      // as durable.
+      // It is unknown which part was synced before a restart, so everything that survived the
+      // restart counts as durable.
       recordSynced(bytes.length);
       return bytes;
     },

@@ -39,16 +39,16 @@ let reload: (() => void) | null = null;
 export const emulatedClockSkew = (): EmulatedClockSkew | null => hardware.clock ?? null;
 export const emulatedDiskFault = (): EmulatedDiskFault | null => hardware.disk ?? null;
 
-/** Reads the file immediately. A busy node may not have read it since its latest change. */
+/** Reads the file immediately. A busy node may not have read it since the file last changed. */
 export const reloadHardwareFile = (): void => reload?.();
 
 /** Reads the file now and every `POLL_MS` from now on. */
 export function watchHardwareFile(file: string): void {
-  let last = "";
+  let lastText = "";
   const poll = (): void => {
     const text = readText(file);
-    if (text === last) return;
-    last = text;
+    if (text === lastText) return;
+    lastText = text;
     hardware = parseHardware(text);
   };
   reload = poll;
@@ -66,8 +66,8 @@ function readText(file: string): string {
 
 function parseHardware(text: string): Hardware {
   try {
-    // The file is always replaced as a whole, so this is no half-written file but one that we
-    // cannot interpret.
+    // The harness always replaces the file as a whole, so a parse error does not mean that the file
+    // is half written, and reading it again would not help.
     return text === "" ? {} : (JSON.parse(text) as Hardware);
   } catch {
     return {};

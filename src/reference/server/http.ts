@@ -10,7 +10,7 @@ import type { Json, ReplicaError, Reply } from "./protocol/wire.js";
 
 const BODY_BYTES_MAX = 1024 * 1024;
 
-/** `partial` is an error status because the write may or may not survive. */
+/** The HTTP status of each error. `partial` is no success, because the write may not survive. */
 const STATUS: { readonly [error in ReplicaError]: number } = {
   "bad-request": 400,
   mismatch: 409,
@@ -61,20 +61,20 @@ function route(
     return;
   }
 
-  const known = Object.hasOwn(ROUTES, path) ? ROUTES[path] : undefined;
-  if (known === undefined) {
+  const target = Object.hasOwn(ROUTES, path) ? ROUTES[path] : undefined;
+  if (target === undefined) {
     const paths = Object.keys(ROUTES).join(" ");
     send(response, 404, badRequest(`${path} is unknown, expected one of ${paths}`));
     return;
   }
-  if (request.method !== known.method) {
-    response.setHeader("allow", known.method);
-    send(response, 405, badRequest(`${path} answers ${known.method} only`));
+  if (request.method !== target.method) {
+    response.setHeader("allow", target.method);
+    send(response, 405, badRequest(`${path} answers ${target.method} only`));
     return;
   }
 
-  if (known.method === "GET") {
-    ask(node, { ...Object.fromEntries(new URLSearchParams(query)), op: known.op }, response);
+  if (target.method === "GET") {
+    ask(node, { ...Object.fromEntries(new URLSearchParams(query)), op: target.op }, response);
     return;
   }
   readBody(request, (body) => {
@@ -83,7 +83,7 @@ function route(
       send(response, 413, badRequest(`the body is longer than ${BODY_BYTES_MAX} bytes`));
       return;
     }
-    askBody(node, known.op, body, response);
+    askBody(node, target.op, body, response);
   });
 }
 

@@ -1,6 +1,6 @@
 /**
- * JSON lines over a socket. Reading is bounded; all lines written in one tick share one system
- * call.
+ * JSON lines over a socket. The length of a line that is read is bounded. All lines written in one
+ * tick share one system call.
  */
 
 import type { Socket } from "node:net";
@@ -14,20 +14,20 @@ export interface LineEvents {
 }
 
 export function readLines(socket: Socket, { onLine, onTooLong, lineMax }: LineEvents): void {
-  let rest = "";
+  let partialLine = "";
   socket.setEncoding("utf8");
   const onData = (chunk: string): void => {
     let from = 0;
     for (let end = chunk.indexOf("\n"); end !== -1; end = chunk.indexOf("\n", from)) {
-      const line = rest + chunk.slice(from, end);
-      rest = "";
+      const line = partialLine + chunk.slice(from, end);
+      partialLine = "";
       from = end + 1;
       if (line.length > 0) onLine(line);
     }
 
-    rest += chunk.slice(from);
-    if (rest.length <= lineMax()) return;
-    rest = "";
+    partialLine += chunk.slice(from);
+    if (partialLine.length <= lineMax()) return;
+    partialLine = "";
     socket.off("data", onData).resume();
     onTooLong();
   };
@@ -42,8 +42,8 @@ export class LineWriter {
 
   constructor(socket: Socket) {
     this.#socket = socket;
-    // A client that does not read its replies is not read either. This bounds the memory for
-    // pending replies.
+    // `#flush` pauses the socket while the client does not read its replies, which bounds the
+    // memory for pending replies. Reading resumes once the replies are sent.
     socket.on("drain", () => socket.resume());
   }
 

@@ -2,8 +2,8 @@
  * The durable log: an append-only file with one record per line, readable with `less`. Compaction
  * replaces the file.
  *
- *     00000021 9a3c41d0 {"key":"k","version":1,"value":7}
- *     length   crc32    entry: JSON, UTF-8, no line break
+ * 00000021 9a3c41d0 {"key":"k","version":1,"value":7} length   crc32    entry: JSON, UTF-8, no line
+ * break
  *
  * Length (bytes of the entry) and checksum (of the same bytes) have eight hexadecimal digits each.
  * The first record names the format of the entries. A crash can tear the last write; nothing in
@@ -13,7 +13,7 @@
  * Compaction writes a new file next to the old one, syncs it, and renames it over the old one. If
  * the node is killed at any point, one of the two files is complete; an unfinished new file is
  * removed at the next start. The first record of a compacted log contains the number of its
- * entries. They were durable before the rename, so none of them may be torn.
+ * entries. These entries were durable before the rename, so none of them may be torn.
  */
 
 import fs from "node:fs";
@@ -40,7 +40,7 @@ export interface LogOptions {
   readonly disk?: Disk;
 }
 
-/** The file's content is invalid. Nothing was changed. */
+/** Thrown if the content of the log is invalid. The file is left unchanged. */
 export class DamagedLogError extends Error {
   override name = "LogDamaged";
 }
@@ -178,7 +178,7 @@ function recover(
     at = end;
   }
 
-  const next = at < bytes.length ? nextWhole(bytes, at) : null;
+  const next = at < bytes.length ? findNextValidRecord(bytes, at) : null;
   if (next !== null) {
     throw new DamagedLogError(
       `${file}: record ${entries.length + 1} at byte ${at} is damaged, but a valid record follows at byte ${next}. ` +
@@ -193,13 +193,14 @@ function recordEnd(bytes: Buffer, at: number): number | null {
   const length = claimedLength(bytes, at);
   if (length === null) return null;
   const end = at + HEADER_BYTES + length;
-  // An entry contains no line break. Searching for the first one also keeps the search after damage
-  // linear.
+  // An entry contains no line break. Rejecting a record at its first line break also keeps the
+  // search after damage linear, because no checksum is computed across several lines.
   if (bytes.indexOf(NEWLINE, at) !== end) return null;
   const checksum = bytes.toString("latin1", at + 9, at + 17);
   return hex(crc32(bytes.subarray(at + HEADER_BYTES, end))) === checksum ? end + 1 : null;
 }
 
+/** The length of the entry according to the header at `at`, or null if there is no valid header. */
 function claimedLength(bytes: Buffer, at: number): number | null {
   const header = bytes.toString("latin1", at, at + HEADER_BYTES);
   return /^[0-9a-f]{8} [0-9a-f]{8} $/.test(header) ? Number.parseInt(header, 16) : null;
@@ -211,7 +212,7 @@ function entryOf(bytes: Buffer, at: number, end: number): Json {
 }
 
 /** The start of the first valid record after the damage; null if there is none. */
-function nextWhole(bytes: Buffer, damaged: number): number | null {
+function findNextValidRecord(bytes: Buffer, damaged: number): number | null {
   // The damage may have hit the line break, so first look where the header says the record ends.
   const length = claimedLength(bytes, damaged);
   if (length !== null) {
@@ -225,7 +226,7 @@ function nextWhole(bytes: Buffer, damaged: number): number | null {
   return null;
 }
 
-function checkHead(head: Json, found: number, file: string, format: string): void {
+function checkHead(head: Json, entryCount: number, file: string, format: string): void {
   if (!isObject(head) || head["log"] !== FILE_KIND) {
     throw new DamagedLogError(`${file}: not a ${FILE_KIND}`);
   }
@@ -235,9 +236,9 @@ function checkHead(head: Json, found: number, file: string, format: string): voi
     );
   }
   const { compacted } = head;
-  if (isCount(compacted) && found < compacted) {
+  if (isCount(compacted) && entryCount < compacted) {
     throw new DamagedLogError(
-      `${file}: found ${found} valid records, expected at least the ${compacted} of the latest compaction. ` +
+      `${file}: found ${entryCount} valid records, expected at least the ${compacted} of the latest compaction. ` +
         "A crash cannot cause this, so acknowledged writes are lost. Restore the file, or delete the data folder to start empty.",
     );
   }

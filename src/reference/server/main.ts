@@ -31,7 +31,7 @@ const EXIT = { stopped: 0, logDamaged: 65, noPort: 69, diskFailure: 74, bug: 255
 /** The length of the queue of connections that are not accepted yet. It is Node's default. */
 const BACKLOG = 511;
 
-// Only kvtest starts this program, see above.
+// Only kvtest starts this program, so its argument needs no validation.
 run(JSON.parse(process.argv[2]!) as NodeConfig);
 
 function run(config: NodeConfig): void {

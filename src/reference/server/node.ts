@@ -1,9 +1,9 @@
 /**
  * Runs a protocol core in a real process: passes inputs to it and applies its effects in order.
  *
- * P1 durable-first: effects that follow a `persist` or a `compact` are held back until that entry
- * is durable. Entries of one tick, and entries that arrive while the disk is busy, share one write
- * and one fdatasync (group commit).
+ * This file enforces rule P1, durable-first (see README.md): effects that follow a `persist` or a
+ * `compact` are held back until that entry is durable. Entries of one tick, and entries that arrive
+ * while the disk is busy, share one write and one fdatasync (group commit).
  */
 
 import { now } from "./clock.js";

@@ -119,8 +119,8 @@ class PeerLink {
       this.#backoffMs = Math.min(2 * this.#backoffMs, BACKOFF_MAX_MS);
     });
 
-    // The peer sends nothing here, but only a socket that is being read reports that the other end
-    // closed.
+    // The peer sends nothing on this connection, but only a socket that is being read reports that
+    // the other end closed.
     socket.resume();
   }
 

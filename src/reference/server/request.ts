@@ -1,4 +1,7 @@
-/** Parses client requests. Written by hand because this is a hot path. */
+/**
+ * Parses client requests. The parser is written by hand, without a schema library, because every
+ * request passes through it.
+ */
 
 import { isArray, isCount, isObject, type JsonObject } from "../../../checker/base/json.js";
 import type { Json, MicroOp, NodeRequest, Quorums, Request, Session } from "./protocol/wire.js";
@@ -18,7 +21,7 @@ export function parseRequest(json: Json): Request | NodeRequest | string {
   if (!isObject(json)) return "a request is a JSON object";
   const op = json["op"];
   if (op === "dump" && json["versions"] === true) return { op, versions: true };
-  const plain = PLAIN_OPS.find((one) => one === op);
+  const plain = PLAIN_OPS.find((name) => name === op);
   if (plain !== undefined) return { op: plain };
   if (op === "voters") return parseVoters(json);
   if (op === "delay") return parseDelay(json["ms"]);
@@ -104,7 +107,7 @@ function parseWrite(key: string, json: JsonObject): Request | string {
     key,
     value: value ?? null,
     ...(deletes ? { delete: true } : {}),
-    // A null context is the same as none: clients that never read the key send it.
+    // A null context is the same as none: clients that never read the key send null.
     ...(context === undefined || context === null ? {} : { context }),
   };
 }

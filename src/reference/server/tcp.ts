@@ -13,7 +13,7 @@ import type { Json, NodeName, Reply } from "./protocol/wire.js";
 /** The id of a reply to a line without an id. */
 const NO_ID = -1;
 
-/** The most characters in a client's line. A longer one closes its connection. */
+/** The most characters in a client's line. A longer line closes its connection. */
 const CLIENT_LINE_MAX = 1024 * 1024;
 /**
  * The most characters in a peer's line. It is more than for clients, because a peer may put several
@@ -24,7 +24,8 @@ const PEER_LINE_MAX = 256 * 1024 * 1024;
 const REFUSED_MS = 1000;
 
 export function createTcpServer(node: ReplicaNode, peers: ReadonlySet<NodeName>): net.Server {
-  // Half-open, because a client may end its side after its last request and still expect replies.
+  // Connections may be half-open, because a client may end its side after its last request and
+  // still expect replies.
   return net.createServer(
     { noDelay: true, allowHalfOpen: true },
     (socket) => new Connection(socket, node, peers),

@@ -1,7 +1,7 @@
 /**
  * Connects a shell to the process that runs the cluster, with one JSON value per line over a Unix
  * socket. The sockets are in a folder that only the user can access, and a shell finds running
- * clusters by listing it.
+ * clusters by listing that folder.
  */
 
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
@@ -38,7 +38,7 @@ const replySchema = z.union([
   z.object({ ok: z.literal(false), why: z.string() }),
 ]);
 
-/** Only this user can access the folder. */
+/** The folder of the sockets. Only this user can access it. */
 const folder = (): string => join(tmpdir(), `kvtest-${userInfo().uid}`);
 const SUFFIX = ".sock";
 
@@ -97,9 +97,9 @@ function listening(server: Server, path: string): Promise<void> {
 /** The ids of all running clusters. Removes the sockets of clusters that were killed. */
 export async function listClusters(): Promise<readonly string[]> {
   if (!existsSync(folder())) return [];
-  const ids = readdirSync(folder()).filter((file) => file.endsWith(SUFFIX));
-  const up = await Promise.all(
-    ids.map(async (file) => {
+  const files = readdirSync(folder()).filter((file) => file.endsWith(SUFFIX));
+  const runningIds = await Promise.all(
+    files.map(async (file) => {
       const path = join(folder(), file);
       const socket = await tryConnect(path);
       if (socket === null) rmSync(path, { force: true });
@@ -107,7 +107,7 @@ export async function listClusters(): Promise<readonly string[]> {
       return socket === null ? null : file.slice(0, -SUFFIX.length);
     }),
   );
-  return up.filter((id) => id !== null);
+  return runningIds.filter((id) => id !== null);
 }
 
 function tryConnect(path: string): Promise<Socket | null> {
@@ -139,7 +139,7 @@ export async function connectControl(id: string): Promise<Control & { close(): v
   });
 
   const rejectAll = (): void => {
-    for (const one of waiting.splice(0)) one.reject(new Error("the cluster has stopped"));
+    for (const request of waiting.splice(0)) request.reject(new Error("the cluster has stopped"));
   };
   socket.on("error", rejectAll);
   socket.on("close", rejectAll);

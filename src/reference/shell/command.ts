@@ -1,4 +1,4 @@
-/** Parses a line of the shell into a command. Pure. */
+/** Parses a line that the user typed into `kvtest shell`. session.ts executes the command. */
 
 import type { Json } from "../../../checker/index.js";
 import { duration } from "../../option.js";

@@ -1,4 +1,4 @@
-/** Tab completion for the shell. Pure. */
+/** Tab completion for `kvtest shell`: commands, names of nodes, and keys. */
 
 import { SHELL_COMMANDS } from "./command.js";
 
@@ -31,19 +31,19 @@ export function completeLine(
 ): [completions: string[], part: string] {
   const [name = "", ...rest] = line.trimStart().split(/\s+/);
   if (rest.length === 0) {
-    return [starting(name, Object.keys(SHELL_COMMANDS)).map((word) => `${word} `), name];
+    return [filterByPrefix(name, Object.keys(SHELL_COMMANDS)).map((word) => `${word} `), name];
   }
 
   if (NODE_COMMANDS.has(name)) {
     // Completes the last name of a list such as "n1,n".
     const part = rest.at(-1)?.split(/[,|]/).at(-1) ?? "";
-    return [starting(part, [...nodes, ...(MORE_WORDS[name] ?? [])]), part];
+    return [filterByPrefix(part, [...nodes, ...(MORE_WORDS[name] ?? [])]), part];
   }
 
   const [key = ""] = rest;
   const isKey = rest.length === 1 && KEY_COMMANDS.has(name);
-  return isKey ? [starting(key, [...keys]), key] : [[], line];
+  return isKey ? [filterByPrefix(key, [...keys]), key] : [[], line];
 }
 
-const starting = (part: string, candidates: readonly string[]): string[] =>
+const filterByPrefix = (part: string, candidates: readonly string[]): string[] =>
   candidates.filter((word) => word.startsWith(part));

@@ -36,7 +36,7 @@ export class ClusterControl implements Control {
   readonly #title: string;
   #groups: readonly (readonly string[])[] = [];
   #delayMs = 0;
-  /** The end of the latest request. The next one waits for it. */
+  /** The end of the latest request. The next request waits for it. */
   #turn: Promise<unknown> = Promise.resolve();
 
   constructor(cluster: Cluster, title: string) {
@@ -73,7 +73,7 @@ export class ClusterControl implements Control {
   }
 
   async #signal(what: "kill" | "start" | "pause" | "resume", name: string): Promise<void> {
-    const node = this.#cluster.nodes.find((one) => one.name === name);
+    const node = this.#cluster.nodes.find((candidate) => candidate.name === name);
     if (node === undefined) throw new Error(`${name}: unknown node`);
     if (what === "start") {
       if (node.pid !== null) throw new Error(`${name} is already running`);

@@ -29,7 +29,7 @@ export interface StepResult {
   /** The command as typed: `n1> put x 1`; null if the step only waits for a state. */
   readonly typed: string | null;
   readonly answer: readonly string[];
-  /** The state of each replica, or null for one that did not reply. */
+  /** The state of each replica, or null for a replica that did not reply. */
   readonly states: { readonly [node: string]: StoredValues | null };
   /** Differences from the expected result. */
   readonly deviations: readonly string[];
@@ -181,8 +181,8 @@ class ScenarioCluster {
   }
 
   /**
-   * Polls until the replicas have the expected state or the timeout expires. Reads it again later
-   * if it must persist.
+   * Polls until the replicas have the expected state or the timeout expires. If the state must
+   * persist, reads it again after `STAYS_MS`.
    */
   async #awaitState({ holds, stays }: ScenarioStep): Promise<StepResult["states"]> {
     const deadline = performance.now() + this.#timeoutMs;

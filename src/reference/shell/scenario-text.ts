@@ -1,4 +1,4 @@
-/** Formats a scenario and its results for the terminal. Pure. */
+/** Formats a scenario and its results for the terminal. */
 
 import type { ScenarioResult, PartResult, StepResult } from "./run-scenario.js";
 import { formatStates } from "./session.js";

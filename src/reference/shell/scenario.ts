@@ -1,5 +1,6 @@
 /**
- * A scenario as data: the cluster, the shell commands, and the expected replies and replica states.
+ * A scenario is a demonstration that `kvtest demo` runs. It is plain data: the cluster, the shell
+ * commands, and the expected replies and replica states.
  */
 
 /**

@@ -30,7 +30,10 @@ interface StoredValue {
 /** The values of each key. A key has more than one if there are siblings. */
 export type StoredValues = { readonly [key: string]: readonly StoredValue[] };
 
-/** Enough for the winner of an election to pass on its latest writes. */
+/**
+ * The pause between two attempts to promote a node. It is long enough for the winner of an election
+ * to pass on its latest writes.
+ */
 const PROMOTION_PAUSE_MS = 100;
 
 export class ShellSession {
@@ -93,7 +96,8 @@ export class ShellSession {
       case "heal":
         return this.#executeControl({ do: "heal" }, done);
       case "kill":
-        // Otherwise the next request may be sent before the connection has noticed.
+        // The connection is closed first. Otherwise the next request might be sent on it before it
+        // has noticed that the node is dead.
         this.#connections.get(command.node)?.close();
         return this.#executeControl({ do: "kill", node: command.node }, done);
       case "start":
@@ -108,7 +112,7 @@ export class ShellSession {
   async readState(node: string): Promise<StoredValues | null> {
     const answer = await this.#request(node, { op: "dump", versions: true });
     if (answer.ok !== true) return null;
-    // The documented format of a replica's reply to `dump`.
+    // The cast follows the format of a reply to `dump` (see `Reply` in wire.ts).
     const state = Object.entries(answer.value as { readonly [key: string]: readonly Json[] });
     return Object.fromEntries(
       state.map(([key, values]) => [
@@ -124,8 +128,8 @@ export class ShellSession {
   }
 
   /**
-   * Asks again until the timeout: a node that has missed writes loses its first election, and then
-   * gets them from the winner.
+   * Promotes a node, and asks again until the timeout: a node that has missed writes loses its
+   * first election, and then gets these writes from the winner.
    */
   async #promote(node: string): Promise<string> {
     const endMs = performance.now() + this.#timeoutMs;

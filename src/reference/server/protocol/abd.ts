@@ -21,7 +21,7 @@ import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import { isBootEntry, Incarnation } from "./incarnation.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 
-/** Ordered by count, then by node name. No two writes share a version. */
+/** The version of a write. Versions are ordered by count, then by node name, and are unique. */
 type Version = readonly [count: number, node: NodeName];
 /** What a replica holds for one key. */
 type Held = { readonly version: Version; readonly value: Json };
@@ -46,7 +46,9 @@ interface QueryPhase {
   readonly write: { readonly value: Json } | null;
   /** The version that each replica is known to hold. */
   readonly held: Map<NodeName, Held | null>;
-  /** Whether the client has its reply. A read continues after it, to update lagging replicas. */
+  /**
+   * Whether the client has its reply. A read continues after the reply, to update lagging replicas.
+   */
   answered: boolean;
 }
 
@@ -168,9 +170,9 @@ export class AbdCore implements Core {
 
     if (!query.answered) {
       const best = greatest(query.held.values());
-      const agreed = [...query.held.values()].filter((held) => same(held, best)).length;
+      const agreeingCount = [...query.held.values()].filter((held) => same(held, best)).length;
       const isRead = query.write === null;
-      if (!isRead || (agreed < this.#majority && writesBack)) {
+      if (!isRead || (agreeingCount < this.#majority && writesBack)) {
         this.#store(op, query, now, effects);
         return;
       }
@@ -248,7 +250,10 @@ export class AbdCore implements Core {
     );
   }
 
-  /** Read repair. Not needed for linearizability, but makes the replicas converge. */
+  /**
+   * Sends the greatest version to the replicas that lack it. Linearizability does not need this
+   * read repair, but it makes the replicas converge.
+   */
   #repair(query: QueryPhase, effects: Effect[]): void {
     const best = greatest(query.held.values());
     if (best === null) return;
@@ -318,9 +323,9 @@ export class AbdCore implements Core {
   }
 }
 
-function greatest(all: Iterable<Held | null>): Held | null {
+function greatest(candidates: Iterable<Held | null>): Held | null {
   let best: Held | null = null;
-  for (const held of all) if (held !== null && isGreater(held, best)) best = held;
+  for (const held of candidates) if (held !== null && isGreater(held, best)) best = held;
   return best;
 }
 

@@ -14,7 +14,7 @@ import type { VersionedValue } from "./version-store.js";
 type AtomicGroup = Map<string, number>;
 
 /**
- * Connected groups are merged after so many additions, so that there are never many more groups
+ * Connected groups are merged after this many additions, so that there are never many more groups
  * than keys.
  */
 const MERGE_AFTER = 256;
@@ -31,7 +31,7 @@ export class AtomicGroups {
     this.#mergeAt = this.#groups.length + MERGE_AFTER;
   }
 
-  /** A group ends when all of its keys are acknowledged. */
+  /** Removes an acknowledged key from its groups. A group ends when it has no keys left. */
   acknowledge(key: string, version: number): void {
     let ended = false;
     for (const group of this.#groups) {

@@ -3,8 +3,9 @@
 import type { Effect } from "./protocol.js";
 
 /**
- * All operations have the same timeout, so the oldest one always expires first. Therefore a single
- * timer is enough, and it is not changed when an operation completes in time.
+ * Holds pending operations by their numbers. All operations have the same timeout, so the oldest
+ * operation always expires first. Therefore a single timer is enough, and it is not changed when an
+ * operation completes in time.
  */
 export class Deadlines<T> {
   /** The name of the timer. When it fires, the owner must call `expire`. */
@@ -22,7 +23,7 @@ export class Deadlines<T> {
     return this.#waiting.get(op)?.item;
   }
 
-  /** Adding another item under the same number keeps the original deadline. */
+  /** Adds an operation. Adding another item under the same number keeps the original deadline. */
   add(op: number, item: T, nowMs: number, effects: Effect[]): void {
     const atMs = this.#waiting.get(op)?.atMs ?? nowMs + this.#timeoutMs;
     this.#waiting.set(op, { item, atMs });
@@ -40,9 +41,9 @@ export class Deadlines<T> {
 
   /** Removes and returns all operations. */
   drain(): T[] {
-    const all = [...this.#waiting.values()].map(({ item }) => item);
+    const items = [...this.#waiting.values()].map(({ item }) => item);
     this.#waiting.clear();
-    return all;
+    return items;
   }
 
   /** Removes and returns the expired operations. Must be called when the timer fires. */

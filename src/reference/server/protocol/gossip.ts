@@ -1,6 +1,6 @@
 /**
- * Every node accepts writes, stores them and sends them to the others. Reads are answered from the
- * asked node's state.
+ * Gossip mode. Every node accepts writes, stores them and sends them to the others. Reads are
+ * answered from the asked node's state.
  *
  * With `propagation: strong` a write succeeds when all replicas have it, with `eventual`
  * immediately. A write is sent once: a replica that misses it gets the key with its next write or,
@@ -8,8 +8,8 @@
  * while a write spreads, one replica returns it and another does not yet. A write that could not
  * reach all replicas stays on those that have it.
  *
- * A cas compares and writes on the asked replica alone, so two of them on two replicas can succeed
- * from the same value.
+ * A cas compares and writes on the asked replica alone, so two cas operations on two replicas can
+ * succeed from the same value.
  */
 
 import type { GossipConfig, Json, NodeName, Reply, Request } from "./wire.js";
@@ -224,8 +224,8 @@ export class GossipCore<State extends Json> implements Core {
   }
 
   /**
-   * Requests the states that differ or are missing here, and sends those that differ or are missing
-   * there.
+   * Compares a peer's digests with this replica's. Requests the states that this replica may lack,
+   * and sends the states that the peer may lack.
    */
   #answerDigests(
     from: NodeName,
@@ -300,7 +300,10 @@ export class GossipCore<State extends Json> implements Core {
     );
   }
 
-  /** Whether this replica already includes the state. Without versions it is assumed to. */
+  /**
+   * Whether this replica already includes the state. Without versions that cannot be decided, so
+   * the answer is true.
+   */
   #includes(key: string, state: State): boolean {
     if (this.#config.versioning === "none") return true;
     const held = this.#state.get(key);

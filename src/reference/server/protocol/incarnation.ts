@@ -1,4 +1,7 @@
-/** Operation numbers and writer names that are unique across restarts. */
+/**
+ * Operation numbers and writer names that are unique across restarts. An incarnation is the life of
+ * a node from one start to the next.
+ */
 
 import type { Json, NodeName } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
@@ -22,9 +25,10 @@ export function isBootEntry(json: Json): json is BootEntry {
 const OPS_PER_INCARNATION = 2 ** 32;
 
 /**
- * Counts the starts of a node. P4 own-answers-only: replies to requests from before a restart must
- * be ignored, although they may still arrive. If operation numbers were reused, such a reply would
- * be taken for a new one. So the incarnation is logged and is part of every operation number.
+ * Counts the starts of a node. Rule P4, own-answers-only: replies to requests from before a restart
+ * must be ignored, although they may still arrive. If operation numbers were reused, such a reply
+ * would be taken for the reply to a new request. So the incarnation is logged and is part of every
+ * operation number.
  *
  * An emptied disk has lost that count. Whoever starts the node passes the number of previous
  * starts. If that is not zero and the disk is empty, the disk is a new one.
@@ -59,8 +63,8 @@ export class Incarnation {
 
   /**
    * The name under which this node numbers its writes. It changes with every new disk, because the
-   * numbers are on the disk: other replicas would take a write with a reused number for one that
-   * was replaced long ago.
+   * numbers are on the disk: other replicas would take a write with a reused number for a write
+   * that was replaced long ago.
    */
   writerName(self: NodeName): NodeName {
     return this.#disk === 1 ? self : `${self}+${this.#disk}`;

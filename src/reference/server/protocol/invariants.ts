@@ -1,10 +1,10 @@
 /**
- * Lets a core assert its invariants, also those that involve other nodes:
+ * Lets a core assert its invariants, including invariants that involve other nodes:
  * `members.invariants?.assert(...)`.
  *
- * Only simulations provide this, so a real replica does not even evaluate the conditions. The
- * invariants assume correct nodes whose disks keep their data. A planted bug or a wiped disk must
- * show in the history instead, so they turn the assertions off.
+ * Only simulations provide `invariants`, so a real replica does not even evaluate the conditions.
+ * The invariants assume correct nodes whose disks keep their data. A planted bug or a wiped disk
+ * must show in the history instead, so either of them turns the assertions off.
  */
 
 export interface Invariants {

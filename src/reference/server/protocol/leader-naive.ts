@@ -56,8 +56,8 @@ export class NaiveFailover {
   }
 
   /**
-   * Handles a heartbeat. Of two leaders the first by name continues. Returns whether this node has
-   * just stepped down.
+   * Handles a heartbeat. If two nodes lead, the node whose name sorts first stays the leader.
+   * Returns whether this node has just stepped down.
    */
   receiveHeartbeat(from: NodeName, nowMs: number): boolean {
     const { self } = this.#members;

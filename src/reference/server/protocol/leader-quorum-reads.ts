@@ -18,7 +18,7 @@ interface PendingRead {
 
 export interface QuorumRead {
   readonly id: number;
-  /** A new operation number (P4). */
+  /** A new operation number, so that replies to earlier reads are ignored (rule P4). */
   readonly op: number;
   readonly key: string;
   /** The value that this node holds. */

@@ -10,12 +10,12 @@ import type { Effect } from "./protocol.js";
 export class SyncedVersion {
   #upTo = 0;
 
-  /** The follower has the latest version of every key whose latest version is at most this. */
+  /** The follower has the latest version of every key whose latest version is at most `upTo`. */
   get upTo(): number {
     return this.#upTo;
   }
 
-  /** Restores the version from a log entry. Returns false if the entry is another one. */
+  /** Restores the version from a log entry. Returns false if the entry is of another kind. */
   recover(entry: Json): boolean {
     if (!isObject(entry) || !isCount(entry["synced"])) return false;
     this.#upTo = Math.max(this.#upTo, entry["synced"]);

@@ -14,6 +14,8 @@
  *
  * A transaction (`transactions.ts`) takes effect when it commits. All its writes share one version,
  * one log entry and one message (P7 whole-transactions).
+ *
+ * P1 to P7 are the rules that all protocols share. `../README.md` lists them.
  */
 
 import { isReadOnlyTxn, runMicroOps } from "../../../../checker/base/micro-op.js";
@@ -197,7 +199,7 @@ export class LeaderCore implements Core {
         else this.#write(id, request.key, request.value, nowMs, effects);
         break;
       case "cas":
-        // Compared and written in one step of the leader, which orders all writes.
+        // The cas is atomic, because the leader compares and writes in one step.
         if (!this.#isLeader) {
           answer(this.#notLeader());
         } else if (!sameJson(this.#versions.valueOf(request.key), request.from)) {
@@ -350,8 +352,8 @@ export class LeaderCore implements Core {
     const ignoresVersions = this.#members.bug === "leader-no-version-check";
     const acks: Ack[] = [];
     for (const entry of entries) {
-      // P5 never-older: an old version is dropped but still acknowledged, because the newer one
-      // replaces it.
+      // P5 never-older: an old version is dropped but still acknowledged, because a newer version
+      // has replaced it.
       const before = this.#versions.versionOf(entry.key);
       if (this.#versions.store(entry, ignoresVersions)) effects.push({ kind: "persist", entry });
       this.#members.invariants?.assert(
@@ -367,8 +369,8 @@ export class LeaderCore implements Core {
 
   #storeGroup(from: NodeName, entries: readonly OrderedVersion[], effects: Effect[]): void {
     const kept = this.#versions.storeGroup(entries);
-    // Versions that arrive too early are not acknowledged. So they are sent again if the missing
-    // ones never arrive.
+    // Versions that arrive too early are not acknowledged. So they are sent again if the versions
+    // that they wait for never arrive.
     if (kept === null) return;
     this.#members.invariants?.assert(
       entries.every(({ key, version }) => this.#versions.versionOf(key) >= version),
@@ -397,8 +399,8 @@ export class LeaderCore implements Core {
     const writes = this.#writesByKey.get(key);
     if (writes === undefined) return;
 
-    // A follower with a later version of the key needs no earlier one, so it also counts for those
-    // writes.
+    // A follower with a later version of the key needs no earlier version, so its acknowledgement
+    // also counts for the earlier writes of the key.
     for (const write of writes) {
       if (write.version > version) continue;
       write.ackedBy.add(from);
@@ -455,9 +457,9 @@ export class LeaderCore implements Core {
 
   #forget(write: WaitingWrite): void {
     this.#writes.delete(write.version);
-    const rest = (this.#writesByKey.get(write.key) ?? []).filter((other) => other !== write);
-    if (rest.length === 0) this.#writesByKey.delete(write.key);
-    else this.#writesByKey.set(write.key, rest);
+    const remaining = (this.#writesByKey.get(write.key) ?? []).filter((other) => other !== write);
+    if (remaining.length === 0) this.#writesByKey.delete(write.key);
+    else this.#writesByKey.set(write.key, remaining);
   }
 
   #notLeader(): Reply {
@@ -476,7 +478,7 @@ export class LeaderCore implements Core {
     const health: { [name: string]: Json } = { name: this.#members.self, mode };
     health["role"] = this.#isLeader ? "leader" : "follower";
     health["leader"] = leader;
-    // Naive failover has no terms. A constant one makes clients treat two leaders alike.
+    // Naive failover has no terms. A constant term makes clients treat two leaders alike.
     if (this.#naive !== null) health["term"] = 0;
     health["keys"] = this.#versions.size;
     health["version"] = this.#versions.last;

@@ -2,11 +2,11 @@
  * Shared and exclusive locks on keys, held until their owner ends, with wound-wait against
  * deadlock.
  *
- * An owner only waits for older ones. A younger owner that blocks an older one is wounded: it loses
- * all its locks and must be aborted. So every wait leads to an older owner, and there are no cycles
- * (Rosenkrantz, Stearns and Lewis 1978, "System Level Concurrency Control for Distributed Database
- * Systems", section 5.2). Nothing depends on time: the same requests in the same order wound the
- * same owners.
+ * An owner only waits for older owners. A younger owner that blocks an older owner is wounded: it
+ * loses all its locks and must be aborted. So every wait leads to an older owner, and there are no
+ * cycles (Rosenkrantz, Stearns and Lewis 1978, "System Level Concurrency Control for Distributed
+ * Database Systems", section 5.2). Nothing depends on time: the same requests in the same order
+ * wound the same owners.
  */
 
 export interface LockOwner {
@@ -38,9 +38,9 @@ export class Locks<T extends LockOwner> {
   readonly #keys = new Map<T, Set<string>>();
 
   /**
-   * An owner that does not get the lock at once waits, and is among the `woken` of a later change.
-   * A repeated request must not ask for more than the first: there is no upgrade from shared to
-   * exclusive.
+   * Requests a lock. An owner that does not get the lock at once waits, and is among the `woken` of
+   * a later change. A repeated request must not ask for more than the first: there is no upgrade
+   * from shared to exclusive.
    */
   request(
     owner: T,
@@ -57,10 +57,10 @@ export class Locks<T extends LockOwner> {
     queue.waiting.splice(place === -1 ? queue.waiting.length : place, 0, claim);
     this.#keysOf(owner).add(key);
 
-    const inTheWay = queue.holders.filter(
+    const youngerBlockers = queue.holders.filter(
       (other) => conflict(claim, other) && other.owner.age > owner.age,
     );
-    const changed = this.#wound(inTheWay, key);
+    const changed = this.#wound(youngerBlockers, key);
     const granted = changed.woken.includes(owner);
     return {
       granted,

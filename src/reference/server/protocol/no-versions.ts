@@ -1,6 +1,6 @@
 /**
- * Two incorrect ways to order versions. Their `merge` is not a join, so P6 does not hold and
- * replicas can diverge.
+ * Two incorrect ways to order versions. Their `merge` depends on the order of its arguments, which
+ * breaks rule P6 (merge-is-a-join), so replicas can diverge.
  */
 
 import type { Json } from "./wire.js";

@@ -18,8 +18,8 @@ export type OrderedEntry = {
 };
 
 /**
- * Never compacted, because the sequencer must be able to send all entries to a replica that was
- * down.
+ * This log is never compacted, because the sequencer must be able to send all entries to a replica
+ * that was down.
  */
 export class OrderedLog {
   readonly #entries: OrderedEntry[] = [];

@@ -2,9 +2,9 @@
  * Planted bugs: classic mistakes in the replication protocols, with which users can see the
  * checkers find a violation.
  *
- * Each breaks one rule of one protocol, where its core compares `members.bug` with the name. Real
- * processes reveal each of them within a few runs. Bugs that only measure the checkers are patches,
- * in `test/reference/server/hunt/patched-bugs.ts`.
+ * Each bug breaks one rule of one protocol. To find it, search for its name: the core compares that
+ * with `members.bug`. Real processes reveal each bug within a few runs. Further bugs, which serve
+ * only to measure the checkers, are patches in `test/reference/server/hunt/patched-bugs.ts`.
  */
 
 export interface PlantedBug {

@@ -4,6 +4,8 @@
  * A core only owns its state: it has no sockets, files, clocks or random source. The replica
  * program (`../node.ts`) and the deterministic simulation (`simulate.ts`) run the same cores, so
  * the simulated code is the code that runs.
+ *
+ * P1 to P7 are the rules that all protocols share. `../README.md` lists them.
  */
 
 import type { Json, NodeName, Reply, Request } from "./wire.js";
@@ -30,12 +32,12 @@ export type Input = Now &
       }
     | { readonly kind: "request"; readonly id: number; readonly request: Request }
     /**
-     * From a peer. May be reordered, duplicated, lost, or sent before the latest restart of the
-     * sender (P3).
+     * A message from a peer. It may be reordered, duplicated, lost, or sent before the latest
+     * restart of the sender (P3).
      */
     | { readonly kind: "message"; readonly from: NodeName; readonly message: Json }
     | { readonly kind: "timer"; readonly name: string }
-    /** A connection to this peer was established. Only a hint, which may never come. */
+    /** A connection to this peer was established. This input is only a hint, and may never come. */
     | { readonly kind: "connected"; readonly peer: NodeName }
   );
 
@@ -73,7 +75,7 @@ export interface Members {
   readonly peers: readonly NodeName[];
   /** Seed of all random draws, including the injected delays. */
   readonly seed: number;
-  /** How often this node was started before, counted by whoever starts it. Absent: not counted. */
+  /** How often this node was started before, counted by whoever starts it. Default: 0. */
   readonly previousStarts?: number;
   /** The planted bug of this node, if it has one. */
   readonly bug?: BugName;

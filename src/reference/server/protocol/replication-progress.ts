@@ -1,4 +1,8 @@
-/** What each follower has not acknowledged yet, and when it is sent again. */
+/**
+ * The leader's record of what each follower has not acknowledged yet, and of when to send that
+ * again. The synced version of a follower is the version up to which it lacks nothing. The follower
+ * persists it, so that a restarted leader need not resend everything.
+ */
 
 import type { Json, NodeName } from "./wire.js";
 import { AtomicGroups } from "./atomic-groups.js";
@@ -8,16 +12,18 @@ import type { OrderedVersion, VersionedValue, VersionStore } from "./version-sto
 
 /** Unacknowledged versions are sent again after this time plus twice the injected delay. */
 const RESEND_AFTER_MS = 200;
-/** The time doubles for a follower that does not respond, up to this factor. */
+/** The time until a resend doubles for a follower that does not respond, up to this factor. */
 const BACKOFF_MAX = 4;
 /** Interval of the resend timer. */
 const RESEND_INTERVAL_MS = 50;
-/** The limit for one follower and one firing of the timer, which avoids flooding the follower. */
+/**
+ * One firing of the timer resends at most this many entries to a follower, so as not to flood it.
+ */
 const ENTRIES_PER_RESEND_MAX = 1024;
-/** Independent versions are sent again in messages of at most this many. */
+/** Independent versions are sent again in messages of at most this many entries. */
 const ENTRIES_PER_MESSAGE_MAX = 16;
 
-/** A follower learns up to which version it is in sync after every so many versions. */
+/** A follower is told its synced version whenever that has grown by at least this much. */
 const SYNC_EVERY = 16;
 
 interface Unacked {
@@ -34,8 +40,8 @@ interface Follower {
   /** The factor by which the time until the next resend is stretched. */
   backoff: number;
   /**
-   * Whether it has reported its synced version since the leader's restart. Until then all keys
-   * count as unacknowledged.
+   * Whether the follower has reported its synced version since the leader's restart. Until then all
+   * keys count as unacknowledged.
    */
   hasReported: boolean;
   /** The synced version that was last sent to the follower, or received from it. */
@@ -44,8 +50,8 @@ interface Follower {
 
 /**
  * Tracks, per follower, the keys whose latest version is unacknowledged. A follower that gets the
- * latest version needs no earlier one, so this is bounded by the number of keys, however long a
- * follower is down. Unacknowledged keys that were written together are sent together (P7
+ * latest version needs no earlier version, so the memory is bounded by the number of keys, however
+ * long a follower is down. Unacknowledged keys that were written together are sent together (P7
  * whole-transactions).
  */
 export class ReplicationProgress {
@@ -93,13 +99,13 @@ export class ReplicationProgress {
 
   /** The groups of keys that must be sent together to at least one follower. */
   unacknowledgedGroups(): readonly ReadonlySet<string>[] {
-    const all = new AtomicGroups();
+    const united = new AtomicGroups();
     for (const { atomicGroups } of this.#followers.values()) {
       for (const keys of atomicGroups.groupByKey().values()) {
-        all.add([...keys].map((key) => ({ key, version: 0, value: null })));
+        united.add([...keys].map((key) => ({ key, version: 0, value: null })));
       }
     }
-    return [...new Set(all.groupByKey().values())];
+    return [...new Set(united.groupByKey().values())];
   }
 
   /**

@@ -3,14 +3,14 @@
  * applies that order at its own pace. A client may ask any node. The node forwards the write to the
  * sequencer, and replies when it has applied the write itself and `writeQuorum` replicas have it.
  *
- * A read returns the newest value of `readQuorum` replicas. A `linearizable` one also asks the
+ * A read returns the newest value of `readQuorum` replicas. A `linearizable` read also asks the
  * sequencer for the latest position and waits until this replica has reached it, so it sees all
  * writes that were acknowledged before it began. An `eventual` read does not wait. With a quorum of
- * one that is this replica's own value, which may be old: a client that always asks the same node
- * never reads backwards, but one that changes nodes may.
+ * one, it returns this replica's own value, which may be old. A client that always asks the same
+ * node then never reads backwards, but a client that changes nodes may.
  *
  * The sequencer is fixed. While it is down no writes are ordered, but none are lost, because it
- * persists each one before it sends it to others (P1).
+ * persists each write before it sends it to others (rule P1, durable-first).
  */
 
 import type { Json, NodeName, Reply, SequencerConfig } from "./wire.js";
@@ -300,7 +300,10 @@ export class SequencerCore implements Core {
     }
   }
 
-  /** Applies the sequencer's entries. After a gap, it drops them and requests the missing ones. */
+  /**
+   * Applies the sequencer's entries. If entries before them are missing, drops them and requests
+   * what is missing.
+   */
   #follow(from: number, entries: readonly OrderedEntry[], effects: Effect[]): void {
     const { applied } = this.#log;
     if (from > applied) {

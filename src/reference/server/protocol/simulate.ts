@@ -5,7 +5,7 @@
  * It produces more faults than a real cluster. Messages are delayed, lost, duplicated and
  * reordered. Links are cut, and messages on them are held back or lost. Nodes are paused, or killed
  * between any two effects of a step. When a node is killed during a disk write, that entry may or
- * may not survive. The same seed and the same calls give the same trace (S1).
+ * may not survive. The same seed and the same calls give the same trace.
  */
 
 import type { Json, NodeName, Reply, Request } from "./wire.js";
@@ -69,7 +69,7 @@ interface SimulatedNode {
   readonly name: NodeName;
   /** Offset of the wall clock. */
   skewMs: number;
-  /** Rate of its clocks: milliseconds per millisecond of virtual time. */
+  /** The rate of the node's clocks: milliseconds per millisecond of virtual time. */
   readonly rate: number;
   /** Number of starts. Events of an earlier incarnation are ignored. */
   incarnation: number;
@@ -199,17 +199,19 @@ export class Simulation {
     const { incarnation } = node;
     for (const peer of others) {
       const other = this.#node(peer);
-      const soon = (): number => this.#drawMs("connect", this.#options.latencyMs);
-      this.after(soon(), () => this.#deliver(node, incarnation, { kind: "connected", peer }));
-      this.after(soon(), () =>
+      const drawConnectMs = (): number => this.#drawMs("connect", this.#options.latencyMs);
+      this.after(drawConnectMs(), () =>
+        this.#deliver(node, incarnation, { kind: "connected", peer }),
+      );
+      this.after(drawConnectMs(), () =>
         this.#deliver(other, other.incarnation, { kind: "connected", peer: name }),
       );
     }
   }
 
   /**
-   * SIGKILL. Entries that are not durable are lost; the one being written survives with a
-   * probability of `KEPT_RATE`.
+   * Kills the node, like SIGKILL. Entries that are not durable are lost, but the entry being
+   * written survives with a probability of `KEPT_RATE`.
    */
   crash(name: NodeName): void {
     const node = this.#node(name);
@@ -229,7 +231,7 @@ export class Simulation {
     node.timers = new Map();
   }
 
-  /** SIGKILL between two effects: after so many more effects. */
+  /** Crashes the node after this many more effects, which may be in the middle of a step. */
   crashAfterEffects(name: NodeName, effects: number): void {
     const node = this.#node(name);
     if (node.core !== null) node.crashAfter = effects;
@@ -350,7 +352,8 @@ export class Simulation {
       node.inbox.push(() => this.#deliver(node, incarnation, input));
       return;
     }
-    // Cheaper than a copy, because this code runs for every message.
+    // The times are added to the input in place. A copy would be slow, because this code runs for
+    // every message.
     this.#step(node, Object.assign(input, this.#now(node)));
   }
 

@@ -5,7 +5,7 @@
 
 import type { NodeName } from "./wire.js";
 
-/** A fault of a link other than a cut. Probabilities are 0 to 1; absent: 0. */
+/** A fault of a link other than a cut. Probabilities are 0 to 1, and 0 by default. */
 export interface SimulatedLinkFault {
   /** Additional latency, ms. `draw` returns numbers in [0, 1). */
   readonly extraMs?: (draw: () => number) => number;
@@ -53,7 +53,10 @@ export class SimulatedLinks {
     this.#link(from, to).cut = true;
   }
 
-  /** Returns the held messages in the order of their arrival. */
+  /**
+   * Heals a link. Returns the functions that deliver its held messages, in the order of their
+   * arrival.
+   */
   heal(from: NodeName, to: NodeName): readonly (() => void)[] {
     return inOrder(release(this.#link(from, to)));
   }
@@ -118,8 +121,8 @@ export class SimulatedLinks {
   }
 
   /**
-   * Registers a message on a cut link. `deliver` is called after the link heals. If it is null, the
-   * message is lost.
+   * Registers a message on a cut link. `deliver` is called after the link heals. If `deliver` is
+   * null, the message is lost.
    */
   hold(from: NodeName, to: NodeName, bytes: number, deliver: (() => void) | null): void {
     const { counts, held } = this.#link(from, to);
@@ -132,15 +135,15 @@ export class SimulatedLinks {
     const known = this.#links.get(from)?.get(to);
     if (known !== undefined) return known;
 
-    const made: Link = {
+    const link: Link = {
       cut: false,
       held: [],
       faults: new Map(),
-      counts: { from, to, ...NOTHING },
+      counts: { from, to, ...ZERO_COUNTS },
     };
     const receivers = this.#links.get(from) ?? new Map<NodeName, Link>();
-    this.#links.set(from, receivers.set(to, made));
-    return made;
+    this.#links.set(from, receivers.set(to, link));
+    return link;
   }
 
   #all(): readonly Link[] {
@@ -161,7 +164,7 @@ const inOrder = (held: readonly Held[]): readonly (() => void)[] =>
 /** One copy without additional delay. */
 const ON_TIME = [0] as const;
 
-const NOTHING = {
+const ZERO_COUNTS = {
   passedBytes: 0,
   heldBytes: 0,
   heldMessages: 0,

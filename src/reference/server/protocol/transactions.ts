@@ -26,8 +26,8 @@ interface Level {
   readonly sees: "committed" | "committed at the start" | "uncommitted";
   readonly locks: "reads and writes" | "writes" | "nothing";
   /**
-   * What a scan protects: its transaction is aborted when another one commits a write there.
-   * Default: nothing.
+   * What a scan protects: its transaction is aborted when another transaction commits a write
+   * there. Default: nothing.
    */
   readonly scans?: "range" | "rows";
 }
@@ -36,8 +36,9 @@ interface Level {
  * serializable: strict two-phase locking (Eswaran, Gray, Lorie and Traiger 1976, "The Notions of
  * Consistency and Predicate Locks in a Database System"). Nobody writes what a transaction has read
  * or written until it ends, so the transactions are equivalent to a serial execution in the order
- * of their commits. Scans take no locks. Instead, a commit aborts those who have scanned one of its
- * keys (forward validation: Härder 1984, "Observations on Optimistic Concurrency Control Schemes").
+ * of their commits. Scans take no locks. Instead, a commit aborts the transactions that have
+ * scanned one of its keys (forward validation: Härder 1984, "Observations on Optimistic Concurrency
+ * Control Schemes").
  *
  * repeatable-read: the same, but only for the rows that a scan returned, so there are phantoms
  * (Berenson et al. 1995, table 2).
@@ -67,26 +68,26 @@ interface Transaction {
   readonly age: number;
   readonly ops: readonly MicroOp[];
   /**
-   * Keys that it writes in any of its operations. They are locked exclusively from the first access
-   * on.
+   * The keys that the transaction writes in any of its operations. They are locked exclusively from
+   * the first access on.
    */
   readonly writes: ReadonlySet<string>;
-  /** The results of the operations that it has executed so far. */
+  /** The results of the operations that the transaction has executed so far. */
   readonly done: DoneMicroOp[];
-  /** Its buffered writes. */
+  /** The buffered writes, which no commit has applied yet. */
   readonly written: Map<string, Json>;
-  /** For each of its scans, whether that protects a key. */
+  /** For each scan so far, a test of whether the scan protects a key. */
   readonly scanned: ((key: string) => boolean)[];
   /** The value read by the first step of an operation that reads and then writes. */
   found: { readonly value: Json } | null;
-  /** Original values of keys that others have replaced since it started. */
+  /** The original values of the keys that others have replaced since the transaction started. */
   readonly replaced: Map<string, Json>;
   /**
-   * Only for the assertions: the committed values that it must see, from its snapshot or its first
-   * reads.
+   * Only for the assertions: the committed values that the transaction must see, from its snapshot
+   * or its first reads.
    */
   readonly expected: Map<string, Json>;
-  /** When its next step is due. Meaningless while it waits for a lock. */
+  /** When the next step is due. Meaningless while the transaction waits for a lock. */
   dueMs: number;
 }
 
@@ -175,7 +176,10 @@ export class Transactions {
     this.#arm({ nowMs, effects });
   }
 
-  /** Called before a single write. It does not wait: transactions that hold the key are aborted. */
+  /**
+   * Must be called before a write outside of any transaction. Such a write does not wait for locks,
+   * so the transactions that hold the key are aborted.
+   */
   seize(key: string, nowMs: number, effects: Effect[]): void {
     const step = { nowMs, effects };
     this.#applyLockChanges(this.#locks.seize(key), `a single write needed ${key}`, step);
@@ -271,7 +275,10 @@ export class Transactions {
     }
   }
 
-  /** Returns false if the transaction must wait. It repeats this step when it has the lock. */
+  /**
+   * Takes the lock that the level requires. Returns false if the transaction must wait. The
+   * transaction then repeats this step when it has the lock.
+   */
   #lock(txn: Transaction, key: string, writes: boolean, step: Step): boolean {
     const { locks } = this.#level;
     if (locks === "nothing" || (locks === "writes" && !writes)) return true;
@@ -295,9 +302,13 @@ export class Transactions {
 
   #commit(txn: Transaction, step: Step): void {
     // `replaced` is only filled at snapshot level. At other levels locks prevent concurrent writes.
-    const taken = [...txn.written.keys()].find((key) => txn.replaced.has(key));
-    if (taken !== undefined) {
-      this.#end(txn, refusal("conflict", `${taken} was written since the transaction began`), step);
+    const conflictingKey = [...txn.written.keys()].find((key) => txn.replaced.has(key));
+    if (conflictingKey !== undefined) {
+      this.#end(
+        txn,
+        refusal("conflict", `${conflictingKey} was written since the transaction began`),
+        step,
+      );
       return;
     }
 

@@ -64,17 +64,21 @@ export function vectorClocks({ siblings, entriesMax }: VectorClockOptions): Vers
       return isArray(json) && json.length > 0 && json.every(isSibling);
     },
     isContext: isVector,
-    /** A blind write replaces what its coordinator holds. It is concurrent with everything else. */
+    /**
+     * A blind write, which has no context, replaces what its coordinator holds. It is concurrent
+     * with everything else.
+     */
     write(state, { value, context, delete: deleted }, { node, clockMs, sequence }) {
       const known = contextOf(state ?? []);
-      const given = context !== undefined && isVector(context) ? context : known;
+      const writeContext = context !== undefined && isVector(context) ? context : known;
 
-      // A pruned vector may lack this node's own count, and a reused dot would be taken for a
-      // replaced one.
-      const counted = entriesMax === null ? 0 : sequence - 1;
-      const counter = Math.max(countOf(known, node), countOf(given, node), counted) + 1;
+      // A pruned vector may lack this node's own count, and a reused dot would be taken for a dot
+      // that was already replaced.
+      const counterMin = entriesMax === null ? 0 : sequence - 1;
+      const counter = Math.max(countOf(known, node), countOf(writeContext, node), counterMin) + 1;
 
-      const seen = entriesMax === null ? given : prune(given, agesOf(state ?? []), entriesMax);
+      const seen =
+        entriesMax === null ? writeContext : prune(writeContext, agesOf(state ?? []), entriesMax);
       const written: Sibling = {
         node,
         counter,
@@ -136,9 +140,9 @@ function contextOf(state: State): Vector {
 }
 
 /**
- * `n1:2 n2:1`: how many writes of each node the value includes. A write may have missed earlier
- * ones of its own coordinator. Those are named, because it would otherwise seem to replace them:
- * `n1:3 without n1:2`.
+ * Formats how many writes of each node a value includes, as in `n1:2 n2:1`. A write may have missed
+ * earlier writes of its own coordinator. The missed writes are named, because the write would
+ * otherwise seem to replace them: `n1:3 without n1:2`.
  */
 function formatClock(sibling: Sibling): string {
   const { node, counter, seen } = sibling;
@@ -184,7 +188,10 @@ function latest(a: Sibling, b: Sibling): Sibling {
   return a.node > b.node ? a : b;
 }
 
-/** Uses `hasOwn`, because a node may have a name like "constructor". */
+/**
+ * The counter of a node in a vector, or 0. Uses `hasOwn`, because a node may have a name like
+ * "constructor".
+ */
 function countOf(vector: Vector, node: NodeName): number {
   return Object.hasOwn(vector, node) ? vector[node]! : 0;
 }
@@ -221,10 +228,10 @@ function isSibling(json: Json): json is Sibling {
 }
 
 /**
- * Lists become their union in order of first appearance, numbers their maximum, and objects are
- * merged field by field. For other types the first value wins; all replicas have the same order. An
- * element that was removed from one sibling can come back from another, as in the shopping cart of
- * the Dynamo paper (section 4.4).
+ * Merges the values of siblings. Lists become their union in order of first appearance, numbers
+ * their maximum, and objects are merged field by field. For other types the first value wins; all
+ * replicas have the same order. An element that was removed from one sibling can come back from
+ * another, as in the shopping cart of the Dynamo paper (section 4.4).
  */
 function mergeValues(values: readonly Json[]): Json {
   const [first = null, ...others] = values;

@@ -17,21 +17,24 @@ export type VersionedValue = {
 /** The log entry for several versions that are applied atomically. */
 export type AtomicGroupEntry = { readonly together: readonly VersionedValue[] };
 
-/** A version with `after`, the one that it replaces. Without that it replaces any smaller one. */
+/**
+ * A version that names the version that it replaces, in `after`. Without `after` it replaces any
+ * smaller version.
+ */
 export type OrderedVersion = VersionedValue & { readonly after?: number };
 
 /**
- * Limit of groups that arrived before the versions they replace. Beyond it the oldest is dropped;
- * it will be sent again.
+ * At most this many groups wait for the versions that they replace. Beyond that the oldest group is
+ * dropped, which is safe because the leader sends it again.
  */
 const EARLY_MAX = 256;
 
 /**
- * P7 whole-transactions: for every transaction a replica holds all keys in that version or a
- * greater one, or none.
+ * This class enforces rule P7, whole-transactions: for every transaction a replica holds all keys
+ * in that version or a greater one, or none.
  *
  * Messages may be reordered, so two rules are needed. All writes of a transaction come in one
- * message and are applied atomically. And a version of such a key is not applied before the one
+ * message and are applied atomically. And a version of such a key is not applied before the version
  * that it replaces: otherwise a later write of x could be visible on a replica that lacks the other
  * keys written with the previous version of x. Early versions wait.
  */
@@ -94,7 +97,7 @@ export class VersionStore {
 
   /**
    * Stores a version if it is greater than the current one (P5 never-older), and returns whether it
-   * was. Only a planted bug sets `ignoresVersions`.
+   * was stored. Only a planted bug sets `ignoresVersions`.
    */
   store(entry: VersionedValue, ignoresVersions = false): boolean {
     this.#last = Math.max(this.#last, entry.version);

@@ -30,8 +30,8 @@ export interface Versioning<State extends Json> {
   /** Validates a state from a log or a peer. */
   isState(json: Json | undefined): json is State;
   /**
-   * Applies a client's write to the coordinator's state. `context` is the one that a read returned
-   * to the client.
+   * Applies a client's write to the coordinator's state. The write's `context` is the context that
+   * a read returned to the client.
    */
   write(state: State | null, write: ClientWrite, stamp: WriteStamp): State;
   isContext(json: Json): boolean;

@@ -1,7 +1,8 @@
 /**
  * The protocol between clients and replicas: one JSON value per line over TCP, pipelined by `id`.
  *
- * The harness and the replica program both import this file.
+ * This file also has the configuration that a replica is started with, because the harness and the
+ * replica program both import it.
  */
 
 import type { Json } from "../../../../checker/base/json.js";
@@ -87,7 +88,7 @@ export type Reply =
       /** All siblings that a read found, if there is more than one. */
       readonly siblings?: readonly Json[];
       readonly context?: Json;
-      /** For a dump that asked for them: the version of each sibling of each key, as text. */
+      /** The version of each sibling of each key, as text, if a dump asked for versions. */
       readonly versions?: { readonly [key: string]: readonly string[] };
     }
   | {
@@ -157,7 +158,7 @@ export interface LeaderConfig {
   readonly leader: NodeName;
   /** Number of followers that must acknowledge a write: 0 (asynchronous) to all. */
   readonly writeQuorum: number;
-  /** Who answers reads. With any, every node answers reads and read-only transactions alone. */
+  /** Who answers reads. With "any", every node answers reads and read-only transactions alone. */
   readonly readFrom: "leader" | "any" | "quorum";
   /**
    * Replicas, including the asked one, that must answer a read if `readFrom` is "quorum". All are
@@ -193,11 +194,11 @@ export interface QuorumConfig {
   readonly mode: "quorum";
   readonly readQuorum: number;
   readonly writeQuorum: number;
-  /** The nodes of each data centre, for the scopes below. */
+  /** The nodes of each data centre, for `quorumScope`. */
   readonly datacenters?: { readonly [name: string]: readonly NodeName[] };
   /**
-   * Replaces both quorums: local needs a majority of the replicas in the coordinator's data centre,
-   * each a majority in every data centre.
+   * Replaces both quorums. "local" needs a majority of the replicas in the coordinator's data
+   * centre, and "each" needs a majority in every data centre.
    */
   readonly quorumScope?: "local" | "each";
   /** last-write-wins by (timestamp, node), or vector clocks with siblings. */
@@ -226,13 +227,13 @@ export interface QuorumConfig {
   readonly antiEntropyMs?: number;
   /** Interval of gossip about which nodes are up, ms; absent: no gossip. */
   readonly membershipMs?: number;
-  /** false: a delete removes the key and leaves no tombstone. Known to be unsafe. */
+  /** If false, a delete removes the key and leaves no tombstone. Known to be unsafe. */
   readonly tombstones?: false;
   /** Minimum age at which a tombstone is collected, ms; absent: never. */
   readonly tombstoneGcMs?: number;
   /**
-   * false: collect tombstones at that age without asking whether another node still holds a deleted
-   * value.
+   * If false, tombstones are collected at the age of `tombstoneGcMs` without asking whether another
+   * node still holds a deleted value.
    */
   readonly tombstoneConfirm?: false;
   /** Maximum entries of a version vector; the oldest are dropped. Absent: unlimited. */
@@ -318,6 +319,6 @@ export interface ReadyLine {
   readonly port: number;
   readonly httpPort: number;
   readonly pid: number;
-  /** The Unix socket, if it listens on one. */
+  /** The path of the node's Unix socket, if the node listens on one. */
   readonly path?: string;
 }

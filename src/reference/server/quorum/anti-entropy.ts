@@ -53,9 +53,9 @@ export class AntiEntropy<State extends Json> {
     if (this.#trees.size === 0) return;
 
     const digest = state === null ? null : hashJson({ key, state });
-    const mine = placement.isReplica(members.self, key);
+    const isOwnKey = placement.isReplica(members.self, key);
     for (const [peer, tree] of this.#trees) {
-      if (mine && placement.isReplica(peer, key)) tree.set(key, digest);
+      if (isOwnKey && placement.isReplica(peer, key)) tree.set(key, digest);
     }
   }
 
@@ -103,8 +103,8 @@ export class AntiEntropy<State extends Json> {
   }
 
   /**
-   * Requests the states that differ or are missing here, and sends those that differ or are missing
-   * there.
+   * Compares the digests of a leaf. Requests the states that this replica may lack, and sends the
+   * states that the peer may lack.
    */
   #compare(
     from: NodeName,

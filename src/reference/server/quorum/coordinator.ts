@@ -1,6 +1,9 @@
 /**
- * Coordinates requests: sends them to the replicas of the key and replies when a quorum has
- * answered.
+ * The node that a client asks coordinates the request: it sends the request to the replicas of the
+ * key, and replies when a quorum has answered.
+ *
+ * With a sloppy quorum, another node can stand in for a replica that does not answer. The stand-in
+ * keeps the write as a hint, which is a copy that is meant for that replica.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -151,7 +154,8 @@ export class Coordinator<State extends Json> {
     const groups = placement.writersOf(key, write.n);
     const replicas = uniteGroups(groups);
 
-    // The coordinator stores the write first. If it is no replica, it stands in for the first one.
+    // The coordinator stores the write first. If it is no replica, it stands in for the first
+    // replica.
     const standIn = replicas.includes(members.self) ? null : replicas[0]!;
     const removesKey = config.tombstones === false && write.delete === true;
     const state = removesKey ? null : this.#stampWrite(write, now, effects);
@@ -159,7 +163,9 @@ export class Coordinator<State extends Json> {
     this.#keep(key, state, standIn, effects);
     members.invariants?.assert(
       state === null ||
-        [before, state].every((one) => this.#includes(this.#context.store.getWithHints(key), one)),
+        [before, state].every((part) =>
+          this.#includes(this.#context.store.getWithHints(key), part),
+        ),
       "a coordinator keeps its write and loses nothing by it (P5)",
     );
 
@@ -327,7 +333,10 @@ export class Coordinator<State extends Json> {
     );
   }
 
-  /** Whether `whole` includes `part`. With pruned vector clocks it is assumed to. */
+  /**
+   * Whether `whole` includes `part`. With pruned vector clocks that cannot be decided, so the
+   * answer is true.
+   */
   #includes(whole: State | null, part: State | null): boolean {
     const { config, store } = this.#context;
     return typeof config.versionsMax === "number" || sameJson(store.join(whole, part), whole);
@@ -378,7 +387,7 @@ export class Coordinator<State extends Json> {
     }
   }
 
-  /** The replica for which a node answers: itself, or the one that it stands in for. */
+  /** The replica for which a node answers: itself, or the replica that it stands in for. */
   #replicaFor(
     open: PendingRead<State> | PendingWrite<State>,
     node: NodeName,
@@ -463,7 +472,9 @@ export class Coordinator<State extends Json> {
     }
   }
 
-  /** Keeps hints for replicas for which neither they nor a stand-in have acknowledged the write. */
+  /**
+   * Stores a hint for each replica that has not acknowledged the write, itself or by a stand-in.
+   */
   #keepHints({ key, state, replicas, storedFor }: PendingWrite<State>, effects: Effect[]): void {
     const { config, store } = this.#context;
     if (config.hintedHandoffMs === undefined || state === null) return;

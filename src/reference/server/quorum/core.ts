@@ -11,7 +11,7 @@
  *
  * R + W > N does not make this linearizable: a concurrent write can be seen by one read and missed
  * by the next, and last-write-wins orders writes by clocks. A cas is a quorum read, a comparison
- * and a quorum write. It is not atomic: two of them can both succeed from the same value.
+ * and a quorum write. It is not atomic: two cas operations can both succeed from the same value.
  */
 
 import type { Json, NodeName, QuorumConfig } from "../protocol/wire.js";
@@ -219,7 +219,7 @@ export class QuorumCore<State extends Json> implements Core {
         break;
       }
       case "stored":
-        // Operation numbers are unique, so at most one of these parts knows this one.
+        // Operation numbers are unique, so at most one of these three parts knows `message.op`.
         this.#coordinator.receive(from, message, now, effects);
         this.#onHintDelivered(this.#hintedHandoff.acknowledge(message.op, effects));
         this.#rangeTransfer.acknowledge(from, message.op, now, effects);

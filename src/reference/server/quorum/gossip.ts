@@ -1,9 +1,9 @@
 /**
  * Gossip membership: every node counts its own heartbeats and periodically sends the greatest count
  * that it knows of each node to a random peer (van Renesse, Minsky, Hayden 1998, "A Gossip-Style
- * Failure Detection Service"). A node whose count has not grown for a while is considered down. The
- * count of a restarted node starts again in a later incarnation, which is greater than any count of
- * an earlier one.
+ * Failure Detection Service"). A node whose count has not grown for a while is considered down. A
+ * restarted node counts from the beginning again, so heartbeats are compared by incarnation (the
+ * number of the node's start) first, and only then by count.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";

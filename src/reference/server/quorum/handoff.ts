@@ -1,6 +1,7 @@
 /**
- * Hinted handoff: delivers the hints for a replica that was down until it acknowledges them
- * (DeCandia et al. 2007, "Dynamo", section 4.6).
+ * Hinted handoff (DeCandia et al. 2007, "Dynamo", section 4.6). A hint is a write that this node
+ * keeps for a replica that was down. In each round the hints are sent to their replicas, until
+ * these acknowledge them.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -8,7 +9,7 @@ import type { Effect } from "../protocol/protocol.js";
 import type { ReplicaContext } from "./context.js";
 import type { QuorumMessage } from "./message.js";
 
-/** Hints sent to one node per round. A node that seems to be down gets a single one as a probe. */
+/** Hints sent to one node per round. A node that seems to be down gets a single hint as a probe. */
 const HINTS_PER_ROUND_MAX = 64;
 
 interface HintDelivery<State> {
@@ -70,8 +71,8 @@ export class HintedHandoff<State extends Json> {
   }
 
   /**
-   * Returns the delivery of this hint. A hint that has grown gets a new one in place of the old,
-   * because an acknowledgement of the older state does not cover it.
+   * Returns the delivery of this hint. A hint that has grown gets a new delivery, because an
+   * acknowledgement of the older state does not cover the newer one.
    */
   #deliveryOf(to: NodeName, key: string, state: State): HintDelivery<State> {
     const latest = this.#latest.get(to) ?? new Map<string, HintDelivery<State>>();
@@ -86,7 +87,10 @@ export class HintedHandoff<State extends Json> {
     return delivery;
   }
 
-  /** The replica has stored the hint. Returns its key, or null if `op` is no delivery of a hint. */
+  /**
+   * Removes a hint that its replica has stored. Returns the key of the hint, or null if `op` is no
+   * delivery of a hint.
+   */
   acknowledge(op: number, effects: Effect[]): string | null {
     const delivery = this.#deliveries.get(op);
     if (delivery === undefined) return null;

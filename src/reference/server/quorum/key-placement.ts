@@ -1,6 +1,6 @@
 /**
- * Which nodes hold a key, which ones stand in for failed replicas, and which ones are suspected to
- * have failed.
+ * Decides which nodes hold a key, and which nodes stand in for replicas that are suspected to have
+ * failed. During a change of the ring (see view.ts) a key has both old and new replicas.
  */
 
 import type { NodeName, QuorumConfig } from "../protocol/wire.js";
@@ -39,12 +39,12 @@ export class KeyPlacement {
     this.#next = view.next === null ? null : this.#createRing(view.next);
   }
 
-  /** Upper limit of `n`: the size of the smaller ring during a change. */
+  /** The most replicas that a request may ask for. During a change the smaller ring counts. */
   get nodeCount(): number {
     return Math.min(this.#ring.nodes.length, this.#next?.nodes.length ?? Number.POSITIVE_INFINITY);
   }
 
-  /** N, unless a request sets its own. */
+  /** N, the number of replicas of each key, unless a request names another. */
   get replicaCount(): number {
     return this.#config.replicas ?? this.#ring.nodes.length;
   }
@@ -74,7 +74,9 @@ export class KeyPlacement {
     return uniteGroups(this.writersOf(key, count));
   }
 
-  /** The replicas after the current ring change, or the current ones if there is none. */
+  /**
+   * The replicas after the current ring change, or the current replicas if no change is going on.
+   */
   futureReplicasOf(key: string): readonly NodeName[] {
     return this.#first(this.#next ?? this.#ring, key, this.replicaCount);
   }

@@ -1,6 +1,6 @@
 /**
- * The durable data of one replica: the state of each key, hints for other replicas, and forwarded
- * requests it has seen.
+ * The durable data of one replica: the state of each key, hints (writes that it keeps for replicas
+ * that were down), and the forwarded requests that it has seen.
  */
 
 import type { Json, NodeName } from "../protocol/wire.js";
@@ -23,7 +23,7 @@ export class KeyStore<State extends Json> {
   readonly #states = new Map<string, State>();
   readonly #tombstones = new Set<string>();
   readonly #hints = new Map<NodeName, Map<string, State>>();
-  /** The latest forwarded requests of each node. All up to `floor` count as seen too. */
+  /** The latest forwarded requests of each node. All numbers up to `floor` count as seen too. */
   readonly #seenRequests = new Map<NodeName, { readonly ops: Set<number>; floor: number }>();
   /** How often this node has changed its writer name, see `currentWriterName`. */
   #writerGeneration = 0;
@@ -111,8 +111,8 @@ export class KeyStore<State extends Json> {
   }
 
   /**
-   * P5 never-older: a state only grows, by merging. A merge that changes nothing is not written to
-   * the log.
+   * Merges a state into a key. Rule P5, never-older: a state only grows, by merging. A merge that
+   * changes nothing is not written to the log.
    */
   merge(key: string, state: State, effects: Effect[]): void {
     const held = this.get(key);
@@ -152,7 +152,7 @@ export class KeyStore<State extends Json> {
   }
 
   /**
-   * Whether this forwarded request is new. It is logged before it is executed, so a request is
+   * Whether this forwarded request is new. A request is logged before it is executed, so it is
    * executed at most once.
    */
   isNewRequest(asked: NodeName, op: number, effects: Effect[]): boolean {
@@ -166,8 +166,8 @@ export class KeyStore<State extends Json> {
   /**
    * The name under which this node numbers its writes. A node that dropped a key no longer knows
    * the greatest number that it used for it. Other replicas would take a write with a reused number
-   * for one that was replaced long ago, and lose it. So the node continues under a new name, for
-   * which it knows all numbers.
+   * for a write that was replaced long ago, and lose it. So the node continues under a new name,
+   * for which it knows all numbers.
    */
   currentWriterName(effects: Effect[]): NodeName {
     if (this.#lostSequence) {
@@ -227,8 +227,8 @@ export class KeyStore<State extends Json> {
   }
 
   /**
-   * Operation numbers of a node grow, so a number below all remembered ones belongs to an old or
-   * late request.
+   * Remembers a forwarded request, and forgets the oldest if there are too many. The operation
+   * numbers of a node grow, so a number below all remembered numbers belongs to an old request.
    */
   #remember(node: NodeName, op: number): void {
     const asked = this.#seenRequests.get(node) ?? { ops: new Set<number>(), floor: -1 };

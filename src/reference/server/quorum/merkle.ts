@@ -50,7 +50,10 @@ export class MerkleTree {
     return this.#leaves.get(leaf) ?? new Map<string, string>();
   }
 
-  /** Adds a digest to the hashes of a leaf and its parents, or removes it if they include it. */
+  /**
+   * Adds a digest to the hashes of a leaf and its parent. Exclusive or is its own inverse, so a
+   * second call removes the digest again.
+   */
   #toggle(leaf: string, digest: string): void {
     const high = Number.parseInt(digest.slice(0, 8), 16);
     const low = Number.parseInt(digest.slice(8), 16);

@@ -26,7 +26,7 @@ export type QuorumMessage<State extends Json> =
   | { readonly kind: "remove"; readonly op: number; readonly key: string }
   | { readonly kind: "fetch"; readonly op: number; readonly key: string }
   | { readonly kind: "fetched"; readonly op: number; readonly state: State | null }
-  /** Sent to a replica of the key by a node that is none: coordinate this request. */
+  /** From a node that is no replica of the key, to a replica: coordinate this request. */
   | { readonly kind: "forward"; readonly op: number; readonly request: CoordinatedRequest }
   | { readonly kind: "forwarded"; readonly op: number; readonly reply: Reply }
   /** A hint, or a key that belongs to the receiver since a ring change. The reply is `stored`. */
@@ -60,7 +60,7 @@ export type QuorumMessage<State extends Json> =
   | { readonly kind: "change"; readonly op: number; readonly change: RingChange }
   | { readonly kind: "changed"; readonly op: number; readonly reply: Reply };
 
-/** Compared by incarnation first, then by number. */
+/** Heartbeats are compared by incarnation first, then by number. */
 export type Heartbeat = readonly [incarnation: number, heartbeat: number];
 
 type Guard<State extends Json> = (

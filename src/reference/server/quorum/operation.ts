@@ -1,4 +1,7 @@
-/** Pending operations of a coordinator, and where their replies go. */
+/**
+ * The pending operations of a coordinator, and where their replies go. coordinator.ts explains
+ * coordinators and stand-ins.
+ */
 
 import type { Json, NodeName, Reply } from "../protocol/wire.js";
 import type { Effect } from "../protocol/protocol.js";

@@ -1,8 +1,8 @@
 /**
- * Transfers keys to their new replicas when the ring changes. In step `move` the new replicas get
- * their keys before any old replica drops them. When the ring is stable again, a node drops the
- * keys that are no longer its own, once all their replicas have them. Hints for nodes that are no
- * longer replicas are transferred in the same way.
+ * Transfers keys to their new replicas when the ring changes. In step `move` (see view.ts) the new
+ * replicas get their keys before any old replica drops them. When the ring is stable again, a node
+ * drops the keys that are no longer its own, once all their replicas have them. Hints for nodes
+ * that are no longer replicas are transferred in the same way.
  *
  * The progress is not persisted: a restarted node begins again, and its log still contains what was
  * not transferred.
@@ -13,7 +13,7 @@ import type { Effect, Now } from "../protocol/protocol.js";
 import type { ReplicaContext } from "./context.js";
 import type { QuorumMessage } from "./message.js";
 
-/** Keys in transfer at the same time. */
+/** At most this many transfers are open at the same time. */
 const KEYS_MAX = 128;
 /** Fraction of the write timeout after which an unacknowledged transfer is sent again. */
 const RESEND_AFTER = 1 / 4;
@@ -128,7 +128,7 @@ export class RangeTransfer<State extends Json> {
       }
     }
 
-    // A hint for a node that is no future replica goes to all that are.
+    // If a hint is for a node that will be no replica of the key, all future replicas get it.
     for (const [hintFor, hints] of store.hints) {
       const state = hints.get(key);
       if (state === undefined || futureReplicas.includes(hintFor)) continue;
@@ -152,7 +152,7 @@ export class RangeTransfer<State extends Json> {
     for (const node of transfer.to) effects.push(this.#context.delay.send(node, message));
   }
 
-  /** All replicas have acknowledged the transfer. */
+  /** Finishes a transfer that all of its receivers have acknowledged. */
   #complete({ op, key, hintFor, state }: KeyTransfer<State>, effects: Effect[]): void {
     const { store, placement } = this.#context;
     this.#open.delete(op);

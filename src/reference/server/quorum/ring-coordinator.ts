@@ -1,8 +1,9 @@
 /**
  * Changes of the ring, one at a time. The first node by name is the ring coordinator, whether or
- * not it is on the ring. It alone creates views. It writes each view to its log, sends it to every
- * node until all have completed its step, and then creates the next one. Any node accepts a
- * client's request for a change and forwards it to the ring coordinator.
+ * not it is on the ring. It alone creates views, each of which stands for one step of a change (see
+ * view.ts). It writes each view to its log, sends it to every node until all have completed its
+ * step, and then creates the next view. Any node accepts a client's request for a change and
+ * forwards it to the ring coordinator.
  *
  * A node writes a view to its log before it acknowledges it. After a restart the ring coordinator
  * asks all nodes again, and any other node repeats its current step. A change needs every node: it
@@ -27,7 +28,7 @@ const ROUND_MS = 40;
  */
 const TIMEOUT_FACTOR = 5;
 
-/** Log entry: one for each view that the node has received. */
+/** The log has such an entry for each view that the node has received. */
 export type ViewEntry = { readonly view: RingView };
 
 export function isViewEntry(json: Json): json is ViewEntry {
@@ -132,7 +133,9 @@ export class RingCoordinator<State extends Json> {
     if (this.#isCoordinator && this.#context.placement.view.at > 0) this.#sendView(effects);
   }
 
-  /** Replies to changes whose deadline has passed. Returns false if the timer is another one. */
+  /**
+   * Replies to changes whose deadline has passed. Returns false if `name` is another part's timer.
+   */
   expire(name: string, { nowMs }: Now, effects: Effect[]): boolean {
     if (name !== this.#open.timer) return false;
     for (const requester of this.#open.expire(nowMs, effects)) {
@@ -168,7 +171,8 @@ export class RingCoordinator<State extends Json> {
       this.#adopt(startChange(view, applyChange(view.nodes, change)), effects);
     }
 
-    // Nodes do not report the first view as completed, so nothing else would reply.
+    // A request that changes nothing in the initial view is answered here. Nodes never report that
+    // view as completed, so nothing else would answer it.
     if (view.at === 0 && view === this.#context.placement.view) this.#answerAll(effects);
   }
 

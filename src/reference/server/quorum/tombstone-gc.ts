@@ -22,9 +22,9 @@ const ROUND_MS_MIN = 10;
 /** A tombstone that this node holds. */
 interface Tombstone<State> {
   readonly state: State;
-  /** Since when this node has held it, by the monotonic clock. */
+  /** Since when this node has held the tombstone, by the monotonic clock. */
   readonly sinceMs: number;
-  /** Whether it is older than `tombstoneGcMs` and no longer part of the Merkle trees. */
+  /** Whether the tombstone is older than `tombstoneGcMs` and no longer part of the Merkle trees. */
   expired: boolean;
 }
 
@@ -42,9 +42,11 @@ export class TombstoneGc<State extends Json> {
   readonly #context: ReplicaContext<State>;
   /** Called when a tombstone is old enough to be left out of anti-entropy. */
   readonly #onExpired: (key: string) => void;
-  /** Ordered by the time of the last request about them, oldest first. */
+  /**
+   * The tombstones of this node, ordered by when peers were last asked about them, oldest first.
+   */
   readonly #tombstones = new Map<string, Tombstone<State>>();
-  /** Keys that were handed to other replicas, and when; null: since the latest round. */
+  /** When each key was handed to another replica. Null until the next round fills in the time. */
   readonly #delivered = new Map<string, number | null>();
   #startedMs = 0;
   #request: GcRequest<State> | null = null;
@@ -75,7 +77,7 @@ export class TombstoneGc<State extends Json> {
     this.#arm(effects);
   }
 
-  /** Updates the list of tombstones and removes old ones from the Merkle trees. */
+  /** Updates the list of tombstones and removes the expired tombstones from the Merkle trees. */
   #updateTombstones({ nowMs, clockMs }: Now): void {
     const { store, versioning } = this.#context;
     for (const key of this.#tombstones.keys()) {
@@ -110,8 +112,9 @@ export class TombstoneGc<State extends Json> {
   }
 
   /**
-   * A request stays open until all nodes have answered, but not longer than nodes report delivered
-   * hints as held.
+   * Asks the peers whether they still hold values that the due tombstones delete. A request stays
+   * open until all peers have answered. It is replaced after `tombstoneGcMs`, because peers report
+   * a delivered hint as held only for a limited time.
    */
   #askPeers(now: Now, effects: Effect[]): void {
     const { members, incarnation } = this.#context;
@@ -146,16 +149,16 @@ export class TombstoneGc<State extends Json> {
   }
 
   /**
-   * A state of this key was delivered to its replica, and another copy of that message may still be
-   * in transit.
+   * Notes that a state of this key was delivered to its replica. The key counts as held for a
+   * while, because another copy of that message may still be in transit.
    */
   onDelivered(key: string): void {
     if (this.#context.config.tombstoneGcMs !== undefined) this.#delivered.set(key, null);
   }
 
   /**
-   * Replies with those keys for which this node holds a value, or a hint, or recently delivered
-   * one.
+   * Replies with the keys for which this node holds a value or a hint, or has recently delivered a
+   * hint.
    */
   receiveRequest(
     from: NodeName,

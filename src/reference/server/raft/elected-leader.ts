@@ -33,7 +33,7 @@ export class ElectedLeaderCore implements Core {
   readonly #config: ElectedLeaderConfig;
   readonly #members: Members;
   readonly #raft: RaftCore;
-  /** Exists while this node leads. */
+  /** The executor of this node's leadership, or null while the node does not lead. */
   #executor: Executor | null = null;
   /** Pending `promote` requests. */
   readonly #promotions: Deadlines<number>;
@@ -51,7 +51,8 @@ export class ElectedLeaderCore implements Core {
     this.#promotions = new Deadlines("promotion", quorumTimeoutMs);
 
     const outer = members.invariants;
-    // The Raft core's assertions need the Raft cores inside the peers.
+    // The assertions of the Raft core compare it with the Raft cores of the peers, which are
+    // wrapped in an `ElectedLeaderCore` each.
     const invariants: Invariants | undefined = outer && {
       ...outer,
       listPeers: <T>() => outer.listPeers(ElectedLeaderCore).map((peer) => peer.#raft as T),
@@ -272,7 +273,10 @@ class Executor {
     for (const { key, value } of writes) this.#latest.set(key, { value, index });
   }
 
-  /** Replies to transactions contain values that they read, so they wait like replies to reads. */
+  /**
+   * Calls `work`, and holds back the replies among its effects. The reply to a transaction contains
+   * values that the transaction read, so it must wait like the reply to a read.
+   */
   #run(work: (effects: Effect[]) => void): void {
     const effects: Effect[] = [];
     work(effects);

@@ -5,9 +5,9 @@ import type { NodeName } from "../protocol/wire.js";
 export interface Follower {
   /** Index of the next entry to send (nextIndex). */
   next: number;
-  /** Index up to which its log matches the leader's (matchIndex). */
+  /** Index up to which the follower's log matches the leader's (matchIndex). */
   match: number;
-  /** The latest heartbeat round that it has answered. */
+  /** The latest heartbeat round that the follower has answered. */
   round: number;
   heardMs: number;
   /** The first unacknowledged entry, and when it was sent or the last acknowledgement arrived. */
@@ -52,7 +52,7 @@ export class Followers {
     return this.#all.get(name);
   }
 
-  /** The greatest index that `count` followers have stored. 0 followers have stored everything. */
+  /** The greatest index that `count` followers have stored. For a count of 0 it is infinite. */
   matchedBy(count: number): number {
     const matches = [...this.#all.values()].map(({ match }) => match).sort((a, b) => b - a);
     return count === 0 ? Number.POSITIVE_INFINITY : matches[count - 1]!;

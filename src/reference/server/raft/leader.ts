@@ -2,9 +2,12 @@
  * The leader's part of Raft: replicates its log, commits what a majority has stored, and replies to
  * clients.
  *
- * An instance lives as long as the leadership. When it ends, a write whose entry is in the log may
- * still be committed by the next leader, so its result is unknown (`partial`). All other pending
- * requests had no effect.
+ * An instance lives as long as the leadership. When the leadership ends, a write whose entry is in
+ * the log may still be committed by the next leader, so its result is unknown (`partial`). All
+ * other pending requests had no effect.
+ *
+ * Heartbeats are numbered in rounds, and a reply names the round that it answers. R1 to R5 are
+ * rules that `../README.md` lists.
  */
 
 import type { NodeName, RaftConfig, Reply } from "../protocol/wire.js";
@@ -24,7 +27,9 @@ export type VoterChange = { readonly kind: "add" | "remove"; readonly node: Node
 
 /** A request that was not answered yet. */
 type Pending =
-  /** `reply` is sent when the entry is committed. If it is null, the state machine's reply is. */
+  /**
+   * `reply` is sent when the entry is committed. If it is null, the state machine's reply is sent.
+   */
   | {
       readonly kind: "write";
       readonly id: number;
@@ -32,7 +37,7 @@ type Pending =
       readonly reply: Reply | null;
     }
   | { readonly kind: "read"; readonly id: number; readonly round: number; readonly read: RaftRead }
-  /** `from`: before the node becomes a voter, it must have all entries up to this index. */
+  /** A change of voters. Before a node becomes a voter, it must have all entries up to `from`. */
   | {
       readonly kind: "change";
       readonly id: number;
@@ -90,8 +95,8 @@ export class RaftLeader {
     this.#lease = new Lease(config.electionTimeoutMs[0], config.leaseClockBound);
     this.#pending = new Deadlines(DEADLINE_TIMER, config.quorumTimeoutMs);
 
-    // R4 own-term-first: a leader knows what is committed once an entry of its own term is (Ongaro
-    // 2014, 6.4).
+    // R4 own-term-first: a leader knows what is committed only after it has committed an entry of
+    // its own term, so it appends one at once (Ongaro 2014, 6.4).
     state.append({ op: "noop" }, context.effects);
     this.sendHeartbeats(context);
   }
@@ -113,8 +118,8 @@ export class RaftLeader {
   }
 
   /**
-   * Whether a majority answered recently. If not, another leader may exist, and this one must step
-   * down.
+   * Whether a majority answered recently. If not, another leader may exist, and this leader must
+   * step down.
    */
   hasMajority({ nowMs }: Now): boolean {
     const sinceMs = nowMs - this.#options.config.electionTimeoutMs[1];
@@ -158,7 +163,8 @@ export class RaftLeader {
 
     const isIdle = this.#confirmed === this.#round;
     this.#reads.add(this.#addPending({ kind: "read", id, read, round: this.#round + 1 }, context));
-    // If a round is in progress, all reads that arrive meanwhile wait for it and share the next.
+    // If a round is in progress, all reads that arrive meanwhile wait for it and share the next
+    // round.
     if (isIdle) this.sendHeartbeats(context);
   }
 
@@ -208,7 +214,7 @@ export class RaftLeader {
     this.#advance(context);
   }
 
-  /** Sends entries again that a follower rejected because it lacks the one before them. */
+  /** Sends entries again that a follower rejected because it lacks the entry before them. */
   #resendRejected(
     to: NodeName,
     follower: Follower,
@@ -275,12 +281,14 @@ export class RaftLeader {
     if (follower.next === follower.match + 1) {
       follower.unacked = { from: follower.next, sinceMs: context.nowMs };
     }
-    // Optimistic: if the message is lost, the follower rejects the next one.
+    // `next` advances without waiting for the reply. If this message is lost, the follower rejects
+    // the next message, and the entries are sent again.
     follower.next += rest.length;
   }
 
   /**
-   * The injected delay holds back entries but not heartbeats, so a heartbeat can arrive before the
+   * Whether the entry at `index` may still be on its way, so that a rejection needs no resend. The
+   * injected delay holds back entries but not heartbeats, so a heartbeat can arrive before the
    * entries.
    */
   #isInTransit(index: number, { unacked }: Follower, { nowMs }: Now): boolean {
@@ -386,8 +394,8 @@ export class RaftLeader {
   }
 
   /**
-   * R5 one-change: voters change by one node at a time. A change starts when the previous one is
-   * committed and an entry of the leader's own term is too (Ongaro's 2015 correction to section
+   * R5 one-change: voters change by one node at a time. A change starts when both the previous
+   * change and an entry of the leader's own term are committed (Ongaro's 2015 correction to section
    * 4.1: otherwise two leaders can commit with disjoint majorities).
    */
   #tryChange(context: StepContext): void {

@@ -30,7 +30,7 @@ export class Lease {
     this.#sent.set(round, this.#timeOf(now));
   }
 
-  /** A majority has answered this round. */
+  /** Extends the lease, because a majority has answered this heartbeat round. */
   confirmed(round: number): void {
     const sentMs = this.#sent.get(round);
     if (sentMs !== undefined) this.#untilMs = sentMs + this.#forMs;

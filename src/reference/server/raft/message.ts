@@ -89,8 +89,8 @@ export type RaftAppend = {
   /** The leader's commit index. */
   readonly commit: number;
   /**
-   * Number of the heartbeat round. Replies contain it, which proves that they were sent after the
-   * round started.
+   * Number of the heartbeat round. Replies repeat the number, which proves that they were sent
+   * after the round started.
    */
   readonly round: number;
 };

@@ -7,7 +7,7 @@ import type { NodeName } from "../protocol/wire.js";
 import type { RaftEntry } from "./message.js";
 
 interface Voters {
-  /** Index of the entry with this configuration; 0 for the initial one. */
+  /** Index of the entry with this configuration; 0 for the initial configuration. */
   readonly index: number;
   readonly voters: readonly NodeName[];
 }
@@ -42,8 +42,8 @@ export class RaftLog {
   }
 
   /**
-   * The voters of the latest configuration entry, committed or not: a server uses the latest one in
-   * its log (Ongaro 2014, 4.1).
+   * The voters of the latest configuration entry, committed or not: a server uses the latest
+   * configuration in its log (Ongaro 2014, 4.1).
    */
   get voters(): readonly NodeName[] {
     return this.#voters.at(-1)!.voters;
@@ -78,7 +78,7 @@ export class RaftLog {
     return this.#entries.slice(start, start + countMax);
   }
 
-  /** The first entry of the same term as the entry at `index`, among consecutive ones. */
+  /** The index at which the term of the entry at `index` begins, as far as the log is in memory. */
   firstOfTerm(index: number): number {
     const term = this.termOf(index);
     let first = index;
@@ -86,7 +86,7 @@ export class RaftLog {
     return first;
   }
 
-  /** Appends the entry. Removes all entries from its index on first. */
+  /** Appends the entry, after removing any entries at its index or later. */
   append(entry: RaftEntry): void {
     if (entry.index <= this.lastIndex) this.#truncate(entry.index);
     this.#entries.push(entry);

@@ -75,7 +75,10 @@ export class RaftState {
     }
   }
 
-  /** `base` holds the index and term of the entry after which the log continues. */
+  /**
+   * Restores a snapshot from the log. `base` holds the index and term of the entry after which the
+   * log continues.
+   */
   #recoverSnapshot(snapshot: RaftSnapshot, base: Json | undefined): void {
     const [index, term] = isArray(base) && isCount(base[0]) && isCount(base[1]) ? base : [0, 0];
     this.#restore(snapshot);

@@ -5,7 +5,7 @@
  * (4), snapshots (5), read index and leases (6.4), sessions (6.3).
  *
  * This file contains elections and followers, `leader.ts` the leader, and `raft-state.ts` the
- * persistent state.
+ * persistent state. R1 to R5 are rules that `../README.md` lists.
  */
 
 import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
@@ -26,9 +26,9 @@ const HEARTBEAT_TIMER = "heartbeat";
 
 /** What leader mode with failover adds to Raft, see `elected-leader.ts`. */
 export interface LeaderModeOptions {
-  /** Leads first. Its first election starts at once. */
+  /** The node that leads first. It starts the first election without waiting for a timeout. */
   readonly firstLeader: NodeName;
-  /** Only the last leader, or a node that is promoted, starts an election. */
+  /** If true, only the last leader, or a node that is promoted, starts an election. */
   readonly manual: boolean;
   readonly writeQuorum: number;
 }
@@ -45,11 +45,14 @@ export class RaftCore implements Core {
   #leader: NodeName | null = null;
   /**
    * When the leader was last heard from, or when this node started, because it may have heard from
-   * one just before.
+   * a leader just before it stopped.
    */
   #lastHeardMs = 0;
   #votes = new Set<NodeName>();
-  /** The current election was requested, so other nodes vote even if they still hear a leader. */
+  /**
+   * Whether the current election was requested. If so, other nodes vote even if they still hear a
+   * leader.
+   */
   #isForced = false;
   /** Whether this node may start elections. Always, except with manual failover. */
   #mayCampaign: boolean;
@@ -126,7 +129,7 @@ export class RaftCore implements Core {
 
   #request(id: number, request: Request, context: StepContext): void {
     const answer = (reply: Reply): void => void context.effects.push({ kind: "reply", id, reply });
-    // Any node answers the first two. The others are for the leader.
+    // Any node answers dump and health. The other requests are for the leader.
     switch (request.op) {
       case "dump":
         return answer({ ok: true, value: this.#state.stateMachine.dump() });
@@ -242,7 +245,9 @@ export class RaftCore implements Core {
     else this.#restartElectionTimer(context);
   }
 
-  /** A candidate asks again. A leader sends heartbeats, or steps down without a majority. */
+  /**
+   * A candidate asks for votes again. A leader sends heartbeats, or steps down without a majority.
+   */
   #onHeartbeatTimer(context: StepContext): void {
     if (this.#role === "follower") return;
     if (this.#leaderState === null) this.#requestVotes(context);
@@ -294,8 +299,8 @@ export class RaftCore implements Core {
   }
 
   /**
-   * Sends RequestVote to all nodes that have not granted their vote yet. Repeated, because messages
-   * can be lost.
+   * Sends RequestVote to all nodes that have not granted their vote yet. A candidate repeats this,
+   * because messages can be lost.
    */
   #requestVotes({ effects }: StepContext): void {
     const { term, entries } = this.#state;
@@ -316,8 +321,8 @@ export class RaftCore implements Core {
 
   #onRequestVote(from: NodeName, question: Of<"vote">, context: StepContext): void {
     const { term, pre } = question;
-    // A node that still hears a leader ignores candidates, so that they cannot disturb it. Leases
-    // depend on this.
+    // A node that still hears a leader ignores candidates, so that they cannot depose that leader.
+    // Leases depend on this.
     if (question.force !== true && this.#hearsLeader(context)) return;
     // A candidate with an older log cannot win, so even with manual failover this node may try.
     if (!this.#isUpToDate(question)) this.#mayCampaign = true;
@@ -470,7 +475,8 @@ export class RaftCore implements Core {
   #onAppend(from: NodeName, message: RaftAppend, context: StepContext): void {
     const { prevIndex, prevTerm, entries, commit } = message;
     const log = this.#state.entries;
-    // The leader has everything that is committed here.
+    // Committed entries always match, because the leader has everything that this node has
+    // committed.
     const logsMatch = prevIndex <= this.#state.commit || log.termOf(prevIndex) === prevTerm;
     if (!logsMatch) {
       const nextIndex = prevIndex > log.lastIndex ? log.lastIndex + 1 : log.firstOfTerm(prevIndex);
@@ -513,7 +519,10 @@ export class RaftCore implements Core {
     this.#armElectionTimer(context);
   }
 
-  /** Uses a single timer. If it fires before the current deadline, it is set again for the rest. */
+  /**
+   * Uses a single timer. If it fires before the current deadline, it is set again for the remaining
+   * time.
+   */
   #armElectionTimer({ nowMs, effects }: StepContext): void {
     if (this.#isArmed) return;
     this.#isArmed = true;

@@ -3,7 +3,7 @@
  *
  * Every replica applies the same commands in the same order, so the result must not depend on
  * anything else. A client that got no reply repeats its request with the same sequence number,
- * possibly at another leader, although the first one may already be in the log. The session
+ * possibly at another leader, although the first request may already be in the log. The session
  * identifies the duplicate: it changes nothing and gets the reply to the first request (Ongaro
  * 2014, "Consensus: Bridging Theory and Practice", 6.3).
  */
@@ -13,7 +13,10 @@ import { isArray, isObject, sameJson } from "../../../../checker/base/json.js";
 import { runMicroOps } from "../../../../checker/base/micro-op.js";
 import type { RaftCommand } from "./message.js";
 
-/** Number of sessions that are remembered. Beyond it, the least recently used one is forgotten. */
+/**
+ * Number of sessions that are remembered. Beyond that, the least recently used session is
+ * forgotten.
+ */
 const SESSIONS_MAX = 4096;
 
 interface LastReply {
