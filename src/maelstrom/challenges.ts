@@ -1,4 +1,7 @@
-/** The performance targets of the Gossip Glomers challenges 3d and 3e. */
+/**
+ * The performance targets of the challenges 3d and 3e of Gossip Glomers, a series of exercises in
+ * distributed systems that are tested with Maelstrom.
+ */
 
 import type { TestSpec } from "../core/test-spec.js";
 
@@ -6,8 +9,8 @@ export interface Measurements {
   /** Messages between nodes and services per client operation, during the main phase. */
   readonly messagesPerOperation: number;
   /**
-   * Time from the acknowledgement of an element until no read misses it, ms; null: not a set
-   * workload, or not every element arrived.
+   * Time from the acknowledgement of an element until no read misses it. Null if the workload is
+   * not about a set, or if not every element arrived.
    */
   readonly propagationMs: { readonly median: number; readonly max: number } | null;
 }
@@ -24,7 +27,10 @@ const TARGETS: readonly ChallengeTarget[] = [
   { challenge: "3e", messagesPerOperation: 20, medianMs: 1000, maxMs: 2000 },
 ];
 
-/** The targets that apply to a test. Both challenges use the same command. */
+/**
+ * The targets that apply to a test. Both challenges are run with the same command: a broadcast
+ * among 25 nodes, with a latency of 100 ms and no faults.
+ */
 export function findTargets({
   workload,
   nodes,

@@ -116,7 +116,7 @@ export class MaelstromClient implements Client {
     });
   };
 
-  /** Call this when a node has died: it will not reply to pending requests. */
+  /** Fails the pending request if it was sent to this node, which has died and will not reply. */
   nodeDied(node: string): void {
     if (node === this.#options.node) this.#fail("reset", `${node} died before it replied`);
   }
@@ -180,7 +180,10 @@ export class MaelstromClient implements Client {
 
 const ENVELOPE_FIELDS = new Set(["type", "msg_id", "in_reply_to"]);
 
-/** False for late replies to earlier requests, and for messages that are no reply at all. */
+/**
+ * Whether a message may be meant as the reply to the pending request, even if it is malformed.
+ * False for late replies to earlier requests, and for messages that are no reply at all.
+ */
 const mayAnswer = (
   { in_reply_to: inReplyTo, type }: JsonObject,
   { id, expected }: PendingRequest,

@@ -1,6 +1,7 @@
 /**
- * Connects the nodes, services and clients of a Maelstrom test by a simulated network. A `Cluster`
- * runs the nodes.
+ * The cluster of a Maelstrom test. A node is a process that exchanges JSON messages over its
+ * standard input and output. This file connects the nodes, the services (see services.ts) and the
+ * clients by a simulated network. A `Cluster` runs the processes.
  */
 
 import { accessSync, closeSync, constants, openSync, readSync } from "node:fs";
@@ -69,7 +70,7 @@ export interface Program {
 }
 
 export interface ClusterObserver {
-  /** A mistake of a node. Some of them end the test. */
+  /** Called for each mistake of a node. Some mistakes end the test. */
   problem(problem: NodeProblem): void;
   readonly stderr?: (node: string, text: string) => void;
   readonly sent?: (message: Message) => void;
@@ -96,7 +97,7 @@ const EXIT_LOG_LINES = 20;
 
 const HARDWARE = { clock: "libfaketime" } as const;
 
-/** The simulated network carries messages, not bytes. */
+/** The faults that are not supported, because the simulated network carries messages, not bytes. */
 const BYTE_FAULTS: readonly FaultKind[] = ["bandwidth"];
 
 /** The faults that a `MaelstromCluster` will support. */
@@ -113,7 +114,9 @@ export function describeMaelstromSupport(): FaultSupport {
 export class MaelstromCluster implements TestCluster {
   readonly nodes: readonly { readonly name: string }[];
   readonly time = REAL_TIME;
-  /** The nodes of some challenges need not talk to each other. */
+  /**
+   * A fault may have no effect, because the nodes of some challenges need not talk to each other.
+   */
   readonly allowsIdleFaults = true;
   readonly messageLog = new MaelstromMessageLog();
   readonly #failed = new AbortController();
@@ -124,7 +127,7 @@ export class MaelstromCluster implements TestCluster {
   #messageWatch: NodeJS.Timeout | null = null;
   readonly network: SimulatedNetwork;
   readonly #options: MaelstromClusterOptions;
-  /** The processes of the nodes. It exists before the first of them starts. */
+  /** The processes of the nodes. This field is set before the first process starts. */
   #cluster!: Cluster;
   readonly #nodes: ReadonlyMap<string, MessageStream>;
   readonly #clients = new Set<MaelstromClient>();
@@ -209,7 +212,7 @@ export class MaelstromCluster implements TestCluster {
       readyTimeoutMs: SETUP_TIMEOUT_MS,
       isReady: ({ name }) => this.isResponding(name),
       // Nodes may send messages to each other after the setup request, so all of them must be
-      // initialized before.
+      // initialized first.
       prepare: async () => {
         if (setup !== null) await Promise.all(nodes.map((name) => this.#request(name, ...setup)));
       },
@@ -222,7 +225,9 @@ export class MaelstromCluster implements TestCluster {
     };
   }
 
-  /** Reports nodes that keep forwarding the same messages, once. */
+  /**
+   * Reports a flood of messages, at most once. Nodes cause one if they keep forwarding messages.
+   */
   #reportFlood(): void {
     const { nodes, observer } = this.#options;
     const { servers } = this.network.counts;
@@ -338,7 +343,7 @@ export class MaelstromCluster implements TestCluster {
 
   readonly inspectFiles = () => this.#options.files.inspect();
 
-  /** Kills all nodes synchronously. For a second Ctrl-C and for crashes of kvtest. */
+  /** Kills all nodes synchronously. This is for a second Ctrl-C and for crashes of kvtest. */
   killNow(): void {
     this.#cluster.killNow();
   }
@@ -447,7 +452,7 @@ export class MaelstromCluster implements TestCluster {
     else this.#options.observer.problem(invalidLine(node, line, parsed.problem));
   }
 
-  /** Called when the process of a node has ended. `status` is null if kvtest ended it. */
+  /** Called when the process of a node has ended. `status` is null if kvtest ended the process. */
   #handleEnd(name: string, status: ExitStatus | null): void {
     const wasInitialized = this.#initialized.delete(name);
     this.network.detach(name);

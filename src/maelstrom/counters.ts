@@ -20,8 +20,8 @@ const final: FinalPhase = {
 };
 
 /**
- * Integers beyond 2^53 are strings here. A counter that adds up its own copies reaches them
- * quickly.
+ * The value of a counter. `parseExactJson` turns integers beyond 2^53 into strings, and a faulty
+ * counter that adds up its own copies reaches such values quickly.
  */
 const SUM: Field = {
   accepts: (value) =>

@@ -1,4 +1,7 @@
-/** The `Database` of nodes that were written for Maelstrom. They bring their own workloads. */
+/**
+ * Presents a program that was written for Maelstrom to the harness as a `Database`. Such a database
+ * has its own workloads, those of Maelstrom, instead of kvtest's.
+ */
 
 import { accessSync, constants, existsSync } from "node:fs";
 import { basename, delimiter, join, resolve } from "node:path";
@@ -79,7 +82,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
         owner: "a Maelstrom node",
       });
       const { latency, latencyDist, topology } = settings;
-      // Null stands for "total".
+      // The option is null for the word "total", which means that all requests must succeed.
       const availability = settings.availability === null ? 1 : settings.availability;
 
       problems.push(
@@ -172,7 +175,8 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
           const { isRead, createExecutor, final } = workload;
           const clients: ClusterClients = {
             homes: nodes,
-            // Without a proxy, only the leader of a consensus protocol serves clients.
+            // The workloads that read once at the end need consensus. Their nodes need not forward
+            // requests to the leader, so only the leader is sure to serve clients.
             serving: final.kind === "once" ? "leader" : "each",
             open: (home) =>
               cluster.openClient(home, {

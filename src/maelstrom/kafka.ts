@@ -15,7 +15,7 @@ import { type JsonObject } from "../../checker/base/json.js";
 const DEFAULT_KEY_COUNT = 8;
 const KEYS_PER_POLL_MAX = 4;
 const KEYS_PER_REPLAY_REQUEST = 32;
-/** Share of the polled keys that were recently replaced by fresh ones. */
+/** The share of polls that ask for an older log, one that may have been replaced by a fresh log. */
 const OLD_KEYS = 0.2;
 
 interface KeyPool {
@@ -26,7 +26,7 @@ interface KeyPool {
 
 /**
  * Half of the operations are sends, and half are polls. The messages of a log are 1, 2, 3, ...; a
- * full log is replaced by a fresh one.
+ * full log is replaced by a fresh log.
  */
 const kafkaOps = ({ seed, keyCount, maxWritesPerKey }: MaelstromParameters): Generator => {
   const count = keyCount ?? DEFAULT_KEY_COUNT;
@@ -71,8 +71,8 @@ const LIST_OK = replyShape("list_committed_offsets_ok", {
 });
 
 /**
- * Each client remembers its next offset in every log. In a log that is new to it, it starts at the
- * committed offset.
+ * Each client remembers its next offset in every log. In a log that it has not read yet, the client
+ * starts at the committed offset.
  */
 const createExecutor = (): ExecuteOperation => {
   const nextOffsets = new Map<string, number>();
@@ -94,13 +94,13 @@ const createExecutor = (): ExecuteOperation => {
     const polled = keys.map((each) => ({ key: each, messages: messagesOf(msgs, each) }));
 
     const read = polled.filter(({ messages }) => messages.length > 0);
-    const highest = read.map(
+    const highestOffsets = read.map(
       ({ key: each, messages }) => [each, Math.max(...messages.map(([offset]) => offset))] as const,
     );
-    for (const [each, offset] of highest) {
+    for (const [each, offset] of highestOffsets) {
       nextOffsets.set(each, Math.max(offsets[each]!, offset + 1));
     }
-    if (highest.length > 0) await commitOffsets(Object.fromEntries(highest), request);
+    if (highestOffsets.length > 0) await commitOffsets(Object.fromEntries(highestOffsets), request);
 
     return Object.fromEntries(
       polled.map(({ key: each, messages }) => {
@@ -138,8 +138,8 @@ async function commitOffsets(offsets: JsonObject, request: SendRequest): Promise
 }
 
 /**
- * Reads whole logs. Nodes may return a few messages at a time, so it polls until nothing new is
- * returned.
+ * Reads whole logs. Nodes may return a few messages at a time, so each log is polled until nothing
+ * new is returned.
  */
 async function replayLogs(keys: readonly string[], request: SendRequest): Promise<Json> {
   const logs = new Map(keys.map((key) => [key, [] as OffsetMessage[]]));

@@ -1,4 +1,4 @@
-/** Keys are called `k3` in histories. Maelstrom nodes expect integers. */
+/** Converts a key of the history, such as `k3`, to the integer that Maelstrom nodes expect. */
 
 import type { Json } from "../../checker/history/event.js";
 

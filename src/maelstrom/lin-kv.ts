@@ -34,7 +34,7 @@ export const linKv: MaelstromWorkload = {
     try {
       return (await request({ type: "read", key }, READ_OK))["value"] ?? null;
     } catch (error) {
-      // A missing key is a result like any other, which reveals lost writes.
+      // A missing key counts as a successful read of null. As a failure it would hide lost writes.
       if (error instanceof RequestError && error.code === "key-does-not-exist") return null;
       throw error;
     }

@@ -11,8 +11,8 @@ export type SentMessage = Pick<LinkMessage, "from" | "to" | "connection" | "text
 const nowMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
 /**
- * A ring buffer of columns. One object per message would keep the garbage collector busy at high
- * rates.
+ * A ring buffer with one array for each field of a message. One object per message would keep the
+ * garbage collector busy at high rates.
  */
 export class MaelstromMessageLog {
   readonly #sent = new Float64Array(MESSAGES_MAX);

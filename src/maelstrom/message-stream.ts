@@ -12,7 +12,7 @@ interface MessageStreamOptions {
   readonly logFile: string;
   /** Called for each non-empty line of standard output. */
   readonly onLine: (line: string) => void;
-  /** Called if standard error is a pipe. */
+  /** Called with the node's standard error, if that is a pipe and not the log file itself. */
   readonly onStderr: (text: string) => void;
   /** Called when the node reads so slowly that pending messages would fill the memory. */
   readonly onOverload: () => void;
@@ -39,7 +39,7 @@ export class MessageStream {
     this.#options = options;
   }
 
-  /** Continues on the streams of a new process. */
+  /** Connects to the streams of the node's process. Must be called again after each restart. */
   open({ stdin, stdout, stderr }: ChildProcess): void {
     const { logFile, onStderr } = this.#options;
     this.#stdin = stdin;
@@ -77,12 +77,15 @@ export class MessageStream {
     });
 
     stdout.on("end", () => {
-      const rest = incomplete.join("");
-      if (rest !== "") onLine(rest);
+      const lastLine = incomplete.join("");
+      if (lastLine !== "") onLine(lastLine);
     });
   }
 
-  /** Messages of the same event loop turn are written together. */
+  /**
+   * Sends a message to the node, with `id` as its first field. The messages of one turn of the
+   * event loop are written together.
+   */
   write({ text }: Message, id: number): void {
     if (this.#outbox.length === 0) setImmediate(() => this.#flush());
     this.#outbox.push(`{"id":${id},${text.slice(1)}\n`);

@@ -53,11 +53,17 @@ export function parseLine(text: string): ParsedLine {
   }
   if (!isObject(body)) return { ok: false, problem: describeField("body", body, "an object") };
 
-  // The network adds its own id. Strict parsers reject an object with two.
-  const { id, ...rest } = json;
+  // An `id` from the node is removed, because the network adds its own, and strict parsers reject
+  // an object that has a field twice.
+  const { id, ...withoutId } = json;
   return {
     ok: true,
-    message: { src, dest, body, text: id === undefined ? text.trimStart() : JSON.stringify(rest) },
+    message: {
+      src,
+      dest,
+      body,
+      text: id === undefined ? text.trimStart() : JSON.stringify(withoutId),
+    },
   };
 }
 
@@ -88,7 +94,10 @@ function quoteUnsafeInteger(token: string): string {
   return `"${/^-?\d+$/.test(token) ? token : BigInt(value)}"`;
 }
 
-/** The error codes of the protocol. Definite: the operation did not happen and never will. */
+/**
+ * The error codes of the protocol. After a definite error, the operation did not happen and never
+ * will.
+ */
 export const ERROR_CODES: {
   readonly [code: string]: { readonly name: string; readonly definite: boolean };
 } = {

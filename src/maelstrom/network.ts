@@ -37,7 +37,7 @@ export interface Endpoint {
    * and 0 for nodes and services.
    */
   readonly connection: number;
-  /** `id` is unique per message. */
+  /** Delivers a message to this endpoint. `id` is unique to the message. */
   receive(message: Message, id: number): void;
 }
 
@@ -180,7 +180,9 @@ export class SimulatedNetwork {
     else this.#deliver(transit);
   }
 
-  /** A message is lost if the link is cut when it arrives, also if it was sent before. */
+  /**
+   * Delivers a message. It is lost if its link is cut by now, even if it was sent before the cut.
+   */
   #deliver({ message, link, id }: Transit): void {
     if (link.isCut) {
       link.heldBytes += message.text.length;
@@ -288,7 +290,7 @@ const readCounters = (link: Link): LinkCounters => ({
 class DelayQueue<Item> {
   readonly #onDue: (item: Item) => void;
   readonly #itemsByMs = new Map<number, Item[]>();
-  /** All items due until then have been handled. */
+  /** All items that were due until this time have been handled. */
   #handledMs = 0;
   #wakeMs = Number.POSITIVE_INFINITY;
   #timer: NodeJS.Timeout | null = null;

@@ -1,6 +1,6 @@
 /**
- * Explains mistakes of nodes to their authors: the offending line, the expected one, and the latest
- * output.
+ * Explains mistakes of nodes to their authors: the offending line, the expected line, and the
+ * latest output.
  */
 
 import { readFileSync } from "node:fs";
@@ -26,7 +26,7 @@ export interface NodeProblem {
   readonly what: string;
   /** Quoted lines, each group with a heading. */
   readonly quotes: readonly (readonly [heading: string, lines: readonly string[]])[];
-  /** The most likely cause or its fix; null: unknown. */
+  /** The most likely cause or its fix, or null if that is unknown. */
   readonly hint: string | null;
 }
 
@@ -112,7 +112,7 @@ export const acceptedWithWarning = (node: MessageStream, what: string): NodeProb
   hint: null,
 });
 
-/** `file` is the program of the node. */
+/** Describes an exit that kvtest did not cause. `file` is the program of the node. */
 export const unexpectedExit = (
   node: MessageStream,
   file: string,
@@ -132,8 +132,8 @@ export const unexpectedExit = (
 });
 
 /**
- * Finds mistakes in the first line of a script; null: there is none, or the program is not a
- * script.
+ * Describes a mistake in the first line of a script. Returns null if there is no mistake, or if the
+ * program is not a script.
  */
 function findScriptProblem(file: string): string | null {
   const [first = "", ...rest] = readFileSync(file).subarray(0, 500).toString("latin1").split("\n");
@@ -146,7 +146,7 @@ function findScriptProblem(file: string): string | null {
     : null;
 }
 
-/** A setup request has failed. `error` is the error of its completion. */
+/** Describes a setup request that has failed. `error` is the error of its completion. */
 export const requestFailed = (
   node: MessageStream,
   request: string,

@@ -57,8 +57,9 @@ const PARTITIONS: readonly PartitionShape[] = [
 ];
 
 /**
- * `given` has the options of `MAELSTROM_OPTIONS`, and also the workload, `node` and the settings.
- * The returned options are validated later, with the test.
+ * Translates the command line of `maelstrom test`. `given` has the options of `MAELSTROM_OPTIONS`,
+ * and also the workload, `node` and the settings. The returned options are validated later, with
+ * the test.
  */
 export function translateMaelstromOptions(
   given: Given,
@@ -76,7 +77,8 @@ export function translateMaelstromOptions(
   const nodes =
     nodeCount === undefined ? options.nodes : Array.from({ length: nodeCount }, (_, i) => `n${i}`);
   const perNode = /^(\d+)n$/.exec(options.concurrency)?.[1];
-  // A single node has no links. Maelstrom accepts `--node-count 1 --nemesis partition`, too.
+  // A single node has no links, so its network faults are dropped. They are no error, because
+  // Maelstrom accepts `--node-count 1 --nemesis partition`.
   const nemesis = options.nemesis.filter(
     (kind) => kind !== "none" && (nodes.length > 1 || !NETWORK_FAULTS.includes(kind)),
   );

@@ -24,18 +24,18 @@ export const replyShape = (type: string, fields: ReplyShape["fields"] = {}): Rep
 
 export const anyValue = (example: string): Field => ({ accepts: () => true, example });
 export const INTEGER: Field = { accepts: (value) => Number.isInteger(value), example: "42" };
-/** null counts as empty: this is how Go encodes a nil slice. */
+/** A list. Null counts as an empty list, because that is how Go encodes a nil slice. */
 export const LIST: Field = {
   accepts: (value) => value === null || Array.isArray(value),
   example: "[1, 2, 3]",
 };
-/** null counts as empty: this is how Go encodes a nil map. */
+/** A map with such values. Null counts as empty, because that is how Go encodes a nil map. */
 export const mapOf = (accepts: (value: Json) => boolean, example: string): Field => ({
   accepts: (value) => value === null || (isObject(value) && Object.values(value).every(accepts)),
   example,
 });
 
-/** Example: `{"type": "read_ok", "in_reply_to": 7, "messages": [1, 2, 3]}` */
+/** Formats an example reply: `{"type": "read_ok", "in_reply_to": 7, "messages": [1, 2, 3]}` */
 export const formatExample = ({ type, fields }: ReplyShape, inReplyTo: number): string => {
   const members = Object.entries(fields).map(([name, { example }]) => `, "${name}": ${example}`);
   return `{"type": "${type}", "in_reply_to": ${inReplyTo}${members.join("")}}`;

@@ -3,8 +3,8 @@
  * `seq-kv` (sequentially consistent) and `lww-kv` (eventually consistent), and the timestamp oracle
  * `lin-tso`.
  *
- * They use the weakness that their consistency model allows: `seq-kv` returns old values, `lww-kv`
- * loses writes.
+ * Each service is as weak as its consistency model allows, so that nodes cannot rely on more:
+ * `seq-kv` returns old values, `lww-kv` loses writes.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -97,9 +97,9 @@ function createTimestampOracle(): Service {
 const STATES_MAX = 32;
 
 /**
- * All clients see the states in the same order, but may lag behind. A request that changes nothing
- * is answered from a random state between the latest that its client has seen and the latest of
- * all. Others are executed on the latest.
+ * Creates `seq-kv`. All clients see the states in the same order, but may lag behind. A request
+ * that changes nothing is answered from a random state between the latest state that its client has
+ * seen and the current state. Any other request is executed on the current state.
  */
 function createSequentialStore(seed: number): Service {
   /** All values of a key, with the number of the state in which each was written. */
@@ -144,8 +144,8 @@ interface Replica {
 }
 
 /**
- * Each request first merges two random replicas, then runs on a random one. The write with the
- * later timestamp wins.
+ * Creates `lww-kv`. Each request first merges one random replica into another, and then runs on a
+ * random replica. The write with the later timestamp wins.
  */
 function createLastWriteWinsStore(seed: number): Service {
   const replicas = Array.from(

@@ -15,7 +15,7 @@ import type { Topology } from "./topology.js";
 /** The settings that workloads use. */
 interface MaelstromSettings {
   readonly topology: Topology;
-  /** Number of keys in use at the same time. Absent: the default of the workload. */
+  /** Number of keys in use at the same time. Each workload has its own default. */
   readonly keyCount: number | undefined;
   readonly maxTxnLength: number;
   readonly maxWritesPerKey: number;
@@ -28,7 +28,10 @@ export type MaelstromParameters = MaelstromSettings &
 export interface MaelstromWorkload {
   /** The workload as kvtest's checkers know it. */
   readonly check: (settings: MaelstromSettings) => CheckableWorkload;
-  /** The operations of the main phase. They never end: the run limits their time and rate. */
+  /**
+   * The operations of the main phase. The generator never ends, because the run limits their time
+   * and rate.
+   */
   readonly main: (parameters: MaelstromParameters) => Generator;
   readonly final: FinalPhase;
   /** Creates the operation handler of one client. Handlers may keep state between operations. */
