@@ -1,7 +1,8 @@
 /**
  * Runs the tests of suites, sweeps and campaigns side by side, each in a worker process.
  * Simulations share workers, because a process for each would spend most of its time on loading
- * code. Real runs share one if they share a cluster. A worker that dies costs only its run.
+ * code. Real runs share a worker only if they share a cluster. If a worker dies, only its current
+ * run is lost.
  */
 
 import { killChild } from "../../nemesis/host/run-program.js";
@@ -31,28 +32,28 @@ import {
 
 export interface RunRequest extends Pick<WorkerJob, "needsNewCluster"> {
   readonly test: PlannedTest;
-  /** Where its run directory is written; null: it is simulated in memory. */
+  /** Where the run directory is written. With null, the test is simulated in memory. */
   readonly kept: WorkerJob["options"];
   /**
-   * Whether it may use the cluster of an earlier valid run, and leave it to a later one. Default:
-   * no.
+   * Whether the run may use the cluster of an earlier valid run, and leave that cluster to a later
+   * run. Default: false.
    */
   readonly mayShareCluster?: boolean;
   /**
-   * Whether it builds on what earlier runs of the same database have learned. It then does not
-   * repeat their findings about unusual data. Default: no.
+   * Whether the run builds on what earlier runs have learned about the same database. It then does
+   * not repeat their findings about unusual keys and values. Default: false.
    */
   readonly usesLearned?: boolean;
 }
 
 interface RunnerOptions {
-  /** Appears in the list of processes. */
+  /** The name under which the workers appear in the list of processes. */
   readonly label: string;
   /** Stops the runs in progress. */
   readonly signal: AbortSignal;
   /** What becomes of the output of the user's code. Default: ignore. */
   readonly output?: "inherit" | "ignore";
-  /** Receives the progress of the runs of `evaluate`. Default: nothing does. */
+  /** Receives the progress of the runs of `evaluate`. */
   readonly observer?: Partial<RunObserver>;
 }
 
@@ -114,7 +115,8 @@ export class Runner {
     const began = performance.now();
     try {
       signal.throwIfAborted();
-      // The code of a user may keep state in the database that is under no key.
+      // A test with code of the user never shares a cluster, because that code may leave state in
+      // the database that belongs to no key of the run.
       const keepsCluster =
         mayShareCluster && test.database.canReconnect === true && !hasOwnCode(test.test);
 
@@ -142,7 +144,8 @@ export class Runner {
       const result = EVALUATIONS[evaluation].evaluate(await readRun(dir)) as EvaluationResult<Name>;
       return { result, error: null, dir, costMs: performance.now() - began };
     } catch (error) {
-      // A finding about unusual data has reached no verdict, so the next run must make it again.
+      // The failed run may have learned of a finding about unusual data that no verdict reports. So
+      // what was learned is forgotten, and the next run makes the finding again.
       this.#learned.delete(identifyDatabase(test));
       if (signal.aborted) return null;
       return {
@@ -184,9 +187,9 @@ export class Runner {
    * is ended, so that there are never more clusters than jobs.
    */
   async #takeIdle(cluster: string | null): Promise<TestWorker | null> {
-    const all = [...this.#idle.keys()];
-    const matching = all.find((one) => this.#idle.get(one) === cluster);
-    const taken = matching ?? all[0];
+    const idleWorkers = [...this.#idle.keys()];
+    const matching = idleWorkers.find((worker) => this.#idle.get(worker) === cluster);
+    const taken = matching ?? idleWorkers[0];
     if (taken !== undefined) this.#idle.delete(taken);
     if (matching === undefined) await taken?.close();
     return matching ?? null;
@@ -194,7 +197,7 @@ export class Runner {
 
   async #start(test: PlannedTest): Promise<TestWorker> {
     const { label, output = "ignore" } = this.#options;
-    // The commands have printed these notes before their first run.
+    // Notes are dropped here, because each command has printed them before its first run.
     const programs = await requireResources(test, () => undefined);
     const isPrivate = (await chooseNetwork(test.test, null, () => undefined)) === "outside";
 
@@ -228,7 +231,7 @@ function identifyCluster(
   return keepsCluster === true ? identifyDatabase(planned) : null;
 }
 
-/** The same text for tests with the same programs, settings and nodes. */
+/** Returns the same text for tests with the same programs, settings and nodes. */
 function identifyDatabase({ test, loaded }: PlannedTest): string {
   const { database, nodes, network, datacenters } = test;
   const { dbBin, dbImage } = loaded.options;

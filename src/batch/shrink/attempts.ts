@@ -1,6 +1,9 @@
 /**
- * Decides how often the trials of a violation are repeated: to measure how often it occurs, or to
- * confirm that it no longer does. It runs nothing itself.
+ * Decides how often the trials of a violation are repeated: to measure how often the violation
+ * occurs, or to confirm that it no longer does. This file runs nothing itself.
+ *
+ * A series is a list of trials. An attempt is one run of a series, and a hit is an attempt that
+ * shows the violation.
  */
 
 import type { Validity } from "../../../checker/verdict.js";
@@ -12,22 +15,29 @@ import { type Attempt, countResults, type Tally } from "./repeat-test.js";
 /** The chance that a defect is called fixed although its rate has not changed. */
 const RISK = 0.01;
 /**
- * Four passes after five violations would satisfy Fisher's test, but so would many a change that
- * only halves the rate. Such a change survives ten attempts once in 1,000 times.
+ * The fewest attempts that confirm a fix. Fisher's test would accept four passes after five hits,
+ * but a change that only halves the rate often passes four times. Such a change passes ten attempts
+ * only once in 1,000 times.
  */
 export const ATTEMPTS_MIN = 10;
-/** At some seconds for each attempt, this is as long as a user will wait for a confirmation. */
+/**
+ * The most attempts that confirm a fix. At some seconds for each attempt, this is as long as a user
+ * will wait for a confirmation.
+ */
 export const CONFIRMATIONS_MAX = 100;
 /**
- * Measuring a rate p until h violations, and confirming the fix, takes about h / p / RISK^(1/h)
- * attempts in all. That is least for this h, which is 5.
+ * The hits after which a rate counts as measured. Measuring a rate p until h hits, and confirming
+ * the fix, takes about h / p / RISK^(1/h) attempts in all. That is least for this h, which is 5.
  */
 const ENOUGH_HITS = Math.ceil(-Math.log(RISK));
-/** If that many violations take more attempts than this (66), a fix takes too many to confirm. */
+/**
+ * The most attempts that measure a rate, which is 66. If `ENOUGH_HITS` takes more attempts, the
+ * violation is so rare that confirming a fix would take more than `CONFIRMATIONS_MAX`.
+ */
 const MEASUREMENTS_MAX = Math.floor(CONFIRMATIONS_MAX / (RISK ** (-1 / ENOUGH_HITS) - 1));
 
 export interface AttemptsInput {
-  /** The trials of the run, up to the one in which the violation showed. */
+  /** The trials of the run, up to the trial in which the violation showed. */
   readonly trials: readonly Trial[];
   /** The latest measurement of how often the violation occurs, if there is one. */
   readonly before: MeasuredRate | null;
@@ -41,12 +51,15 @@ export interface AttemptsInput {
 }
 
 export interface AttemptsResult {
-  /** "valid": the violation is gone, unless the attempts were very unlucky. */
+  /** The status is "valid" if the violation is gone, unless the attempts were very unlucky. */
   readonly status: Validity;
   readonly series: readonly Trial[];
-  /** The results of the attempts with `series`, or of all if no series showed the violation. */
+  /**
+   * The results of the attempts with `series`, or of all attempts if no series showed the
+   * violation.
+   */
   readonly tally: Tally;
-  /** The rate to compare later attempts with. Null if there is no new one to save. */
+  /** The rate to compare later attempts with. Null if there is no new rate to save. */
   readonly measured: MeasuredRate | null;
 }
 
@@ -56,8 +69,9 @@ export interface AttemptsResult {
  */
 export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult> {
   const { before, trials, failFast } = input;
-  const made = new Map<readonly Trial[], readonly Attempt[]>();
-  const countAll = (): Tally => countResults([...made.values()].flat());
+  const attemptsBySeries = new Map<readonly Trial[], readonly Attempt[]>();
+  const countAll = (): Tally => countResults([...attemptsBySeries.values()].flat());
+  // Attempts end early after a violation with `failFast`, or if far too many of them do not count.
   const mustEnd = (tally: Tally): boolean =>
     (failFast && tally.same + tally.other > 0) ||
     tally.missed + tally.unknown >= tally.counted + ATTEMPTS_MIN;
@@ -65,16 +79,19 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
   let isOver = false;
   const repeat = async (series: readonly Trial[], isDone: (tally: Tally) => boolean) => {
     const isEnough = (tally: Tally): boolean => isOver || mustEnd(tally) || isDone(tally);
-    made.set(series, await input.repeat(series, { earlier: made.get(series) ?? [], isEnough }));
+    attemptsBySeries.set(
+      series,
+      await input.repeat(series, { earlier: attemptsBySeries.get(series) ?? [], isEnough }),
+    );
 
-    const tally = countResults(made.get(series)!);
+    const tally = countResults(attemptsBySeries.get(series)!);
     // Attempts that end before they are done were interrupted.
     isOver ||= mustEnd(tally) || !isDone(tally);
     return tally;
   };
 
-  // Each series has about the same budget of trials, so a long series gets few attempts. Nothing
-  // else is left to try after the whole run, so that gets the budget of a measurement.
+  // Each series has about the same budget of trials, so a long series gets few attempts. The series
+  // of all trials gets the larger budget of a measurement, because nothing is left to try after it.
   const reproduces = async (series: readonly Trial[]): Promise<boolean> => {
     const budget = series.length === trials.length ? MEASUREMENTS_MAX : ATTEMPTS_MIN;
     const attempts = Math.max(2, budget / series.length);
@@ -103,7 +120,7 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
   const tally = await repeat(series, isDecided);
 
   const { same: hits, counted: attempts, missed } = tally;
-  // An incomplete measurement is saved only if there is no earlier one.
+  // An incomplete measurement is saved only if there is no earlier measurement.
   const isSaved = hits > 0 && (before === null || isDecided(tally));
   const measured = isSaved ? { trials: series, hits, attempts, missed } : null;
   if (tally.same + tally.other > 0) return { status: "invalid", series, tally, measured };
@@ -111,9 +128,10 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
 }
 
 /**
- * A change may make the store stop answering exactly where it used to answer wrongly. The attempts
- * that would have shown the violation then have no verdict, or miss their situation, and the others
- * pass as they always did. So every attempt needs a verdict, and more must pass than before.
+ * Whether the attempts that do not count are too few to hide the violation. A change may make the
+ * store stop answering exactly where it used to answer wrongly. The attempts that would have shown
+ * the violation then have no verdict, or miss their situation, and the others pass as they always
+ * did. So every attempt needs a verdict, and more must pass than before.
  */
 function hidesNothing({ unknown, missed, all }: Tally, before: MeasuredRate): boolean {
   const earlier = { bad: before.hits + before.missed, all: before.attempts + before.missed };
@@ -121,7 +139,10 @@ function hidesNothing({ unknown, missed, all }: Tally, before: MeasuredRate): bo
   return unknown === 0 && (missed + 1) * computeLuck(earlier, { bad: missed, all }) <= RISK;
 }
 
-/** Counts the attempts without the violation that show it is gone. Null if that takes too many. */
+/**
+ * Counts the attempts without the violation that it takes to confirm a fix. Null if that takes too
+ * many.
+ */
 export function countConfirmations({ hits, attempts }: Pick<MeasuredRate, "hits" | "attempts">) {
   for (let all = ATTEMPTS_MIN; all <= CONFIRMATIONS_MAX; all++) {
     if (computeLuck({ bad: hits, all: attempts }, { bad: 0, all }) <= RISK) return all;
@@ -131,7 +152,7 @@ export function countConfirmations({ hits, attempts }: Pick<MeasuredRate, "hits"
 
 /**
  * Fisher's exact test. If nothing has changed, the bad results fall on the earlier and the later
- * attempts alike. This is the chance that so few of them fall on the later ones.
+ * attempts alike. This is the chance that so few bad results fall on the later attempts.
  */
 function computeLuck(earlier: Record<"bad" | "all", number>, later: typeof earlier): number {
   const bad = earlier.bad + later.bad;
@@ -140,6 +161,7 @@ function computeLuck(earlier: Record<"bad" | "all", number>, later: typeof earli
   return ways / choose(earlier.all + later.all, bad);
 }
 
+/** The binomial coefficient: the number of ways to choose k of n. */
 function choose(n: number, k: number): number {
   let ways = 1;
   for (let i = 0; i < k; i++) ways *= (n - i) / (i + 1);

@@ -1,6 +1,7 @@
 /**
- * What `kvtest shrink` reduces: nodes, faults and their durations, the time limit, clients, rate
- * and keys.
+ * A candidate is a smaller version of a test that `kvtest shrink` tries. It may have fewer nodes,
+ * faults, clients and keys, shorter faults, a shorter time limit and a lower rate. All of these are
+ * integers, so that fast-check can shrink them.
  */
 
 import { type Arbitrary, constant, integer, record, subarray, tuple } from "fast-check";
@@ -22,7 +23,7 @@ export interface Candidate {
   /** Time limit, in tenths of a second. */
   readonly tenths: number;
   readonly clients: number;
-  /** Index into `ratesToTry` for the rate of the original test; null: unlimited. */
+  /** Index into `ratesToTry` for the rate of the original test, or null for an unlimited rate. */
   readonly rate: number | null;
   /** Number of keys of a register workload; null for other workloads. */
   readonly keys: number | null;
@@ -33,7 +34,7 @@ const FAULT_MIN_MS = 20;
 /** The shortest run that is tried, in tenths of a second. */
 const TENTHS_MIN = 5;
 
-const tenthsOf = (planned: PlannedTest): number =>
+const measureTenths = (planned: PlannedTest): number =>
   Math.max(TENTHS_MIN, Math.ceil(sumDurations(createPlan(planned).known) / 100));
 
 export const listPlannedFaults = (planned: PlannedTest) => listFaults(createPlan(planned).known);
@@ -52,7 +53,7 @@ function ratesToTry(rate: number): readonly number[] {
   return rates;
 }
 
-const rateOf = ({ rate }: TestSpec): number | null =>
+const findRateIndex = ({ rate }: TestSpec): number | null =>
   rate === null ? null : ratesToTry(rate).length - 1;
 
 export const countKeys = ({ workload }: TestSpec): number | null =>
@@ -62,28 +63,28 @@ export const countKeys = ({ workload }: TestSpec): number | null =>
 
 /** The candidate that leaves the test unchanged. */
 export const largestCandidate = (planned: PlannedTest): Candidate => ({
-  tenths: tenthsOf(planned),
+  tenths: measureTenths(planned),
   nodes: planned.test.nodes.map((_, i) => i),
   faults: listPlannedFaults(planned).map((_, i) => i),
   clients: planned.test.concurrency,
-  rate: rateOf(planned.test),
+  rate: findRateIndex(planned.test),
   keys: countKeys(planned.test),
   sixteenths: listPlannedFaults(planned).map(() => 16),
 });
 
 /**
  * All candidates that are not larger than the test. fast-check shrinks the fields in this order, so
- * the first ones are those that save the most time or make the result easier to understand.
+ * the first fields are those that save the most time or make the result easier to understand.
  */
 export const candidates = (planned: PlannedTest): Arbitrary<Candidate> =>
   record({
-    tenths: integer({ min: TENTHS_MIN, max: tenthsOf(planned) }),
-    // No minimum length: with one, fast-check would never remove the last node. `applyCandidate`
-    // rejects an empty list.
+    tenths: integer({ min: TENTHS_MIN, max: measureTenths(planned) }),
+    // The list has no minimum length, because with a minimum fast-check would never remove the node
+    // at its end. `applyCandidate` rejects an empty list.
     nodes: subarray(planned.test.nodes.map((_, i) => i)),
     faults: subarray(listPlannedFaults(planned).map((_, i) => i)),
     clients: integer({ min: 1, max: planned.test.concurrency }),
-    rate: between(0, rateOf(planned.test)),
+    rate: between(0, findRateIndex(planned.test)),
     keys: between(1, countKeys(planned.test)),
     sixteenths: tuple(...listPlannedFaults(planned).map(() => integer({ min: 1, max: 16 }))),
   });

@@ -20,11 +20,11 @@ export function restrictToNodes(planned: PlannedTest, kept: readonly number[]): 
   const { fixedLeader, hub } = database.support;
 
   // The node that leads from the start must remain. A database that cannot adapt itself may rely on
-  // its first one.
+  // its first node.
   const required = fixedLeader ?? hub ?? (database.restrict === undefined ? nodes[0] : undefined);
   const remaining = nodes.filter((node, i) => node === required || kept.includes(i));
   if (remaining.length === nodes.length) return planned;
-  // Renamed nodes would be in other data centres.
+  // A test with data centres keeps its nodes, because renaming would move them to other centres.
   if (remaining.length === 0 || test.datacenters !== undefined) return null;
 
   const names = new Map(remaining.map((node, i) => [node, `n${i + 1}`]));

@@ -3,9 +3,9 @@
 import type { Trial } from "../../core/trial.js";
 
 export interface SeriesSearch {
-  /** The trials of the run, up to the one in which the violation showed. */
+  /** The trials of the run, up to the trial in which the violation showed. */
   readonly trials: readonly Trial[];
-  /** Whether a run of these trials shows it. */
+  /** Whether a run of these trials shows the violation. */
   readonly reproduces: (series: readonly Trial[]) => Promise<boolean>;
   /** Whether to stop trying further series. The first series is always tried. */
   readonly isOver: () => boolean;
@@ -15,8 +15,8 @@ export interface SeriesSearch {
 const THINNED_MAX = 8;
 
 /**
- * Tries the last 1, 2, 4, ... trials, and then leaves out single ones. Returns null if none of the
- * series that were tried showed the violation.
+ * Tries the last 1, 2, 4, ... trials, and then leaves out single trials. Returns null if none of
+ * the series that were tried showed the violation.
  */
 export async function findShortestSeries({
   trials: all,
@@ -32,9 +32,9 @@ export async function findShortestSeries({
   if (series.length > THINNED_MAX) return series;
 
   for (const trial of series.toReversed()) {
-    const fewer = series.filter((one) => one !== trial);
+    const fewer = series.filter((kept) => kept !== trial);
     // The last trial alone has been tried already, and an empty series shows nothing.
-    const isUntried = fewer.some((one) => one !== all.at(-1));
+    const isUntried = fewer.some((kept) => kept !== all.at(-1));
     if (isUntried && !isOver() && (await reproduces(fewer))) series = fewer;
   }
   return series;

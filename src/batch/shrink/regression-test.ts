@@ -1,4 +1,8 @@
-/** Writes down the trials of a violation as a test of a suite. */
+/**
+ * Writes down the trials of a violation as a test of a suite, so that the user can keep it as a
+ * regression test. The test names its trial if that is a single standard trial, and otherwise reads
+ * its trials from a file. It gets only the options that it needs.
+ */
 
 import { dirname, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -45,11 +49,13 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
   const target = await findTarget(planned);
   if (target === null) return null;
 
-  // The standard plan draws the order of its trials, so it can stand only for a single one.
+  // The standard plan draws the order of its trials, so a test can name its trial only if the
+  // series has a single trial.
   const { trials: selection, selectedFrom, omitted } = planned.test.nemesis;
   const { name, family } = rate.trials.at(-1)!;
   const byName = { trials: name, nemesis: omitted ? undefined : selectedFrom?.join() };
-  // Until a run has found the leader, its plan names nodes instead of roles, in the same families.
+  // Until a run has found the leader, its plan names nodes instead of roles, so a trial also
+  // matches by its family.
   const isSame = (trial: Trial): boolean =>
     trial.name === name || (family !== undefined && trial.family === family);
   const hasTrial = (again: PlannedTest): boolean =>
@@ -100,9 +106,9 @@ async function findTarget({ loaded: { origin } }: PlannedTest) {
 }
 
 /**
- * The options that `base` needs, besides those of the plan, to become this test. Each is left out
- * in turn, and stays out if the test is planned the same without it. Returns null if no options
- * give this test.
+ * The options that `base` needs, besides those of the plan, to become this test. Each option is
+ * left out in turn, and stays out if the test is planned the same without it. Returns null if no
+ * options give this test.
  */
 function findOptions(
   test: TestSpec,
@@ -110,8 +116,8 @@ function findOptions(
   plan: object,
   hasTrials: (again: PlannedTest) => boolean = () => true,
 ) {
-  const givesTest = (given: readonly Choice[]): boolean => {
-    const options = normalizeOptions({ ...plan, ...toOptions(given) }, () => undefined);
+  const givesTest = (choices: readonly Choice[]): boolean => {
+    const options = normalizeOptions({ ...plan, ...toOptions(choices) }, () => undefined);
     const again = planTest(withOptions(base, options), test.seed);
     if (!again.ok) return false;
     return isDeepStrictEqual(describe(again.value.test), describe(test)) && hasTrials(again.value);
@@ -119,7 +125,7 @@ function findOptions(
 
   let needed = listChoices(test);
   for (const choice of needed) {
-    const fewer = needed.filter((one) => one !== choice);
+    const fewer = needed.filter((kept) => kept !== choice);
     if (givesTest(fewer)) needed = fewer;
   }
   return givesTest(needed) ? toOptions(needed) : null;
@@ -136,9 +142,10 @@ function toOptions(choices: readonly Choice[]): { readonly [name: string]: unkno
 }
 
 /**
- * What a regression test must have in common with the run. It draws its own seed, as the attempts
- * did. Its trials decide its faults, its length, and what is promised under them. Limits are about
- * the whole run. Namespaces are the default where they exist, and hosts belong to one setup.
+ * Returns what a regression test must have in common with the run. The other fields are left out
+ * for these reasons. The test draws its own seed, as the attempts did. Its trials decide its
+ * faults, its length, and what is promised under the faults. Limits are about the whole run.
+ * Namespaces are the default where they exist, and hosts belong to one setup.
  */
 function describe(test: TestSpec) {
   const { seed: _s, nemesis: _n, timeLimitMs: _t, limits: _l, ...rest } = test;
@@ -187,7 +194,8 @@ function listChoices(test: TestSpec): readonly Choice[] {
 }
 
 function formatTests(entry: object, suite: ReturnType<typeof readSuiteOutline>): readonly string[] {
-  // A suite without tests implies one, which must go on running.
+  // A suite without tests implies one test. That test is written out, so that it still runs beside
+  // the new test.
   const hasTests = suite?.tests !== undefined;
   const run = normalizeOptions(suite?.run ?? {}, () => undefined);
   const implied = suite === null || hasTests ? [] : [implyTest(run)];

@@ -1,6 +1,6 @@
 /**
  * Runs a test again and again, and says of each attempt whether it showed a known violation.
- * `run --like`, `shrink` and campaigns all count with this.
+ * `run --like`, `shrink` and campaigns all count their attempts with this file.
  */
 
 import { rmSync } from "node:fs";
@@ -13,15 +13,19 @@ import type { Runner, RunRequest } from "../runner.js";
 
 export interface Attempt {
   /**
-   * "same": the violation occurred again. "other": only one of another kind did. "missed": it was
-   * valid, but a fault had no effect or a situation did not come about. "unknown": it has no
-   * verdict. The last two do not count for a rate.
+   * How the attempt ended. "missed" and "unknown" do not count for a rate.
+   *
+   * - same: the violation occurred again.
+   * - other: only a violation of another kind occurred.
+   * - passed: no violation occurred.
+   * - missed: the run was valid, but a fault had no effect or a situation did not come about.
+   * - unknown: the run has no verdict.
    */
   readonly result: "same" | "other" | "passed" | "missed" | "unknown";
-  /** The title of its violation, or why it does not count. Empty if the attempt passed. */
+  /** The title of the violation, or why the attempt does not count. Empty if the attempt passed. */
   readonly text: string;
   readonly seed: number;
-  /** Null if its folder was not kept. */
+  /** The folder of the attempt, or null if it was not kept. */
   readonly dir: string | null;
 }
 
@@ -37,15 +41,16 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
   readonly runner: Runner;
   readonly violation: Pick<FoundViolation, "symptoms">;
   /**
-   * Where the folders go. Of attempts that ended alike only the first keeps its folder, and none
-   * that passed. Null: the test is simulated, and needs none.
+   * Where the folders of the attempts go. An attempt keeps its folder if it did not pass, and no
+   * earlier attempt ended alike. With null, the test is simulated and needs no folders.
    */
   readonly kept: RunRequest["kept"];
   readonly isEnough: (tally: Tally) => boolean;
-  /** Attempts with the same test, which these continue. Default: none. */
+  /** Earlier attempts with the same test, which the new attempts continue. Default: none. */
   readonly earlier?: readonly Attempt[];
   /**
-   * For how many valid attempts a cluster stays up. Default: each has its own, in a new process.
+   * For how many valid attempts a cluster stays up. By default each attempt has its own cluster, in
+   * a new process.
    */
   readonly attemptsPerCluster?: number;
   /** What counts as a violation. Default: what refutes a claim. */
@@ -54,14 +59,15 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
 }
 
 /**
- * The attempts of a search with a smaller test, before it counts as passing. Real runs take
+ * How often a search tries a smaller test before that test counts as passing. Real runs take
  * seconds, and three of them show a violation that occurs every other time in 7 of 8 cases.
  */
 export const TRIES = { simulated: 10, real: 3 } as const;
 
 /**
- * The first attempt has the seed of the test, and each further one the next. Returns the earlier
- * and the new attempts, which are too few if the runner was interrupted.
+ * Makes attempts until `isEnough` holds. The first attempt has the seed of the test, and each
+ * further attempt has the next seed. Returns the earlier and the new attempts, which are too few if
+ * the runner was interrupted.
  */
 export async function repeatTest(
   planned: PlannedTest,
@@ -88,10 +94,11 @@ export async function repeatTest(
 
     const judged = judgeAttempt(ended, options);
     const { result } = judged;
-    const isKnown = attempts.some((one) => isAlike(one, judged));
+    const isKnown = attempts.some((earlier) => isAlike(earlier, judged));
     let dir = isKnown || result === "passed" ? null : ended.dir;
     if (dir === null) removeFolders([ended]);
-    // A simulation is faster without a folder, and repeats itself exactly when one is wanted.
+    // A simulation is faster without a folder, so it is repeated, with the same result, only when a
+    // folder is wanted.
     if (isSimulated && kept !== null && result === "same" && !isKnown) {
       dir = (await runner.evaluate({ ...request, kept }, "outcome"))?.dir ?? null;
     }
@@ -126,6 +133,7 @@ function planAttempt(planned: PlannedTest, seed: number): PlannedTest {
   return { ...planned, test: { ...test, seed, nemesis } };
 }
 
+/** Decides the result of an attempt from the outcome of its run. See `Attempt.result`. */
 export function judgeAttempt(
   { result: outcome, error }: Pick<EndedRun<RunOutcome>, "result" | "error">,
   { violation, listFindings }: Pick<RepeatOptions, "violation" | "listFindings">,
@@ -133,10 +141,10 @@ export function judgeAttempt(
   if (outcome === null) return { result: "unknown", text: `the run failed: ${error}` };
 
   const { status, because, exercised } = outcome;
-  const found = listFindings?.(outcome) ?? outcome.violations;
-  const same = found.find((one) => isSameViolation(one, violation));
+  const findings = listFindings?.(outcome) ?? outcome.violations;
+  const same = findings.find((finding) => isSameViolation(finding, violation));
   if (same !== undefined) return { result: "same", text: same.title };
-  if (status === "invalid") return { result: "other", text: found[0]?.title ?? because };
+  if (status === "invalid") return { result: "other", text: findings[0]?.title ?? because };
   if (status === "unknown") return { result: "unknown", text: because };
 
   const idle = Object.keys(exercised.idle).filter((kind) => !(kind in exercised.faults));
@@ -148,9 +156,10 @@ export function judgeAttempt(
 }
 
 /**
- * One defect can have two headlines: a lost write shows only as a stale read if the key is written
- * again. They are the same if one of the two histories has shown that one leads to the other. The
- * rule that is broken would say too little, because nearly everything breaks linearizability.
+ * Whether two violations are the same. One defect can have two headlines: a lost write shows only
+ * as a stale read if the key is written again. So a violation lists its symptoms, and two are the
+ * same if the first symptom of either is among the symptoms of the other. Comparing the rules that
+ * they break would say too little, because nearly everything breaks linearizability.
  */
 const isSameViolation = (a: RepeatOptions["violation"], b: RepeatOptions["violation"]): boolean =>
   a.symptoms.includes(b.symptoms[0]!) || b.symptoms.includes(a.symptoms[0]!);

@@ -1,4 +1,7 @@
-/** Repeats the trials in which a run found a violation, with the code as it is now. */
+/**
+ * Repeats the trials in which a run found a violation, with the code as it is now. This is the work
+ * behind `kvtest run --like`. attempts.ts decides how many attempts are made.
+ */
 
 import { join } from "node:path";
 import { errorMessage } from "../../../checker/base/text.js";
@@ -28,7 +31,7 @@ export interface RepetitionOptions {
   readonly planned: PlannedTest;
   /** The folder for the attempts that are kept. */
   readonly out: string;
-  /** The command line that does this again. */
+  /** The command line that starts this repetition again. */
   readonly command: string;
   readonly messages: MessageRetention;
   readonly failFast: boolean;
@@ -48,7 +51,7 @@ export interface Repetition extends AttemptsResult {
   readonly kept: readonly Attempt[];
 }
 
-/** Repeats the violation of a run. If it has several, the most harmful one is chosen. */
+/** Repeats the violation of a run. If it has several, the most harmful violation is chosen. */
 export async function repeatViolation(options: RepetitionOptions): Promise<Repetition> {
   const { dir, out, command, messages, failFast, signal, observer } = options;
   const run = await readFailedRun(dir);
@@ -67,12 +70,14 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
     (trial) => addWaitingClients(trial, planned.test),
   );
 
-  // Limits are about the whole run, so a part of it has none. A store that serves nobody has no
-  // violation either, so an attempt must not pass without evidence, whatever the test allows.
+  // Limits are about the whole run, so an attempt, which is only a part of the run, has no limits.
+  // A store that serves nobody has no violation either, so an attempt must not pass without
+  // evidence, whatever the test allows.
   const test = { ...planned.test, limits: undefined };
   const loaded = withOptions(planned.loaded, { allowVacuous: false });
-  // Some defects show only on a new cluster, so none gets older than the one that showed this one.
-  // Unusual data is tried only when a cluster starts.
+  // Some defects show only on a new cluster, so no cluster runs more trials than it took to show
+  // the violation. A violation about unusual data needs a new cluster for each attempt, because
+  // such data is tried only when a cluster starts.
   const trialsPerCluster = DATA_CHECKERS.includes(violation.checker) ? 1 : trials.length;
 
   const kept: Attempt[] = [];
@@ -87,7 +92,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
           kept: { out, command, messages },
           attemptsPerCluster: Math.max(1, Math.floor(trialsPerCluster / written.length)),
           onAttempt(attempt) {
-            if (attempt.result !== "passed" && !kept.some((one) => isAlike(one, attempt))) {
+            if (attempt.result !== "passed" && !kept.some((earlier) => isAlike(earlier, attempt))) {
               kept.push(attempt);
             }
             options.onAttempt(attempt, written);
@@ -106,7 +111,10 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   return { ...result, title: violation.title, planned, before, kept };
 }
 
-/** @throws UsageError if the run cannot be read */
+/**
+ * Reads the history and the verdict of the run that is to be repeated.
+ * @throws UsageError if the run cannot be read
+ */
 export const readFailedRun = (dir: string): Promise<JudgedHistory> =>
   readRun(dir).catch((error: unknown) => {
     throw new UsageError("cannot repeat this run:", [errorMessage(error)]);
@@ -116,9 +124,10 @@ export const readFailedRun = (dir: string): Promise<JudgedHistory> =>
 const REPLICA_CLAIMS: readonly string[] = ["converges", "durable"];
 
 /**
- * A common fix for stale reads is that followers refuse to read. Their state is then out of reach,
- * and a claim about it would leave every attempt without a verdict. Such claims stay if the
- * violation is about them, because hiding a replica does not repair it.
+ * Drops the claims about replicas that can no longer be read. A common fix for stale reads is that
+ * followers refuse to read. Their state is then out of reach, and a claim about it would leave
+ * every attempt without a verdict. Such claims stay if the violation is about them, because hiding
+ * a replica does not repair it.
  */
 function dropUnreadableClaims(
   planned: PlannedTest,
@@ -137,7 +146,8 @@ function dropUnreadableClaims(
 
 /**
  * A change may only delay the wrong answer until the clients have given up. So one client of each
- * node waits for as long as the faults last, provided that the node has another one that does not.
+ * node waits for as long as the faults last, provided that the node has another client that does
+ * not wait.
  */
 function addWaitingClients(trial: Trial, { concurrency, nodes }: TestSpec): Trial {
   const waitingClients = Array.from({ length: concurrency }, (_, client) => client).slice(
@@ -151,7 +161,10 @@ function addWaitingClients(trial: Trial, { concurrency, nodes }: TestSpec): Tria
   };
 }
 
-/** A situation that the run itself did not reach cannot be what its violation needs. */
+/**
+ * Keeps only those aims of the trials (the situations that they try to bring about) that the run
+ * reached. The violation cannot depend on a situation that did not occur.
+ */
 function keepReachedAims(trials: readonly Trial[], { exercised }: RunOutcome): readonly Trial[] {
   const reached = exercised.reached?.situations.filter(({ count }) => count > 0) ?? [];
   return trials.map((trial) => ({

@@ -1,6 +1,6 @@
 /**
- * Shrinks the test of an invalid run, in simulations if they fail too, and measures how often the
- * smallest one fails.
+ * Shrinks the test of an invalid run, and measures how often the smallest test fails. It tries
+ * simulations first, because they are fast, and real processes only if no simulation fails.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
@@ -24,9 +24,11 @@ export interface ShrinkContext extends Pick<RepeatOptions, "runner" | "violation
   readonly plannedTest: PlannedTest;
   /** Where the run of the smallest test goes. */
   readonly kept: NonNullable<RepeatOptions["kept"]>;
-  /** Runs per candidate and of the smallest test; null: `TRIES` and `ATTEMPTS_MIN`. */
+  /**
+   * The runs per candidate and of the smallest test. With null, `TRIES` and `ATTEMPTS_MIN` apply.
+   */
   readonly tries: number | null;
-  /** Once aborted, no more candidates are tried, and the smallest one so far is confirmed. */
+  /** Once aborted, no more candidates are tried, and the smallest test so far is confirmed. */
   readonly stop: AbortSignal;
   readonly onCandidate: ShrinkOptions["onCandidate"];
   /** Called if no simulation failed, before real processes are tried. */
@@ -69,25 +71,28 @@ async function shrinkAndMeasure(
     rmSync(out, { recursive: true, force: true });
     return findHit(attempts)?.seed ?? null;
   };
-  const found = await shrinkTest({
+  const shrunk = await shrinkTest({
     plannedTest: restored.value,
     reproduce,
     signal: stop,
     isCostly: !isSimulated,
     onCandidate,
   });
-  if (found === null) {
+  if (shrunk === null) {
     if (isSimulated) context.onFallback();
     return null;
   }
 
-  // A search that ran out of time may have left a long test.
+  // A search that ran out of time may have left a long test, which is therefore run less often.
   const wanted = context.tries ?? (stop.aborted ? tries : ATTEMPTS_MIN);
-  const smallest = { ...found.plannedTest, test: { ...found.plannedTest.test, seed: found.seed } };
+  const smallest = {
+    ...shrunk.plannedTest,
+    test: { ...shrunk.plannedTest.test, seed: shrunk.seed },
+  };
   const attempts = await repeatTest(smallest, { ...context, isEnough: ({ all }) => all >= wanted });
   const hit = findHit(attempts);
-  removeFolders(attempts.filter((one) => one !== hit));
+  removeFolders(attempts.filter((attempt) => attempt !== hit));
 
   const { all: runs, same: failures } = countResults(attempts);
-  return { ...found, isSimulated, runs, failures, tries, dir: hit?.dir ?? null };
+  return { ...shrunk, isSimulated, runs, failures, tries, dir: hit?.dir ?? null };
 }

@@ -4,7 +4,7 @@
  * fast-check does the shrinking, on the choices that make up the test instead of on its schedule
  * (MacIver and Donaldson, "Test-Case Reduction via Test-Case Generation", 2020). Every change
  * shifts the later random draws, so a single seed often misses a violation that is still possible.
- * A candidate therefore counts if one of several seeds reproduces it.
+ * A candidate therefore counts if one of several seeds reproduces the violation.
  */
 
 import { asyncProperty, check } from "fast-check";
@@ -24,8 +24,8 @@ export interface ShrinkOptions {
   readonly plannedTest: PlannedTest;
   readonly reproduce: ReproduceViolation;
   /**
-   * Skip a candidate if a larger one did not reproduce the violation. For real runs, which take
-   * long.
+   * Whether to skip a candidate if a larger candidate did not reproduce the violation. This is
+   * meant for real runs, which take long.
    */
   readonly isCostly?: boolean;
   /** Called for every candidate that was tried. */
@@ -60,7 +60,7 @@ export async function shrinkTest(options: ShrinkOptions): Promise<ShrunkTest | n
   let count = 0;
   const seen = new Set<string>();
 
-  // fast-check shrinks towards inputs for which this returns false.
+  // fast-check shrinks towards inputs for which `passes` returns false.
   const passes = async (candidate: Candidate): Promise<boolean> => {
     const smaller = applyCandidate(original, candidate);
     if (smaller === null) return true;
@@ -72,7 +72,8 @@ export async function shrinkTest(options: ShrinkOptions): Promise<ShrunkTest | n
     if (isCostly && notReproduced.some((other) => isAtMost(candidate, other))) return true;
     seen.add(name);
 
-    // Start with the last successful seed, which is the most likely to succeed again.
+    // Start with the seed that last reproduced the violation, which is the most likely to do so
+    // again.
     const seed = await reproduce(
       best === null ? smaller : { ...smaller, test: { ...smaller.test, seed: best.seed } },
     );
@@ -93,6 +94,6 @@ export async function shrinkTest(options: ShrinkOptions): Promise<ShrunkTest | n
   });
 
   // The compiler does not see that `passes` has assigned `best`.
-  const found = best as Pick<ShrunkTest, "plannedTest" | "seed"> | null;
-  return found === null ? null : { ...found, tried: count, isSmallest: !signal.aborted };
+  const smallest = best as Pick<ShrunkTest, "plannedTest" | "seed"> | null;
+  return smallest === null ? null : { ...smallest, tried: count, isSmallest: !signal.aborted };
 }
