@@ -1,7 +1,11 @@
 /**
- * An option is one zod schema, next to the code that uses it. Its flag, its field in YAML, its type
- * and hover text, its help and its validation derive from that. Every schema accepts a typed value,
- * and the same as text.
+ * Declares and validates options. An option is one zod schema, declared next to the code that uses
+ * it. The flag, the field in YAML, the type and its hover text, the help and the validation all
+ * derive from that schema. Every schema accepts a typed value, such as 5, and the same value as
+ * text, such as "5".
+ *
+ * Functions that validate append to a list of `problems` instead of throwing, so that the user
+ * learns of all mistakes at once.
  */
 
 import * as z from "zod";
@@ -15,7 +19,7 @@ export interface Option<Help extends string = string, Input = unknown, Value = u
   readonly description?: Help;
 }
 
-/** By name in camel case: `timeLimit` is `time-limit` on the command line. */
+/** Options by their names in camel case: `timeLimit` is `time-limit` on the command line. */
 export type Options = { readonly [name: string]: Option };
 export type Inputs<Shape extends Options> = {
   readonly [name in keyof Shape]?: z.input<Shape[name]>;
@@ -27,26 +31,29 @@ export type Values<Shape extends Options> = {
 export type Given = { readonly [name: string]: unknown };
 
 export interface OptionMeta {
-  /** Stands for the value in help, such as `<n>`. Empty: the flag has no value. */
+  /** Stands for the value in help, such as `<n>`. It is empty for a flag without a value. */
   readonly placeholder?: string;
   /**
-   * Repeating the flag extends its value: a "list" has commas, and the values of "pairs" stay
-   * apart.
+   * If set, repeating the flag extends its value. The values of a "list" are joined by commas, and
+   * those of "pairs" are collected in an array.
    */
   readonly form?: "list" | "pairs";
   readonly default?: string | number | boolean;
-  /** The section of the short help that shows the option. Without one, it is shown on request. */
+  /**
+   * The section of the short help that shows the option. Without a group, the option is shown only
+   * on request.
+   */
   readonly group?: "Test:" | "Faults:" | "Cluster:";
   /** Another name on the command line. */
   readonly alias?: string;
   /**
-   * The values that `kvtest campaign` draws from, where null stands for the default. No promise may
-   * depend on them. An option without this field is not drawn.
+   * The values that `kvtest campaign` draws from, where null stands for the default. What the
+   * database promises must not depend on these values. An option without this field is not drawn.
    */
   readonly drawn?: readonly (string | null)[];
 }
 
-// Only this file writes the metadata of options.
+// Only this file writes the metadata of options, so the cast is safe.
 export const readMeta = (schema: z.ZodType): OptionMeta => (schema.meta() ?? {}) as OptionMeta;
 
 /** Declares an option. Without a default its value may be undefined. */
@@ -73,7 +80,9 @@ export const formatValue = (value: unknown): string =>
         .join(",")
     : String(value);
 
-/** The option that is written like this, in camel case or kebab case. */
+/**
+ * Finds the name of the option that the user wrote in camel case, in kebab case or by its alias.
+ */
 export const findOption = (shape: Options, written: string): string | undefined =>
   Object.hasOwn(shape, written)
     ? written
@@ -113,8 +122,8 @@ export const parseValue = <Value>(
 ): Value | undefined => readOptions({ "": schema.optional() }, { "": text }, problems, flag)[""];
 
 /**
- * Like `readOptions`, for `--set`. Other names are problems too. `owner` says in messages whose
- * settings they are, such as "the workload bank".
+ * Like `readOptions`, for `--set`. A name that is not in `shape` is a problem too. `owner` says in
+ * messages whose settings they are, such as "the workload bank".
  */
 export function readSettings<Shape extends Options>(
   shape: Shape,
@@ -144,10 +153,13 @@ export interface Preset<Shape extends Options, T> {
   create(values: Values<Shape>): T;
 }
 
-/** Not enumerable, so that a copy with changes is no longer taken for the preset. */
+/**
+ * The property that records which preset returned a value. It is not enumerable, so that a copy
+ * with changes is no longer taken for the preset.
+ */
 const CALL = Symbol.for("kvtest.preset");
 
-/** `name` is that under which kvtest knows the preset, or null for a preset of a user. */
+/** Creates a preset. `name` is the name by which kvtest knows it, or null for a user's preset. */
 export function createPreset<Shape extends Options, T extends object>(
   name: string | null,
   options: Shape,
@@ -166,8 +178,8 @@ export const markPresetCall = <T extends object>(value: T, name: string, given: 
   Object.defineProperty(value, CALL, { value: { name, given } });
 
 /**
- * The name and the options of the preset that returned this value, which another process can
- * repeat.
+ * The name and the options of the preset that returned this value. With them, another process can
+ * create the same value.
  */
 export const findPresetCall = (
   value: unknown,
@@ -212,7 +224,7 @@ export const decimal = (bounds: Bounds) =>
     text === "" ? undefined : within(Number(text), bounds),
   );
 
-/** "5" or "5 %", as a share of 1. */
+/** Parses a percentage such as "5" or "5 %" to a share of 1, here 0.05. */
 export const PERCENT = defineType<number | `${number}%`, number>(
   "<percent>",
   "0 to 100 percent",
@@ -232,10 +244,10 @@ const MS_PER_UNIT: { readonly [unit: string]: number } = {
 export type Duration = number | `${number}${"ms" | "s" | "m" | "h"}`;
 export type Range<End extends string | number> = End | `${End}..${End}`;
 
-/** Returns NaN for an invalid text. A number without a unit has `unit`. */
+/** Parses a duration, or returns NaN for invalid text. A number without a unit is in `unit`. */
 function toMilliseconds(text: string, unit: string): number {
-  const [, amount, given = unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h)?$/.exec(text) ?? [];
-  return Number(amount) * MS_PER_UNIT[given]!;
+  const [, amount, writtenUnit = unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h)?$/.exec(text) ?? [];
+  return Number(amount) * MS_PER_UNIT[writtenUnit]!;
 }
 
 /** Parses "1500ms", "10s", "2m" or "1h" to ms. The bounds and plain numbers are in `unit`. */
@@ -262,8 +274,8 @@ const describeBounds = ({ min, max }: Bounds): string =>
   max === Number.MAX_VALUE ? `of at least ${min}` : `from ${min} to ${max}`;
 
 /**
- * "5..200" or "200ms..2s", in ms. In "1..2s" both are seconds. A single time means a range of
- * length 0.
+ * Parses a range such as "5..200" or "200ms..2s" to ms. In "1..2s" both ends are seconds. A single
+ * time means a range of length 0.
  */
 export const timeRange = (bounds: Bounds) =>
   defineType<Range<Duration>, readonly [number, number]>(
@@ -307,7 +319,7 @@ export const ON_OFF = defineType<boolean, boolean>("<on|off>", "one of on, off",
 /** A flag without a value. */
 export const SWITCH = z.boolean("expected true or false").meta({ placeholder: "" });
 
-/** Also accepts a word such as "off", which becomes null. */
+/** Extends a type by a word such as "off", which becomes null. */
 export const orWord = <const Word extends string, Input, Value>(
   word: Word,
   other: z.ZodType<Value, Input>,
@@ -335,7 +347,10 @@ export const someOf = <const Word extends string>(among: readonly Word[], note =
     },
   ).meta({ placeholder: "<names>", form: "list" });
 
-/** For values whose meaning depends on other options. The code that uses them validates them. */
+/**
+ * Any text. This is for values whose meaning depends on other options, so the code that uses such a
+ * value must validate it.
+ */
 export const text = <Input = string>() =>
   defineType<Input, string>("<text>", "a text", (given) => given);
 
