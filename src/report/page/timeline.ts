@@ -105,6 +105,8 @@ export class Timeline {
   #colours = new Map<Colour, string>();
   #lanes = new Map<string, Lane>();
   #rowNames: readonly string[] = [];
+  /** What the names of the rows stand for. */
+  #rowKind: View["rows"] = "client";
   #rowOf: Uint32Array = new Uint32Array();
   #tracks: Uint8Array = new Uint8Array();
   #trackCount = 1;
@@ -208,6 +210,7 @@ export class Timeline {
     else grouping = [thread, threads.map(String)];
 
     const [column, names] = grouping;
+    this.#rowKind = rows;
     this.#rowNames = names;
     // Number 0 of a text column stands for none.
     this.#rowOf = rows === "client" ? column : column.map((each) => each - 1);
@@ -268,12 +271,8 @@ export class Timeline {
       });
     };
 
-    let kind: "client" | "node" | "key" = "key";
-    if (this.#rowOf === this.#operations.thread) kind = "client";
-    else if (this.#rowNames[0] === this.#operations.nodes[1]) kind = "node";
-
     return [
-      ...named("operations", kind, this.#rowNames),
+      ...named("operations", this.#rowKind, this.#rowNames),
       ...named("nodes", "node", this.#payload.nodes),
     ];
   }
