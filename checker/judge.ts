@@ -46,7 +46,7 @@ import { checkCompletion, checkRecovery, type CompletionDetails } from "./run/co
 import { checkLogs } from "./run/logs.js";
 import { nameFaults } from "./run/fault-names.js";
 import { countLostWrites, describeLostWrites } from "./run/lost-writes.js";
-import { readRunRecord, type RecordedTrial } from "./run/run-record.js";
+import { isReadAtRest, readRunRecord } from "./run/run-record.js";
 import { checkRobustness, checkSurvival, hasAllowedExits } from "./run/survival.js";
 
 export { checkerForWorkload };
@@ -533,12 +533,8 @@ function listTrialEnds(history: History, checker: string): readonly number[] {
   const record = readRunRecord(history);
   if (record === null) return [];
 
-  const hasFinalReads = ({ from, to }: RecordedTrial): boolean => {
-    const outcome = record.waits.findLast(({ index }) => from < index && index < to)?.outcome;
-    return record.readsBack === true && (outcome === "agreed" || outcome === "stalled");
-  };
   return record.trials
-    .filter((trial) => !needsFinalReads(checker) || hasFinalReads(trial))
+    .filter((trial) => !needsFinalReads(checker) || isReadAtRest(record, trial))
     .map(({ to }) => to);
 }
 

@@ -460,6 +460,22 @@ export const readRunRecord = memoize(
   },
 );
 
+/** Whether the data was read back after this trial, from replicas that had come to rest. */
+export function isReadAtRest(record: RunRecord, { from, to }: RecordedTrial): boolean {
+  const outcome = record.waits.findLast(({ index }) => from < index && index < to)?.outcome;
+  return record.readsBack === true && (outcome === "agreed" || outcome === "stalled");
+}
+
+/**
+ * Whether a run of kvtest stopped while updates may still have been on their way, as after Ctrl-C.
+ * Its last reads then say nothing about the state in which the nodes would have ended.
+ */
+export function isCutShort(history: History): boolean {
+  const record = readRunRecord(history);
+  if (record === null || record.end === "complete" || record.hasFinalReads) return false;
+  return !isReadAtRest(record, record.trials.at(-1)!);
+}
+
 function parseBaseline(value: Json | undefined): Baseline | null {
   if (value === undefined) return null;
   const { services, failed, failAbsent, rate, leader } = fieldsOf(value);

@@ -78,7 +78,7 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
   }
 
   if (finalReads.length === 0) {
-    return unknownVerdict(checker, "no read succeeded after the last addition", details);
+    return unknownVerdict(checker, "there is no final read after the last addition", details);
   }
   const because = `all clients read ${JSON.stringify(finalReads[0]?.result)}, the sum of ${formatCount(adds.length, "addition")}`;
   return { status: "valid", checker, because, witness: [], details };

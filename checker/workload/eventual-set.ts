@@ -7,8 +7,9 @@ import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
+import { isCutShort } from "../run/run-record.js";
 import type { Verdict } from "../verdict.js";
-import { collectWitness, formatSample, SAMPLES_MAX } from "./evidence.js";
+import { collectWitness, formatSample, SAMPLES_MAX, unknownVerdict } from "./evidence.js";
 import { checkSetFull, type SetFullDetails } from "./set-full.js";
 import { formatCount } from "../base/text.js";
 import { membersOf } from "../model/set.js";
@@ -24,7 +25,8 @@ export interface EventualSetDetails extends SetFullDetails {
  *
  * In addition, the last read of each process must contain every element that was acknowledged or
  * read before, if it was invoked after all additions had completed. This is a claim about the end
- * of the history, so the nodes need enough time before these reads.
+ * of the history, so the nodes need enough time before these reads. It is undecided for a run of
+ * kvtest that was cut short.
  */
 export const checkEventualSet = (history: History): Verdict<EventualSetDetails> => {
   const checker = "eventual-set";
@@ -52,10 +54,15 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
       : { lostCount: gone.length, lost: gone.slice(0, SAMPLES_MAX) }),
     missing: Object.fromEntries([...byNode].map(([node, missing]) => [node, missing.length])),
   };
+
+  const hasOtherErrors = setFull.details.duplicatedCount + setFull.details.phantomCount > 0;
+  if (isCutShort(history) && !hasOtherErrors) {
+    const because = "the run ended before its final reads";
+    return unknownVerdict(checker, because, { ...details, lostCount: 0, lost: [] });
+  }
   if (incomplete.length === 0) return { ...setFull, checker, details };
 
-  const { duplicatedCount, phantomCount } = setFull.details;
-  const otherErrors = duplicatedCount + phantomCount > 0 ? `. Also: ${setFull.because}` : "";
+  const otherErrors = hasOtherErrors ? `. Also: ${setFull.because}` : "";
 
   // One missing element per node is proof enough.
   const shown = incomplete.slice(0, NODES_MAX);
@@ -76,13 +83,15 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
 /**
  * The last read of each process, if it was invoked after all additions had completed. If the
  * history marks its final reads, only those count. `all` are the reads in order of invocation, and
- * `adds` are the operations that they must follow.
+ * `adds` are the operations that they must follow. A run that was cut short has no final reads.
  */
 export const findFinalReads = (
   history: History,
   adds: readonly Operation[],
   all: readonly Operation[],
 ): readonly Operation[] => {
+  if (isCutShort(history)) return [];
+
   const { finalReads } = columnsOf(history);
   const reads = finalReads.size === 0 ? all : all.filter(({ invoked }) => finalReads.has(invoked));
   const lastAdd = adds.reduce(

@@ -4,6 +4,7 @@ import type { History } from "../../../checker/history/operation.js";
 import { checkEcho } from "../../../checker/workload/echo.js";
 import { checkEventualCounter } from "../../../checker/workload/eventual-counter.js";
 import { checkEventualSet } from "../../../checker/workload/eventual-set.js";
+import { call, type Line, note, toHistory } from "../run/complete-run.js";
 import { historyOf, VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
@@ -119,3 +120,25 @@ test("eventual-counter: earlier reads may be too low, but not above everything t
       .status,
   ).toBe("invalid");
 });
+
+const read = (node: string, result: Json) => call(node, "read", result);
+
+test.each([
+  ["set", checkEventualSet, read("n2", []), read("n2", [1, 7])],
+  ["counter", checkEventualCounter, read("n2", 0), read("n2", 8)],
+])(
+  "a node of a %s that is behind is accused only if the run got to its end",
+  (_, check, behind, impossible) => {
+    const start = [note("start", { serving: ["n1", "n2"] }), call("n1", "add", 1)];
+    const judge = (...rest: (readonly Line[])[]) => check(toHistory(...start, ...rest)).status;
+    const interrupted = note("end", { interrupted: true });
+
+    expect(judge(behind)).toBe("unknown");
+    expect(judge(behind, interrupted)).toBe("unknown");
+    expect(judge(note("final"), behind, interrupted)).toBe("unknown");
+
+    expect(judge(note("final"), behind, note("final-reads"), interrupted)).toBe("invalid");
+    expect(judge(note("final"), behind, note("end", { interrupted: false }))).toBe("invalid");
+    expect(judge(impossible, interrupted)).toBe("invalid");
+  },
+);
