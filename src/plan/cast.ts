@@ -1,6 +1,9 @@
 /**
- * What scripts and churn are made from: the nodes in their roles, the times that suit them, and
- * faults. Pure.
+ * The building blocks of scripts and churn. Pure.
+ *
+ * The cast of a cluster is its nodes in their roles, together with the times that suit it. A script
+ * is a trial before the plan has timed it. A script consists of holds, and each hold is one fault
+ * with its duration.
  */
 
 import type { Failover } from "../../checker/run/run-record.js";
@@ -29,20 +32,20 @@ export interface PlanInput {
 export interface Script extends Omit<Trial, "steps"> {
   readonly family: string;
   readonly steps: readonly Hold[];
-  /** Why it cannot run on this cluster. Absent: it can. */
+  /** Why the script cannot run on this cluster. A script without an obstacle can run. */
   readonly obstacle?: string | undefined;
 }
 
 /** One fault, which is held for a while or until an event. */
 export interface Hold extends Pick<TimedFault, "fault" | "after">, Omit<Step, "faults"> {
   /**
-   * If present, this hold joins the step of the one before, so long after the beginning of that.
-   * Otherwise it has a step of its own.
+   * If present, this hold joins the step of the previous hold, and begins this long after that
+   * hold. Otherwise this hold has a step of its own.
    */
   readonly joinsAfterMs?: number;
 }
 
-/** A node or a role, and what the name of a trial calls it. */
+/** A node or a role, and the words for it in the name of a trial, such as "one follower". */
 export interface Subject {
   readonly node: string;
   readonly name: string;
@@ -61,7 +64,7 @@ export interface Cast {
    * every node.
    */
   readonly subjects: readonly Subject[];
-  /** The nodes that may be the leader. Without roles, that is each of them. */
+  /** The nodes that may be the leader. Without roles, any node may be. */
   readonly leaders: readonly Subject[];
   /** Whether the cluster goes on without its leader. Undefined: not stated or measured yet. */
   readonly failover: Failover | undefined;
@@ -74,23 +77,32 @@ export interface Cast {
   readonly limitMs: number | null;
   /** How many writes a node must miss so that it needs a snapshot. */
   readonly writesUntilSnapshot: number;
-  /** Why all nodes, or most of them, must not be down at once. Absent: they may. */
+  /** Why all nodes, or most of them, must not be down at once, if there is such a reason. */
   readonly againstKillingAll: string | undefined;
 }
 
-/** Requests between nodes commonly time out within a second. */
+/** A fault is to outlast requests between nodes, which commonly time out within a second. */
 const HOLD_MIN_MS = 1500;
-/** Election timeouts are drawn, so one failover takes longer than another. */
+/**
+ * A fault lasts for this many failover times, because election timeouts are random and one failover
+ * takes longer than another.
+ */
 const HOLD_FAILOVERS = 1.5;
 /**
- * A holder may renew its lease as the fault begins. Then the lease runs out, and others need time
- * to ask for it.
+ * A fault lasts for this many leases. A holder may renew its lease as the fault begins. Then that
+ * lease must run out, and other clients need time to ask for it.
  */
 const HOLD_LEASES = 3;
-/** Several elections in a row may end in a tie. */
+/**
+ * A step waits at most this many times the usual hold, because several elections in a row may end
+ * in a tie.
+ */
 const LIMIT_HOLDS = 6;
 
-/** `roomMs` is the longest time for a fault, if the run has a time limit. */
+/**
+ * Gives the nodes their roles, and derives the times from the failover of the cluster. `roomMs` is
+ * the longest time for a fault, if the run has a time limit.
+ */
 export function createCast(
   { test, database }: PlanInput,
   measured: Measured,
@@ -132,13 +144,13 @@ export const hasElections = ({ hasRoles, failover }: Cast): boolean =>
   hasRoles && failover?.ms !== null;
 
 export const listOthers = ({ nodes }: Cast, node: string): readonly string[] =>
-  nodes.filter((one) => one !== node);
+  nodes.filter((peer) => peer !== node);
 
-/** The links from each of some nodes to each of some others. */
+/** The links from each node of `froms` to each different node of `tos`. */
 export const listLinks = (froms: readonly string[], tos: readonly string[]) =>
   froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => ({ from, to })));
 
-/** A partition. The grudge lists for each node those from which it hears nothing. */
+/** A partition. The grudge lists for each node the peers from which it hears nothing. */
 export const cut = (grudge: Grudge): Fault => ({ f: "partition", shape: "by-hand", grudge });
 
 export const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
@@ -189,7 +201,7 @@ export function toSteps(holds: readonly Hold[], leadMs: number): readonly Step[]
       ...joined,
       ...ofStep,
       faults,
-      forMs: Math.max(...faults.map((one) => one.atMs + one.forMs)),
+      forMs: Math.max(...faults.map((timed) => timed.atMs + timed.forMs)),
     });
   }
   return steps;

@@ -54,15 +54,16 @@ const OUTAGES: readonly Outage[] = [
   // The node wakes up alone, so that it hears from clients before it hears from its peers.
   { faults: (cast, node) => [cutOff(cast, node), { f: "pause", who: [node] }] },
   { faults: (cast, node) => [cutIncoming(cast, node)], isPartial: true },
-  // Two nodes compete for the others. Writes that one passes on are committed, but no reply says
+  // Two nodes compete for the others. Writes that `other` forwards are committed, but no reply says
   // so.
   { faults: (_, node, other) => [cut({ [other]: [node] })], isPartial: true },
   { faults: (cast, node, other) => [delayPastTimeouts(cast, node, other)], isPartial: true },
 ];
 
 /**
- * How an episode goes on after its first outage. The loss of each other node is twice as frequent,
- * because only that makes a deposed leader lead again while another node is behind.
+ * How an episode goes on after its first outage. "each other node" is listed twice to make it twice
+ * as frequent, because only that sequel makes a deposed leader lead again while another node is
+ * behind.
  */
 const SEQUELS = {
   withElections: [
@@ -81,8 +82,8 @@ const LATENCIES_MS = [0, 0, 5, 20, 50, 100];
 /** With a longer latency than this share of a failover, elections may never end. */
 const LATENCY_SHARE = 0.1;
 /**
- * The writes that an absent node misses. Without elections an outage costs no time, and needs more
- * of them for a conflict.
+ * The numbers of writes that an absent node may miss. Without elections an outage costs no time,
+ * and more writes are needed for a conflict.
  */
 const WRITES = { withElections: [3, 3, 10, 30], without: [3, 10, 30, 100] };
 /** For how long two outages overlap, or a second node is away. */
@@ -102,8 +103,8 @@ export function drawChurn(
   cast: Cast,
   { first, count, writes }: { first: number; count: number; writes?: number },
 ): Script | null {
-  const outages = OUTAGES.filter((one) =>
-    one
+  const outages = OUTAGES.filter((outage) =>
+    outage
       .faults(cast, cast.nodes[0]!, cast.nodes.at(-1)!)
       .every((fault) => isAllowed(input, cast, fault)),
   );
@@ -125,6 +126,7 @@ export function drawChurn(
   };
 }
 
+/** Whether the test asks for this kind of fault, and the database supports it. */
 function isAllowed({ test: { nemesis }, database }: PlanInput, cast: Cast, fault: Fault): boolean {
   // A node that keeps its data in memory must have caught up before another one is lost.
   if (fault.f === "kill" && cast.againstKillingAll !== undefined) return false;
@@ -153,6 +155,7 @@ class Episode {
     this.#pick = createDraw(input.test.seed, number, CHURN);
   }
 
+  /** Draws the outage and its sequel, and returns their holds. */
   draw(outages: readonly Outage[], writes?: number): readonly Hold[] {
     const cast = this.#cast;
     const elects = hasElections(cast);
@@ -195,7 +198,10 @@ class Episode {
     return this.#listHolds(outage);
   }
 
-  /** Like a draw, but every item has its turn before one has a second. */
+  /**
+   * Picks the item of this episode as from a shuffled deck of cards: every item has its turn before
+   * any item is repeated.
+   */
   #deal<T>(items: readonly T[], label: string): T {
     const round = createDraw(
       this.#input.test.seed,
@@ -205,6 +211,7 @@ class Episode {
     return shuffle(items, round, label)[this.#number % items.length]!;
   }
 
+  /** Adds the steps in which `outage` takes `node` away. */
   #takeAway(outage: Outage, node: string, other: string, writes?: number): void {
     const faults = outage.faults(this.#cast, node, other);
     const overlapMs = pickOne(MOMENTS_MS, this.#pick(`overlap/${node}`));
@@ -222,7 +229,7 @@ class Episode {
   /** Says when the outage of this node ends. */
   #await({ isPartial }: Outage, node: string, writes?: number): Omit<Hold, "fault"> {
     const { holdMs, limitMs, failover, leaders } = this.#cast;
-    const mayStopWrites = failover?.ms === null && leaders.some((one) => one.node === node);
+    const mayStopWrites = failover?.ms === null && leaders.some((leader) => leader.node === node);
     if (isPartial || mayStopWrites) return { forMs: holdMs };
 
     const few = hasElections(this.#cast) ? WRITES.withElections : WRITES.without;
@@ -243,21 +250,23 @@ class Episode {
     const delay = slowLinks(cast, cast.nodes, latencyMs);
     const slow = latencyMs > 0 && isAllowed(this.#input, cast, delay) ? [delay] : [];
 
-    // The outage is to come while messages are under way.
+    // Slow links get a step of their own first, so that the outage begins while messages are under
+    // way.
     const steps =
       slow.length === 0
         ? this.#steps
         : [{ faults: [], forMs: cast.holdMs, until: 1 }, ...this.#steps];
 
     // In a partial outage, requests time out although they take effect. Impatient clients send more
-    // of those.
+    // requests of that kind.
     const isImpatient = isPartial || this.#pick("impatient") < IMPATIENT_SHARE;
     return steps.flatMap(({ faults, ...step }, i) =>
       [...slow, ...faults.map((fault) => this.#applySettings(fault))].map(
         (fault, j): Hold => ({
           ...step,
           fault,
-          // The other nodes may not know yet that this write is committed.
+          // The first outage directly follows a write, so that the other nodes may not know yet
+          // that the write is committed.
           after: faults === this.#steps[0]!.faults && j >= slow.length ? "write" : undefined,
           isAfterRecovery: i === 0 || undefined,
           overlapMs: i === 0 ? undefined : ((step as Hold).overlapMs ?? 0),

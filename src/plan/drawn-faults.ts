@@ -16,6 +16,7 @@ import type { FaultNeeds, Step, Trial } from "../core/trial.js";
 import type { Hold, PlanInput } from "./cast.js";
 import { createNumbering, limitWriteWait } from "./written-plan.js";
 
+/** The default shapes of partitions for which the cluster has enough nodes. */
 export const listUsualShapes = (nodes: readonly string[]): readonly PartitionShape[] =>
   DEFAULT_SHAPES.filter((shape) => NODES_MIN[shape] <= Math.max(2, nodes.length));
 
@@ -72,8 +73,8 @@ export function findDrawnNeeds(
 }
 
 /**
- * A write that was acknowledged too early is lost only if the kill comes at once. The other kills
- * hit any moment.
+ * The share of the kills that directly follow a write. A write that was acknowledged too early is
+ * lost only if the kill comes at once. The other kills hit any moment.
  */
 const AFTER_WRITE_SHARE = 0.5;
 
@@ -92,13 +93,16 @@ export function drawHold(
   return { fault: fault!, forMs, after };
 }
 
-/** More kinds at once would let nothing succeed. */
+/** At most this many kinds of faults overlap, because with more no operation would succeed. */
 const OVERLAPPING_MAX = 3;
+
+/** The share of its step that a fault lasts. It may begin halfway, and must end within the step. */
+const FAULT_SHARE = 0.45;
 
 /**
  * The one trial of a test with `--nemesis-interval`, as in Maelstrom: in each interval, one fault
- * of each kind lasts for about half of the time. A few kinds overlap. More than that take turns,
- * and so do kinds that each stop nodes.
+ * of each kind lasts for about half of the time. Up to `OVERLAPPING_MAX` kinds overlap. The kinds
+ * take turns instead if there are more, or if several of them stop nodes.
  */
 export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
   const { nemesis, seed, timeLimitMs } = input.test;
@@ -108,7 +112,7 @@ export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
 
   const turns = Math.max(1, Math.round(timeLimitMs / intervalMs));
   const stepMs = Math.floor(timeLimitMs / turns / groups.length);
-  const forMs = Math.ceil(0.45 * stepMs);
+  const forMs = Math.ceil(FAULT_SHARE * stepMs);
 
   const drawStep = (group: readonly string[], turn: number): Step => ({
     faults: drawFaults(group, { ...describeDraws(input), forMs, turn }).map((fault, i) => {

@@ -36,11 +36,17 @@ export interface RandomInput extends PlanInput {
   readonly test: TestSpec;
 }
 
-/** The episodes of one trial of churn. With few, a run ends soon after its time limit. */
+/**
+ * The number of episodes in a trial of churn. It is small, so that a run ends soon after its time
+ * limit.
+ */
 const EPISODES = 2;
 /** How often a kind is tried before it counts as without effect. */
 const TURNS_MAX = 2;
-/** The share of the other trials that have no fault. Races between clients need none. */
+/**
+ * The share of the trials besides churn that have no fault, since races between clients need no
+ * fault.
+ */
 const CALM_SHARE = 0.15;
 
 /** The share of the trials of churn in which a node misses many writes. */
@@ -83,10 +89,11 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
       };
     }
 
-    // `turns` has a kind once for each trial that had it, and `effective` those that took effect.
+    // `turns` lists a kind once for each trial that had it. `effective` has the kinds that have
+    // taken effect.
     const effective = new Set<string>();
     const turns: string[] = [];
-    const countTurns = (kind: string): number => turns.filter((one) => one === kind).length;
+    const countTurns = (kind: string): number => turns.filter((tried) => tried === kind).length;
     let churnMs = 0;
     let episodes = 0;
 
@@ -117,7 +124,7 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
         ? drawChurn(ofUseful, cast, { first: episodes, count: EPISODES, writes })
         : null;
 
-      // Otherwise the kinds that have had the fewest turns come next.
+      // In a trial that is not churn, the kinds that have had the fewest turns come first.
       const byTurns = shuffle(useful, pick, "kinds").toSorted(
         (a, b) => countTurns(a) - countTurns(b),
       );
@@ -151,8 +158,8 @@ function drawKinds([first, ...others]: readonly string[], pick: LabelledDraw): r
 }
 
 /**
- * Draws one fault of each kind. Each begins while the one before lasts. With `isLong`, they last
- * long enough to take effect.
+ * Draws one fault of each kind. Each fault begins while the previous fault lasts. With `isLong`,
+ * the faults last long enough to take effect.
  */
 function drawScript(
   input: RandomInput,
@@ -163,12 +170,14 @@ function drawScript(
   const pick = createDraw(seed, turn, "random faults");
   const name = kinds.join(" and ") || NO_FAULT;
 
-  // A lease must expire several times. The workload of a user may have some without saying so.
+  // Some faults are to outlast a lease several times. The workload of a user may have leases
+  // without saying so, so their length is guessed from the time limit.
   const { lease = workload.isBuiltIn ? null : timeLimitMs / 12 } = workload.options;
   const unitMs = cast.holdMs;
   const shortestMs = isLong || kinds.length !== 1 ? unitMs / 2 : unitMs / 100;
   const fitsLease = typeof lease === "number" && pick("lease") < 0.5;
-  // Otherwise each order of magnitude is as likely, up to three times the usual length.
+  // For a fault that is not fitted to a lease, each order of magnitude is equally likely, up to
+  // three times the usual length.
   const forMs = Math.ceil(
     fitsLease
       ? lease * interpolate(3, 5, pick("length"))
@@ -203,7 +212,8 @@ function drawScript(
     }),
   );
 
-  // A simulation has no speed of its own, and would only take longer.
+  // A simulation never runs at full speed: its time is virtual, so more operations would only make
+  // it take longer.
   const isFullSpeed =
     simulated !== true && (kinds.length === 0 || pick("speed") < FULL_SPEED_SHARE);
   return {

@@ -1,8 +1,9 @@
 /**
  * The scripts of the standard plan, by kind of fault. Pure.
  *
- * Like the functional tests of etcd, each injects a fault, holds it and reverts it. They are about
- * thresholds that the short outages of churn do not cross: timeouts, snapshots and full speed.
+ * Like the functional tests of etcd, each script injects a fault, holds it and reverts it. The
+ * scripts are about thresholds that the short outages of churn do not cross: timeouts, snapshots
+ * and full speed.
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
@@ -33,15 +34,24 @@ import { CHURN } from "./churn.js";
 const RESTART_MS = 500;
 /** So many writes are enough to show that a new leader has taken over. */
 const FEW_WRITES = 5;
-/** An election may be long, and a run in which hardly any request has succeeded proves nothing. */
+/**
+ * The warm-up before a leader is taken away. An election may be long, and a run in which hardly any
+ * request has succeeded proves nothing.
+ */
 const WRITES_BEFORE_ELECTION = 50;
-/** A node that has just started needs some writes to reach its speed. */
+/**
+ * The warm-up of a trial at full speed. A node that has just started needs some writes to reach its
+ * speed.
+ */
 const BUSY_WRITES = 100;
 /** The time that a trial allows for each of the writes that a database needs until a snapshot. */
 const SLOW_WRITE_MS = 16;
 /** For so long after a failover, clients ask the old leader and the new one. */
 const DEPOSED_MS = 1000;
-/** Some work is done only when nothing has happened for several seconds. */
+/**
+ * How long the clients send nothing. Some databases do certain work only after several idle
+ * seconds.
+ */
 const QUIET_MS = 5000;
 /**
  * How long a node that catches up stays up each time: for about one, two and four rounds of slow
@@ -50,10 +60,16 @@ const QUIET_MS = 5000;
 const UPTIMES_MS = [400, 800, 1600];
 /** Latencies between nodes, all within the usual timeouts. */
 const LATENCY_MS = { slight: 3, noticeable: 20, slow: 50, lagging: 120 };
-/** A node lags as far as it can without timeouts, which grow with the time that a fault is held. */
+/**
+ * The latency to a lagging node, as a share of `Cast.holdMs`. The node is to lag as far as it can
+ * without timeouts, and `holdMs` grows with the timeouts of the cluster.
+ */
 const LAG_SHARE = 0.08;
 
-/** A write that was acknowledged too early is lost only if the kill comes at once. */
+/**
+ * Kills nodes directly after a write, because a write that was acknowledged too early is lost only
+ * if the kill comes at once.
+ */
 const kill = (who: readonly string[], forMs: number): Hold => ({
   fault: { f: "kill", who },
   forMs,
@@ -76,9 +92,15 @@ const busy = ({ limitMs }: Cast): Pick<Trial, "load" | "warmUpWrites"> =>
 const repeatedIn = (family: string | undefined, scripts: readonly Script[]): readonly Script[] =>
   scripts.map((script) => ({ ...script, repeatedIn: family }));
 
-/** Only with elections do the outages of churn last until timeouts expire. */
+/**
+ * Marks scripts as repeated in churn if the cluster has elections. Only then do the outages of
+ * churn last until timeouts expire.
+ */
 const repeatedInChurn = (cast: Cast, scripts: readonly Script[]): readonly Script[] =>
   repeatedIn(hasElections(cast) ? CHURN : undefined, scripts);
+
+/** Whether the cluster has elections, and enough nodes for a majority without its leader. */
+const survivesLeader = (cast: Cast): boolean => hasElections(cast) && cast.nodes.length > 2;
 
 /** A script that occurs once in a plan. */
 const single = (name: string, ...steps: readonly Hold[]): Script => ({ family: name, name, steps });
@@ -127,7 +149,7 @@ function splitOff(
   node: string,
 ): readonly [minority: readonly string[], majority: readonly string[]] {
   const majority = listOthers(cast, node).slice(-majorityOf(cast.nodes.length));
-  return [cast.nodes.filter((one) => !majority.includes(one)), majority];
+  return [cast.nodes.filter((peer) => !majority.includes(peer)), majority];
 }
 
 /**
@@ -143,7 +165,7 @@ const missManyWrites = (
     ...away(node),
     forMs: Math.max(cast.limitMs ?? 0, SLOW_WRITE_MS * cast.writesUntilSnapshot),
     until: cast.writesUntilSnapshot,
-  })).map((one) => ({ ...one, ...busy(cast), load: "max", aims: ["far-behind"] }));
+  })).map((script) => ({ ...script, ...busy(cast), load: "max", aims: ["far-behind"] }));
 
 export const killAll = (cast: Cast): Script => ({
   ...single("all nodes killed", kill(cast.nodes, Math.min(RESTART_MS, cast.holdMs))),
@@ -153,7 +175,10 @@ export const killAll = (cast: Cast): Script => ({
 
 /** The end of the name of the trial that measures the failover. */
 export const MEASUREMENT = "away until the others go on";
-/** Election timeouts of 24 s have been seen, and the first election may end in a tie. */
+/**
+ * How long the measurement waits for a failover. Election timeouts of 24 s have been seen, and the
+ * first election may end in a tie.
+ */
 export const FAILOVER_PATIENCE_MS = 60_000;
 
 /**
@@ -165,7 +190,8 @@ export function measureFailover(
   kinds: readonly string[],
   patienceMs = FAILOVER_PATIENCE_MS,
 ): Script | null {
-  // A paused leader holds up its clients as long as an isolated one does, and acknowledges nothing.
+  // The outages in order of preference. A paused leader holds up its clients as long as an isolated
+  // leader does, and acknowledges nothing.
   const listOutages = (node: string): readonly Fault[] => [
     { f: "pause", who: [node] },
     cutOff(cast, node),
@@ -228,12 +254,14 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       (node) => ({ ...isolating(node), ...holdLong(node) }),
     );
 
-    // Unlike a node that was killed, it still has its old state in memory. A store that reads at
-    // its leader shows what the node has caught up on only if it leads. So another node falls
-    // behind next, and then the leader goes.
-    const handOver = (hasElections(cast) && nodes.length > 2 ? [nodes[1]!, nodes[0]!] : []).map(
-      (node) => ({ ...isolating(node), forMs: limitMs ?? forMs, until: FEW_WRITES }),
-    );
+    // Unlike a node that was killed, a node that was cut off still has its old state in memory. A
+    // store that reads at its leader shows what the node has caught up on only if it leads. So
+    // another node falls behind next, and then the leader goes.
+    const handOver = (survivesLeader(cast) ? [nodes[1]!, nodes[0]!] : []).map((node) => ({
+      ...isolating(node),
+      forMs: limitMs ?? forMs,
+      until: FEW_WRITES,
+    }));
     const farBehind = missManyWrites(cast, (name) => `${name} cut off for many writes`, isolating);
 
     return [
@@ -244,14 +272,14 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       ...minorities,
       ...oneWay,
       ...long.map(
-        (one, i): Script => ({ ...one, aims: i === 0 ? ["long-isolated-read"] : undefined }),
+        (script, i): Script => ({ ...script, aims: i === 0 ? ["long-isolated-read"] : undefined }),
       ),
-      ...farBehind.map((one) => ({ ...one, steps: [...one.steps, ...handOver] })),
+      ...farBehind.map((script) => ({ ...script, steps: [...script.steps, ...handOver] })),
     ];
   },
   kill(cast) {
     const { nodes, holdMs: forMs, againstKillingAll: obstacle } = cast;
-    const all = { ...killAll(cast), ...busy(cast) };
+    const allKilled = { ...killAll(cast), ...busy(cast) };
     const stop: Hold = {
       fault: { f: "kill", who: nodes, signal: "SIGTERM" },
       forMs: Math.min(RESTART_MS, forMs),
@@ -273,13 +301,13 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       cast,
       (name) => `${name} restarts while it catches up`,
       killing,
-    ).map((one) => {
-      const slow = slowLinks(cast, [one.subject!], 2 * LATENCY_MS.lagging);
+    ).map((script) => {
+      const slow = slowLinks(cast, [script.subject!], 2 * LATENCY_MS.lagging);
       const restarts = UPTIMES_MS.flatMap((upMs) => [
         { fault: slow, forMs: upMs + LATENCY_MS.slow },
-        { ...kill([one.subject!], LATENCY_MS.slow), joinsAfterMs: upMs },
+        { ...kill([script.subject!], LATENCY_MS.slow), joinsAfterMs: upMs },
       ]);
-      return { ...one, steps: [...one.steps, ...restarts] };
+      return { ...script, steps: [...script.steps, ...restarts] };
     });
 
     // Whether the kill of all nodes loses a write is a matter of chance, so it is repeated.
@@ -288,10 +316,10 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
         cast,
         takeEachAway(cast, (name) => `${name} down`, killing),
       ),
-      all,
+      allKilled,
       ...(nodes.length < 3 ? [] : [majorityLost]),
       { ...single("all nodes stopped", stop), obstacle },
-      all,
+      allKilled,
       ...repeatedIn(
         interrupted[0]?.family,
         missManyWrites(cast, (name) => `${name} misses many writes`, killing),
@@ -300,15 +328,15 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       ...interrupted,
       // What other trials have left only in memory, such as a snapshot or a shortened log, shows
       // after a restart.
-      { ...all, isOnEveryCluster: true },
+      { ...allKilled, isOnEveryCluster: true },
     ];
   },
   pause(cast) {
-    const { nodes, holdMs, limitMs } = cast;
-    // After the quiet time, a node that has missed writes wakes up, and is the first to stand. The
-    // clients stay quiet during the election.
+    const { holdMs, limitMs } = cast;
+    // After the quiet time, a node that has missed writes wakes up, and is the first candidate in
+    // the election. The clients stay quiet during the election.
     const quiet = forEach(
-      hasElections(cast) && nodes.length > 2 ? cast.leaders : [],
+      survivesLeader(cast) ? cast.leaders : [],
       (name) => `${name} lost after a quiet time`,
       (leader) => [
         {
@@ -353,8 +381,9 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
       ],
     );
 
-    // A node passes on many writes, which are committed but time out. Churn draws this too seldom.
-    const elected = hasElections(cast) && nodes.length > 2 ? cast.leaders : [];
+    // A node passes on many writes, which are committed but time out. Churn draws this situation
+    // too seldom.
+    const elected = survivesLeader(cast) ? cast.leaders : [];
     const lateReplies = forEach(
       elected,
       (name) => `late replies from ${name} to one other`,
@@ -367,7 +396,7 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
 
     return [
       ...repeatedInChurn(cast, [single("slow links", slow(nodes, LATENCY_MS.slow))]),
-      ...[...toOne, ...uneven].map((one) => ({ ...one, ...busy(cast) })),
+      ...[...toOne, ...uneven].map((script) => ({ ...script, ...busy(cast) })),
       ...lateReplies,
     ];
   },
@@ -407,9 +436,9 @@ export function listSlowDiskCrashes(cast: Cast): readonly Script[] {
     cast,
     (name) => `${name} crashes while it catches up`,
     (node) => ({ fault: cutOff(cast, node) }),
-  ).map((one) => ({ ...one, steps: [...one.steps, ...crashAgain([one.subject!])] }));
+  ).map((script) => ({ ...script, steps: [...script.steps, ...crashAgain([script.subject!])] }));
 
-  // Whether a crash hits the right moment is still a matter of chance, so they are repeated.
+  // Whether a crash hits the right moment is still a matter of chance, so the scripts are repeated.
   return [1, 2, 3].flatMap(() => [{ ...all, ...busy(cast) }, ...catchingUp]);
 }
 
@@ -431,7 +460,7 @@ export const CLIENT_SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly
         (name) => `one client cut off from ${name}`,
         (node) => ({ fault: cut(isolate(HOLDER, [node])), forMs }),
       ),
-      // The library gets errors instead of silence.
+      // With resets, the client library gets errors instead of silence.
       single("one client refused", { fault: { ...alone, mode: "reset" }, forMs }),
     ];
   },

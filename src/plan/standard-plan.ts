@@ -1,7 +1,8 @@
 /**
  * The standard plan: the scripts of the kinds that a test names, as many as fit into its time or
- * as `--trials` selects. Pure. The seed varies their order and timing, but not which ones there
- * are.
+ * as `--trials` selects. Pure. The seed varies their order and timing, but not which scripts there
+ * are. The baseline is what the run measures before its first trial, such as whether the cluster
+ * has a leader.
  */
 
 import { formatNumber, invalidValue, formatDuration } from "../../checker/base/text.js";
@@ -50,7 +51,10 @@ const MARGIN_MS = 500;
 /** The writes and the time of the trial without faults. Rare defects need many operations. */
 const CALM_WRITES = 500;
 const CALM_MS = 3500;
-/** Enough for most stores to take two snapshots. */
+/**
+ * The writes that fill the database before its last restart. They are enough for most stores to
+ * take two snapshots.
+ */
 const MANY_WRITES = 2500;
 /**
  * Churn is divided into trials, so that clusters can share it and each part is read back. Without
@@ -142,7 +146,8 @@ export const sharePlan = (plan: Plan, pick: PickTrial): SharedPlan => ({
 });
 
 /**
- * Settings say what the faults of a kind are drawn from, so with them it has no fixed scripts.
+ * Whether a kind runs its fixed scripts. If the test has settings for the kind, its faults are
+ * drawn from those settings instead.
  */
 const isPlanned = (input: PlanInput, kind: string): boolean =>
   PLANNED_KINDS.includes(kind) && !hasSettings(input, kind);
@@ -160,7 +165,7 @@ const wantsSlowDisks = ({
 }: PlanInput): boolean =>
   trials !== undefined &&
   faults.includes("disk") &&
-  params?.["disk.failures"]?.some((one) => one === "slow") !== false;
+  params?.["disk.failures"]?.some((failure) => failure === "slow") !== false;
 
 /** Chooses the trials for what has been measured, puts them in order, and gives each its time. */
 function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] = []) {
@@ -193,7 +198,7 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
 
   const possible = chosen.filter(({ obstacle }) => obstacle === undefined);
   const ordered = order(possible, seed);
-  const spareMs = timeLimitMs - ordered.reduce((ms, one) => ms + lengthOf(one), 0);
+  const spareMs = timeLimitMs - ordered.reduce((ms, script) => ms + lengthOf(script), 0);
   const trials = ordered.map((script, i) => {
     // About half of the margin comes before the faults.
     const leadShare = interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin"));
@@ -221,7 +226,10 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
   return { trials, untested: [...reasons].map(([what, why]): Remark => ({ what, why })) };
 }
 
-/** Scripts that wait for the other nodes must know whether those ever go on. */
+/**
+ * Puts the measurement of the failover first if it is needed. A script that waits for the other
+ * nodes to take over must know whether they ever do.
+ */
 function addMeasurement(
   { test }: PlanInput,
   cast: Cast,
@@ -238,7 +246,7 @@ function addMeasurement(
   return measurement === null ? others : [measurement, ...others];
 }
 
-/** The last step takes what is left of `lengthMs`. */
+/** Turns a script into a trial of `lengthMs`. The last step takes the time that is left. */
 function toTrial(script: Script, leadMs: number, lengthMs: number): Trial {
   const steps = toSteps(script.steps, leadMs);
   const earlier = steps.slice(0, -1);
@@ -271,7 +279,8 @@ function listScripts(input: PlanInput, cast: Cast): readonly Script[] {
     if (!isPlanned(input, kind)) return [drawScript(input, kind, holdMs, 0)];
 
     const hitsClients =
-      test.nemesis.leaseMs !== undefined && supported.clientKinds?.some((one) => one === kind);
+      test.nemesis.leaseMs !== undefined &&
+      supported.clientKinds?.some((clientKind) => clientKind === kind);
     // A single node has no links to others.
     const hitsNodes = !hitsClients || test.nodes.length > 1 || kind === "pause";
     const ofClients = hitsClients ? CLIENT_SCRIPTS[kind]!(cast) : [];
@@ -280,11 +289,12 @@ function listScripts(input: PlanInput, cast: Cast): readonly Script[] {
 
     return [...ofClients, ...ofNodes, ...ofDisks]
       .filter(({ steps }) => steps.every(({ fault }) => isWanted(input, fault.f)))
-      .map((one, i) => ({
-        ...one,
+      .map((script, i) => ({
+        ...script,
         ...(hasRoles && { hasRoles }),
-        // The first one stays, so that a kind that is not supported at all is refused.
-        obstacle: one.obstacle ?? (i === 0 ? undefined : findUnsupported(one)),
+        // The first script gets no obstacle, so that a kind that is not supported at all is
+        // refused.
+        obstacle: script.obstacle ?? (i === 0 ? undefined : findUnsupported(script)),
       }));
   };
 
@@ -332,23 +342,23 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Script[] {
 const NO_TIME = "no time; add --trials all";
 
 /**
- * Marks the scripts that do not fit into the time limit. Earlier ones have priority. Time that is
- * left gets drawn faults of each kind in turn.
+ * Marks the scripts that do not fit into the time limit. Earlier scripts have priority. Time that
+ * is left gets drawn faults of each kind in turn.
  */
 function fitInto(
   input: PlanInput,
   scripts: readonly Script[],
-  { holdMs, lengthOf }: { readonly holdMs: number; readonly lengthOf: (one: Script) => number },
+  { holdMs, lengthOf }: { readonly holdMs: number; readonly lengthOf: (script: Script) => number },
 ): readonly Script[] {
   const { faults: kinds } = input.test.nemesis;
   let leftMs = input.test.timeLimitMs;
-  const fits = (one: Script): boolean => {
-    if (lengthOf(one) > leftMs) return false;
-    leftMs -= lengthOf(one);
+  const fits = (script: Script): boolean => {
+    if (lengthOf(script) > leftMs) return false;
+    leftMs -= lengthOf(script);
     return true;
   };
-  const chosen = scripts.map((one) =>
-    one.obstacle !== undefined || fits(one) ? one : { ...one, obstacle: NO_TIME },
+  const chosen = scripts.map((script) =>
+    script.obstacle !== undefined || fits(script) ? script : { ...script, obstacle: NO_TIME },
   );
 
   for (let i = 0; ; i++) {
@@ -360,7 +370,7 @@ function fitInto(
 
   // A script that is repeated counts as tested if it ran once.
   const hasRun = (name: string): boolean =>
-    chosen.some((one) => one.name === name && one.obstacle !== NO_TIME);
+    chosen.some((script) => script.name === name && script.obstacle !== NO_TIME);
   return chosen.filter(({ name, obstacle }) => obstacle !== NO_TIME || !hasRun(name));
 }
 
@@ -368,7 +378,7 @@ function fitInto(
  * Applies `--trials`: the scripts that it does not name get an obstacle.
  *
  * `plan` has the scripts of this cluster. `other` has those that it would have with a leader if it
- * has none, or without one if it has one. Their names are accepted too, because only the baseline
+ * has no leader, and the reverse. The names in `other` are accepted too, because only the baseline
  * shows which is the case.
  */
 function select(
@@ -385,10 +395,10 @@ function select(
   const find = (text: string): readonly Script[] => {
     const own = match(text, plan);
     // Without a leader, every node gets the trial of a role, if it exists for single nodes.
-    const borrowed = match(text, other).flatMap((one) => {
+    const borrowed = match(text, other).flatMap((script) => {
       const ofNodes =
-        one.hasRoles === true ? plan.filter(({ family }) => family === one.family) : [];
-      return ofNodes.length > 0 ? ofNodes : one;
+        script.hasRoles === true ? plan.filter(({ family }) => family === script.family) : [];
+      return ofNodes.length > 0 ? ofNodes : script;
     });
     const known = [...new Set(plan.map(({ name }) => name))].join(", ");
     if (own.length + borrowed.length === 0) {
@@ -404,14 +414,14 @@ function select(
   const wanted = including.flatMap(find);
 
   const wantsAll = including.includes("all");
-  const added = new Set(wanted.filter((one) => !plan.includes(one)));
-  const chosen = [...plan, ...added].map((one): Script => {
+  const added = new Set(wanted.filter((script) => !plan.includes(script)));
+  const chosen = [...plan, ...added].map((script): Script => {
     // A trial that is asked for by name runs even if another one repeats its outages.
-    if (wanted.includes(one) && !unwanted.includes(one)) {
-      return { ...one, repeatedIn: wantsAll ? one.repeatedIn : undefined };
+    if (wanted.includes(script) && !unwanted.includes(script)) {
+      return { ...script, repeatedIn: wantsAll ? script.repeatedIn : undefined };
     }
-    const name = wantsAll ? one.name : "the other trials";
-    return { ...one, name, obstacle: "the test runs only some trials" };
+    const name = wantsAll ? script.name : "the other trials";
+    return { ...script, name, obstacle: "the test runs only some trials" };
   });
 
   if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined)) {
@@ -422,9 +432,9 @@ function select(
 }
 
 /**
- * The seed shuffles the scripts, except that the trial without faults is the first, and the one
- * that leaves many keys to read the last. The measurement of the failover, and the trial that every
- * cluster runs, come next to these.
+ * The seed shuffles the scripts, except that the trial without faults is the first, and the trial
+ * that leaves many keys to read is the last. The measurement of the failover, and the trial that
+ * every cluster runs, come next to these.
  */
 function order(scripts: readonly Script[], seed: number): readonly Script[] {
   const rank = ({ steps, load, measuresFailover, isOnEveryCluster }: Script): number => {

@@ -46,7 +46,7 @@ export function limitTime(trials: readonly Trial[], timeLimitMs: number): readon
     .map(renameIfCalm);
 }
 
-/** A trial that has lost all its faults no longer has their name. */
+/** Renames a trial that has lost all its faults, because its name describes those faults. */
 export const renameIfCalm = (trial: Trial): Trial =>
   listFaults([trial]).length > 0 ? trial : { ...trial, name: NO_FAULT };
 
