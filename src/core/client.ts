@@ -8,7 +8,7 @@ export interface Completion {
   readonly type: "ok" | "fail" | "info";
   readonly value: Json;
   readonly node: string;
-  /** The node at which the request was repeated last, if that is another one. */
+  /** The node at which the request was repeated last, if that is not `node`. */
   readonly redirectedTo?: string;
   readonly error?: string;
   readonly siblings?: readonly Json[];
@@ -17,8 +17,8 @@ export interface Completion {
 }
 
 /**
- * Used by one process at a time. `invoke` resolves for every failure of the database, and rejects
- * only for bugs in kvtest or in a user's client.
+ * A connection to the database, which one process of the history uses at a time. `invoke` resolves
+ * for every failure of the database, and rejects only for bugs in kvtest or in a user's client.
  */
 export interface Client {
   /** Connects before the first operation, for clients whose connections take long. */
@@ -58,7 +58,7 @@ export interface Exchange {
 export const OWN_PREFIX = "kvtest";
 
 export interface Reply {
-  /** The HTTP status. Other protocols use the one with the same meaning. */
+  /** The HTTP status. Other protocols use the HTTP status with the same meaning. */
   readonly status: number;
   /**
    * What another protocol calls the status, such as NOT_FOUND or "exit 1". It is "" for a success.
@@ -69,7 +69,10 @@ export interface Reply {
   readonly text: string;
 }
 
-/** Stands in place of a node if the client chose one itself. The history then names none. */
+/**
+ * Stands in place of a node's name if the client chose the node itself. The history then names no
+ * node.
+ */
 export const UNKNOWN_NODE = "";
 
 /** The same client, with some of its methods replaced. */

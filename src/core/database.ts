@@ -20,7 +20,7 @@ import type { FaultNeeds } from "./trial.js";
 
 /**
  * A database that kvtest can test, before its settings are applied. Presets such as `etcd()` and
- * definitions become one.
+ * definitions are turned into this type.
  */
 export interface Database {
   readonly name: string;
@@ -30,32 +30,34 @@ export interface Database {
    */
   configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase | null;
   /**
-   * The clusters that a campaign draws from, given these settings. Absent: only the default one.
+   * The clusters that a campaign draws from, given these settings. Without this method, a campaign
+   * has only the default cluster.
    */
   listChoices?(settings: Given): readonly Choices[];
   /**
-   * Whether it passes any text in a setting on to its programs. Default: it accepts only the values
-   * that it declares.
+   * Whether the database passes any text in a setting on to its programs. By default it accepts
+   * only the values that it declares.
    */
   readonly takesAnySetting?: boolean;
   /**
-   * The settings that it would pass on as variables although it does not know them. Default: none.
+   * The settings that the database would pass on as variables although it does not know them.
+   * Default: none.
    */
   listUndeclared?(settings: Given): readonly string[];
 }
 
-/** Where the nodes run. What is absent, the database chooses. */
+/** Where the nodes run. The database chooses whatever is absent. */
 export interface Placement {
   readonly nodes?: readonly string[];
   readonly datacenters?: DatacenterConfig;
   readonly network?: NetworkKind;
   readonly simulated?: boolean;
-  /** The directory or the container image with its programs. */
+  /** The directory or the container image with the programs of the database. */
   readonly bin?: string;
   readonly image?: string;
   /** The addresses of a cluster that runs already. */
   readonly endpoints?: readonly string[];
-  /** The commands that act on the nodes of such a cluster. */
+  /** The commands that act on the nodes at `endpoints`. */
   readonly nodeCommands?: Given;
 }
 
@@ -63,21 +65,21 @@ export interface Placement {
 export interface ConfiguredDatabase {
   readonly info: DatabaseInfo;
   readonly nodes: readonly string[];
-  /** Absent: namespaces where they are possible, otherwise links. */
+  /** If absent, the network is namespaces where they are possible, and otherwise links. */
   readonly network?: NetworkKind;
   readonly support: DatabaseSupport;
   readonly promises: Promised;
-  /** Options of a test that suit it, such as `{ rate: 200 }`. */
+  /** Options of a test that suit the database, such as `{ rate: 200 }`. */
   readonly defaults: Given;
-  /** Its own workloads, instead of kvtest's. */
+  /** The database's own workloads, which replace those of kvtest. */
   readonly workloads?: { readonly [name: string]: Workload };
-  /** Which faults it must survive, and how quickly it reacts. */
+  /** Which faults the database must survive, and how quickly it reacts. */
   readonly campaign: Tolerance;
-  /** Whether a cluster that it has started can serve several runs. Default: no. */
+  /** Whether a cluster from `start` can serve several runs. Default: no. */
   readonly canReconnect?: boolean;
   /** Regular expressions for the lines of a log that fail the run. Default: none. */
   readonly failOnLog?: readonly string[];
-  /** What its settings rule out, also under these kinds of faults. */
+  /** What the settings of the database rule out, even under these kinds of faults. */
   guarantees(faults: readonly string[]): Guarantees;
   /** The reasons why this database cannot run the test, besides those that `support` shows. */
   findProblems?(test: TestSpec): readonly string[];
@@ -87,13 +89,13 @@ export interface ConfiguredDatabase {
    */
   restrict?(remaining: readonly string[]): Given | null;
   /**
-   * Finds its programs. `say` is called before anything that can take long.
+   * Finds the programs of the database. `say` is called before anything that can take long.
    * @throws UsageError with what is missing
    */
   prepare?(say: (text: string) => void): Promise<PreparedPrograms>;
   /**
-   * The files of its programs, so that results can be tied to them. Absent: they are part of
-   * kvtest.
+   * The files of the database's programs, so that results can be tied to them. A database whose
+   * programs are part of kvtest lacks this method.
    */
   listFiles?(): readonly string[];
   /**
@@ -120,7 +122,7 @@ export interface DatabaseSupport {
   readonly operations: readonly string[];
   /** Whether its transactions can scan and delete. Default: false. */
   readonly scans?: boolean;
-  /** Why it lacks an operation, if other settings would give it. */
+  /** Why the client lacks an operation, for the operations that other settings would provide. */
   readonly lacks?: { readonly [operation: string]: string };
   /** The workloads that `transact` supports. Absent: all. */
   readonly transactions?: readonly string[];
@@ -130,7 +132,9 @@ export interface DatabaseSupport {
    */
   readonly hasWeakCas?: boolean;
   readonly faults: FaultSupport;
-  /** The node that always leads. Absent: it has no leader, or elects one. */
+  /**
+   * The node that always leads. It is absent if the database has no leader, or elects its leader.
+   */
   readonly fixedLeader?: string;
   /**
    * Whether another node takes over from a leader that is lost. Default: unless there is a
@@ -149,17 +153,17 @@ export interface DatabaseSupport {
    * - unknown: they choose for themselves.
    */
   readonly clientNodes: "all" | "some" | "leader" | "unknown";
-  /** The longest time for which it delays replication on purpose, ms. */
+  /** The longest time for which the database delays replication on purpose, ms. */
   readonly delayMs?: number;
 }
 
 /** What a run claims by default. */
 export interface Promised {
-  /** The consistency model of its registers. Null: it promises none. */
+  /** The consistency model of registers, or null if the database promises no model. */
   readonly registers: string | null;
-  /** The isolation level of its transactions. Null: it promises none. */
+  /** The isolation level of transactions, or null if the database promises no level. */
   readonly transactions: string | null;
-  /** Workloads such as watch, lock and log, whose checks it need not pass. */
+  /** Workloads such as watch, lock and log, whose checks the database need not pass. */
   readonly except?: readonly string[];
   /** Whether the promises hold under faults. If not, a run with faults claims nothing. */
   readonly underFaults: boolean;
@@ -175,18 +179,18 @@ export interface Promised {
 }
 
 /**
- * Faults that a correct database need not survive. A campaign and `--nemesis all` use only those
- * that it names.
+ * Faults that a correct database need not survive. A campaign and `--nemesis all` use only the
+ * hazards that the database lists in `withFaults`.
  */
 export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock"] as const;
 export type Hazard = (typeof HAZARDS)[number];
 
 /**
- * A run with a time limit measures no failover. Unless the definition states one, it holds faults
- * for one that takes this long.
+ * A run with a time limit measures no failover. Unless the definition states a failover time, the
+ * run assumes that a failover takes this long.
  */
 export const FAILOVER_MS = 2000;
-/** Enough for most stores to take a snapshot and to drop the log before it. */
+/** This many writes are enough for most stores to take a snapshot and to drop the log before it. */
 export const WRITES_UNTIL_SNAPSHOT = 1250;
 
 /**
@@ -262,7 +266,10 @@ export interface StartContext {
   /** Called for each request of a client. `operation` is the index of its invocation. */
   readonly onExchange?: (operation: number | undefined, exchange: Exchange) => void;
   readonly observer: RunObserver;
-  /** Writes to the log of the run that has the cluster at the moment. Absent: there is none. */
+  /**
+   * Writes to the log of the run that has the cluster at the moment. It is absent if there is no
+   * log.
+   */
   readonly log?: Log;
   /** When aborted, `start` skips the checks that remain. */
   readonly signal?: AbortSignal;
@@ -282,7 +289,8 @@ export interface StartedDatabase {
   /** Nodes that have exited since they were ready. They belong into the history. */
   readonly exits?: readonly NodeExit[];
   /**
-   * Which keys and values the database gets, for the history. Absent: those of the history itself.
+   * Which keys and values the database gets, for the history. If absent, the database gets the keys
+   * and values exactly as the history has them.
    */
   readonly data?: DataCoverage;
   /**
@@ -301,7 +309,7 @@ export interface ClusterClients {
    * - each: every home must serve its own.
    * - leader: only one does at a time.
    * - routed: the clients find the right node.
-   * - unaddressed: they do, and kvtest does not learn which it was.
+   * - unaddressed: the clients find the right node, and kvtest does not learn which it was.
    */
   readonly serving: "each" | "leader" | "routed" | "unaddressed";
   /**
@@ -310,9 +318,12 @@ export interface ClusterClients {
    * client:0.
    */
   readonly open: (home: string, mapping: TxnMapping | null, name?: string) => Client;
-  /** The processes of such clients. Absent: they run inside kvtest. */
+  /** The processes of the clients that have a name. If absent, the clients run inside kvtest. */
   readonly targets?: readonly Target[];
-  /** Like `open`, but the client sends everything to this node. Default: `open` does. */
+  /**
+   * Like `open`, but the client sends everything to this node. Without this method, `open` already
+   * behaves that way.
+   */
   readonly openDirect?: ClusterClients["open"];
   /** Writes are sent only to the leader. */
   readonly writesShowLeader?: boolean;
@@ -326,8 +337,8 @@ export interface ClusterClients {
    */
   readonly knownReaders?: ReadonlyMap<string, boolean>;
   /**
-   * Reads the whole state of one node, as lists of concurrent values by key. Absent: its keys can
-   * only be read one by one.
+   * Reads the whole state of one node, as lists of concurrent values by key. Without this method,
+   * keys can only be read one by one.
    */
   readonly dump?: (node: string) => Promise<Completion>;
   /** The number of nodes that hold each key; null: all. */

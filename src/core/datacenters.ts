@@ -11,7 +11,7 @@ export interface DatacenterConfig {
     readonly between: readonly [string, string];
     readonly ms: number;
   }[];
-  /** Maximum deviation of each delay, as a share of it. */
+  /** Maximum deviation of each delay, as a share of that delay. */
   readonly jitter: number;
 }
 
@@ -39,9 +39,9 @@ export function distanceBetween(
   to: string,
 ): { readonly latencyMs: number; readonly jitterMs: number } | null {
   const ends = [datacenterOf(config, from), datacenterOf(config, to)];
-  const found = config.roundTrips.find(
+  const roundTrip = config.roundTrips.find(
     ({ between }) => ends[0] !== ends[1] && between.every((end) => ends.includes(end)),
   );
-  if (found === undefined || found.ms === 0) return null;
-  return { latencyMs: found.ms / 2, jitterMs: (found.ms / 2) * config.jitter };
+  if (roundTrip === undefined || roundTrip.ms === 0) return null;
+  return { latencyMs: roundTrip.ms / 2, jitterMs: (roundTrip.ms / 2) * config.jitter };
 }

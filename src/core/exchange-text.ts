@@ -3,7 +3,7 @@
 import type { Exchange, Reply } from "./client.js";
 import { hideSecrets } from "./secrets.js";
 
-/** Enough for an error message, and little enough for a line or two. */
+/** Texts are cut to this many characters, which fit an error message into a line or two. */
 const SHOWN_LENGTH = 300;
 
 /** The text as one line of at most this length, with its secrets hidden. */

@@ -95,7 +95,7 @@ export function parseExpectation(
   text: string,
 ): Expectation | { readonly kind: "problem"; readonly problem: string } {
   const words = text.trim().replace(/\s+/g, " ");
-  const claim = CLAIM_NAMES.find((one) => one === words);
+  const claim = CLAIM_NAMES.find((claimName) => claimName === words);
   if (claim !== undefined) return { kind: "claim", text: words, claim };
   if (parseConsistencyName(words).kind !== "problem" || levelNamed(words).kind !== "unknown") {
     return { kind: "claim", text: words, claim: "consistency", model: words };
@@ -162,7 +162,7 @@ export function parseExpectation(
     text: words,
     metric,
     f,
-    comparison: COMPARISONS.find((one) => one === comparison) ?? "<",
+    comparison: COMPARISONS.find((known) => known === comparison) ?? "<",
     bound,
     during,
   };
@@ -183,25 +183,31 @@ export interface Expected {
  * model is taken for an isolation level.
  */
 export function readExpected(text: string, hasLevels: boolean, problems: string[]): Expected {
-  const found = text.split(",").flatMap((part) => {
-    const one = parseExpectation(part);
-    if (one.kind !== "problem") return one;
-    problems.push(`--expect ${one.problem}`);
+  const expectations = text.split(",").flatMap((part) => {
+    const expectation = parseExpectation(part);
+    if (expectation.kind !== "problem") return expectation;
+    problems.push(`--expect ${expectation.problem}`);
     return [];
   });
 
-  const claims = found.flatMap((one): ClaimName | [] => {
-    if (one.kind === "limit") return one.metric === "converges within" ? "converges" : [];
-    return hasLevels && one.model !== undefined ? "isolation" : one.claim;
+  const claims = expectations.flatMap((expectation): ClaimName | [] => {
+    if (expectation.kind === "limit") {
+      return expectation.metric === "converges within" ? "converges" : [];
+    }
+    return hasLevels && expectation.model !== undefined ? "isolation" : expectation.claim;
   });
   return {
     claims: [...new Set(claims)],
-    models: found.flatMap((one) => (one.kind === "claim" ? (one.model ?? []) : [])),
-    limits: found.flatMap((one) => (one.kind === "limit" ? one.text : [])),
+    models: expectations.flatMap((expectation) =>
+      expectation.kind === "claim" ? (expectation.model ?? []) : [],
+    ),
+    limits: expectations.flatMap((expectation) =>
+      expectation.kind === "limit" ? expectation.text : [],
+    ),
   };
 }
 
-/** "p99 latency" means the same as "p99". */
+/** The metric with this name, or null. "p99 latency" means the same as "p99". */
 const findMetric = (name: string): Metric | null =>
   // The keys of a constant table.
   (Object.keys(METRICS) as Metric[]).find(
@@ -215,6 +221,7 @@ const UNITS = {
   count: "an integer",
 } as const;
 
+/** Converts an amount to the unit of `Limit.bound`. Returns null if it does not suit the metric. */
 function parseAmount(
   amount: number,
   unit: string,
@@ -243,6 +250,8 @@ const parseFaultKind = (name: string): string | null =>
 export function findConvergenceLimit(limits: readonly string[]): number | null {
   const bounds = limits
     .map(parseExpectation)
-    .flatMap((one) => (one.kind === "limit" && one.metric === "converges within" ? one.bound : []));
+    .flatMap((limit) =>
+      limit.kind === "limit" && limit.metric === "converges within" ? limit.bound : [],
+    );
   return bounds.length === 0 ? null : Math.max(...bounds);
 }

@@ -15,8 +15,8 @@ const errorHandlers = new AsyncLocalStorage<(error: unknown) => void>();
 let isListening = false;
 
 /**
- * `onError` receives what is thrown or rejected later, in callbacks that `work` caused and nobody
- * awaits.
+ * Calls `work`. `onError` receives what is thrown or rejected later, in callbacks that `work`
+ * caused and nobody awaits.
  */
 export function runForeignCode<T>(onError: (error: unknown) => void, work: () => T): T {
   if (!isListening) {

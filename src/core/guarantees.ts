@@ -1,8 +1,8 @@
 /** What a setting of a database rules out, whatever a test happens to see. */
 
 /**
- * Each property has its reason, such as "the leader answers all reads". Absent: nothing is known to
- * guarantee it.
+ * Each guaranteed property holds its reason, such as "the leader answers all reads". A property is
+ * absent if nothing is known to guarantee it.
  */
 export interface Guarantees {
   /** Every read returns the writes that were acknowledged before it began. */
@@ -10,11 +10,11 @@ export interface Guarantees {
   /** An acknowledged write survives the failure of a node. */
   readonly durable?: string;
   readonly linearizable?: string;
-  /** A sentence that says what these rest on, if a test can break that. */
+  /** A sentence that says what the guarantees rest on, if a test can break that assumption. */
   readonly assumes?: string;
   /**
-   * What each option counts, by its name in camel case or by `set NAME`. `unit` says it in general,
-   * and `value` for the value that the option has.
+   * What each option counts, by its name in camel case or by `set NAME`. `unit` explains the option
+   * in general, and `value` explains its current value.
    */
   readonly meanings?: {
     readonly [option: string]: { readonly unit: string; readonly value?: string };

@@ -13,7 +13,7 @@ type ListPaths = () => readonly string[];
 /** The inputs so far. It is null outside of a command, because the library has no named outputs. */
 let inputs: Set<string | ListPaths> | null = null;
 
-/** Begins a command. */
+/** Starts an empty set of inputs. Each command calls this when it begins. */
 export function forgetInputs(): void {
   inputs = new Set();
 }
@@ -26,7 +26,7 @@ export function recordInput(input: string | ListPaths): void {
   inputs?.add(input);
 }
 
-/** The text of a file of the user. */
+/** Reads a file of the user, and records it as an input. */
 export function readInput(file: string): string {
   recordInput(file);
   return readFileSync(file, "utf8");

@@ -22,11 +22,11 @@ export function createLoad(
 
   // A workload without a generator gets its operations in random order.
   const names = Object.keys(workload.operations ?? {});
-  const given = test.workload.isBuiltIn
+  const ofWorkload = test.workload.isBuiltIn
     ? workload.generator?.(parameters)
     : createOwnGenerator(workload, parameters);
   const main =
-    given ??
+    ofWorkload ??
     generateOps(parameters.seed, (_, random) => ({
       f: names[uniformIndex(random("f"), names.length)]!,
     }));

@@ -14,7 +14,7 @@ export type Log = (message: string, facts?: object, level?: "info" | "warn" | "e
 export interface WaitState {
   /** The number of nodes, writes or other things that are there. */
   readonly done: number;
-  /** How many are needed. Absent: that is not known in advance. */
+  /** How many are needed, if that is known in advance. */
   readonly of?: number;
   /** The nodes or services that keep the wait from ending, with their errors. */
   readonly missing: readonly string[];
@@ -36,10 +36,11 @@ export interface LoggedWait {
 export type WaitEnding = "finished" | "stopped" | "gave up";
 
 /**
- * Most waits are shorter. A run that is killed has the state of a longer one among its last lines.
+ * How often the state of a wait is logged. Most waits end sooner. A run that is killed during a
+ * longer wait has the state of that wait among its last lines.
  */
 const REMINDER_MS = 10_000;
-/** More would only repeat the same errors. */
+/** At most this many missing things are logged, because more would only repeat the same errors. */
 const MISSING_MAX = 10;
 
 /**

@@ -4,11 +4,11 @@ import type { Failover } from "../../checker/run/run-record.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { TestCluster } from "./test-cluster.js";
 
-/** What one cluster of a database has shown, at a cost that the next ones can save. */
+/** What one cluster of a database has shown, so that later clusters need not spend time on it. */
 export interface Learned {
-  /** Whether and how soon it replaces its leader. */
+  /** Whether and how soon the database replaces its leader. */
   readonly failover?: Failover;
-  /** The shapes of keys and values that it was reported to change, or to be harmed by. */
+  /** The shapes of keys and values that the database was reported to change, or to be harmed by. */
   readonly failedShapes?: readonly string[];
 }
 
@@ -20,13 +20,13 @@ export interface RunObserver {
   ): void;
   fault(event: ScheduleEvent): void;
   /**
-   * The first violation of each kind that is proven during the run, in one sentence. Only of what
-   * the test requires.
+   * The first violation of each kind that is proven during the run, in one sentence. Only
+   * violations of what the test requires are reported.
    */
   violation(text: string): void;
   /**
-   * An exception that the client library of an external database threw in a callback. Once per node
-   * and message.
+   * An exception that the client library of an external database threw in a callback. It is
+   * reported once for each node and message.
    */
   clientError(node: string, message: string): void;
   /**

@@ -9,10 +9,12 @@
 
 import { quoteArgument } from "./quote-argument.js";
 
+/** The text that takes the place of a secret. */
 export const HIDDEN = "***";
 
 type Named = { readonly [name: string]: string | undefined };
 
+/** The names that mark a value as secret, such as PASSWORD, token or api_key. */
 const SECRET_NAME = String.raw`(?:passw(?:or)?d|pass(?:phrase)?|_pwd|secret|token|auth|credentials?|(?:api|access|secret|private|signing|encryption|master|jwt)[-_]?key)`;
 const SECRET_VARIABLE = new RegExp(`(?:${SECRET_NAME}|authorization|cookie)$`, "i");
 /** The pattern of user:password@host, which does not match image:tag@digest. */
@@ -28,9 +30,12 @@ const PATTERNS = [
     "gi",
   ),
 ];
-/** Shorter values would match ordinary text. */
+/** Values below this length are not hidden, because they would match ordinary text. */
 const LENGTH_MIN = 6;
-/** Lists of paths and of addresses, and media types. Logs and errors make no sense without them. */
+/**
+ * Matches lists of paths, lists of addresses, and media types. These stay visible, because logs and
+ * errors make no sense without them.
+ */
 const PLACE =
   /^(?:(?:\.{0,2}\/[^:=\n]*(?::|$))+|(?:(?:[\w-]+[=@])?(?:\w+:\/\/[\w.-]+(?::\d+)?\/?|[\w.-]*:\d+|\d+(?:\.\d+){3})(?:[,; ]|$))+|(?:application|text)\/[\w.+-]+(?:; ?charset=[\w-]+)?)$/;
 /** Plain words and numbers such as "linearizable" or 60000, which kvtest writes too. */
@@ -49,7 +54,11 @@ const declared = new Set<string>();
 const shown = new Set<string>();
 /** Values that are suspect only because the environment has them, such as the name of a CI job. */
 const inherited = new Set<string>();
-/** The patterns for the values above. They are made anew after each change. */
+/**
+ * The patterns for the values above, which are made anew after each change. `named` matches the
+ * values whose names mark them as secret. `given` also matches the other secrets that are neither
+ * shown nor inherited, and `all` the inherited secrets too.
+ */
 let compiled: Readonly<Record<"all" | "given" | "named", RegExp>> | null = null;
 
 export const isSecretName = (name: string): boolean =>
@@ -77,14 +86,14 @@ export function showValues(values: readonly string[]): void {
  */
 export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "unusual"): void {
   const add = (value: string, isNamed: boolean): void => {
-    // Programs print it as JSON, in a URL, or line by line.
+    // Programs may print a secret as JSON, in a URL, or line by line.
     const forms = [
       value,
       JSON.stringify(value).slice(1, -1),
       escapeForUrl(value),
       ...value.split("\n"),
     ];
-    for (const form of forms.map((one) => one.trim())) {
+    for (const form of forms.map((untrimmed) => untrimmed.trim())) {
       if (form.length >= LENGTH_MIN && !form.includes(HIDDEN)) {
         secrets.set(form, isNamed || secrets.get(form) === true);
         inherited.delete(form);
@@ -133,7 +142,8 @@ function compile(): NonNullable<typeof compiled> {
     return new RegExp(["(?!)", ...escaped].join("|"), "g");
   };
 
-  const isShown = (value: string): boolean => [...shown].some((one) => one.includes(value));
+  const isShown = (value: string): boolean =>
+    [...shown].some((shownValue) => shownValue.includes(value));
   return {
     all: toPattern((value, isNamed) => isNamed || !isShown(value)),
     given: toPattern((value, isNamed) => isNamed || (!isShown(value) && !inherited.has(value))),
@@ -153,7 +163,8 @@ export const hideInMessage = (text: string): string =>
   text.replace((compiled ??= compile()).given, HIDDEN);
 
 /**
- * Like `hideInMessage`, for one that is saved with the results. It may quote a URL or a command.
+ * Like `hideInMessage`, for a message that is saved with the results. Such a message may quote a
+ * URL or a command.
  */
 export const hideInSavedMessage = (text: string): string => hideByPattern(hideInMessage(text));
 
@@ -181,8 +192,8 @@ export function hideAroundNames(text: string, names: readonly string[]): string 
 }
 
 /**
- * Hides the secrets in a verdict about a user's model, which may quote a state of that model. Those
- * that are plain words, like kvtest's own, stay.
+ * Hides the secrets in a verdict about a user's model, which may quote a state of that model.
+ * Secrets that are plain words stay, because they may be kvtest's own words.
  */
 export function hideAroundWords(text: string): string {
   const hide = (value: string): string => (/^[a-z -]+$/.test(value) ? value : HIDDEN);
@@ -234,7 +245,7 @@ export const hideInOptions = <T>(data: T): T =>
 export function replaceTexts<T>(data: T, replace: (text: string, field: string) => string): T {
   const copy = (value: unknown, field: string): unknown => {
     if (typeof value === "string") return replace(value, field);
-    if (Array.isArray(value)) return value.map((one) => copy(one, field));
+    if (Array.isArray(value)) return value.map((item) => copy(item, field));
     if (
       typeof value !== "object" ||
       value === null ||
@@ -242,8 +253,10 @@ export function replaceTexts<T>(data: T, replace: (text: string, field: string) 
     ) {
       return value;
     }
-    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, copy(one, name)]));
+    return Object.fromEntries(
+      Object.entries(value).map(([name, item]) => [name, copy(item, name)]),
+    );
   };
-  // Only texts have changed.
+  // The copy has the type of `data`, because only its texts have changed.
   return copy(data, "") as T;
 }

@@ -9,9 +9,15 @@ export interface TestCluster {
   /** The faults that the nemesis can inject. */
   readonly system: System;
   readonly time: Time;
-  /** Where the node listens, without a link. Absent: the nodes have no addresses. */
+  /**
+   * Where the node listens, without a link. A cluster whose nodes have no addresses lacks this
+   * method.
+   */
   directAddressOf?(node: string): Address;
-  /** Aborted when a node has broken its protocol, so that the run cannot go on. Absent: never. */
+  /**
+   * Aborted when a node has broken its protocol, so that the run cannot go on. Not every cluster
+   * detects that.
+   */
   readonly failed?: AbortSignal;
   /**
    * Whether faults may have no effect, because the nodes need not talk to each other. Default:
@@ -31,23 +37,29 @@ export interface TestCluster {
    */
   isFormed?(): Promise<boolean>;
   /**
-   * Reports nodes that end by themselves or do not start again, until the result is called. Absent:
-   * that cannot be seen.
+   * Reports nodes that end by themselves or do not start again, until the returned function is
+   * called. A cluster that cannot see exits lacks this method.
    */
   watchExits?(onExit: (exit: NodeExit) => void): () => void;
   /**
-   * Starts the nodes that are down, and allows them at least this long. Resolves with those that
-   * stay down.
+   * Starts the nodes that are down, and allows them at least this long. Resolves with the nodes
+   * that stay down.
    */
   restartNodes?(signal: AbortSignal, timeoutMs: number): Promise<readonly string[]>;
-  /** What the nodes did with files besides their own. Absent: they have none. */
+  /**
+   * What the nodes did with files besides their own. A cluster whose nodes have no files lacks this
+   * method.
+   */
   inspectFiles?(): FileFindings | undefined;
-  /** The messages that the links recorded. Absent: they do not record any. */
+  /** The messages that the links recorded, if they record any. */
   readonly messageLog?: Pick<Links, "messages">;
-  /** Advances the virtual clock until the work is done. Absent: the clock is real. */
+  /**
+   * Advances the virtual clock until the work is done. A cluster with a real clock lacks this
+   * method.
+   */
   drive?<T>(work: Promise<T>): Promise<T>;
   /** Kills all processes synchronously. Used on a second Ctrl-C and when kvtest itself crashes. */
   killNow(): void;
-  /** Idempotent. Afterwards only files are left. */
+  /** Stops the cluster, after which only its files are left. A second call does no harm. */
   stop(): Promise<void>;
 }

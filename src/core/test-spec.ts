@@ -30,20 +30,26 @@ export const nameNodes = (count: number): readonly string[] =>
 export interface TestSpec {
   readonly seed: number;
   readonly nodes: readonly string[];
-  /** Absent: all nodes are in one data centre. */
+  /** If absent, all nodes are in one data centre. */
   readonly datacenters?: DatacenterConfig;
-  /** Absent: namespaces where they are possible, otherwise links. The run records which. */
+  /**
+   * If absent, the network is namespaces where they are possible, and otherwise links. The run
+   * records its choice.
+   */
   readonly network?: NetworkKind;
   /**
-   * Whether the cluster is simulated on one thread, in virtual time. Absent: it consists of
-   * processes.
+   * Whether the cluster is simulated on one thread, in virtual time. Otherwise the cluster consists
+   * of processes.
    */
   readonly simulated?: true;
   readonly database: DatabaseInfo;
   readonly workload: WorkloadInfo;
   readonly concurrency: number;
   readonly timeLimitMs: number;
-  /** The clients stop early when this many operations have succeeded. Absent: at the time limit. */
+  /**
+   * The clients stop early when this many operations have succeeded. By default they stop at the
+   * time limit.
+   */
   readonly operations?: number;
   /**
    * Operations per second of all clients together; null: each client sends its next operation after
@@ -62,11 +68,11 @@ export interface TestSpec {
   /** `converges` is claimed too if a node that serves no clients turns out to answer reads. */
   readonly convergesIfReadable?: true;
   /**
-   * The claims are the database's promises, and do not hold after these faults. Absent: they do, or
-   * the user chose them.
+   * The claims are the database's promises, and do not hold after these faults. The field is absent
+   * if the promises hold after all faults of the test, or if the user chose the claims.
    */
   readonly unpromised?: readonly ("damage" | "wipe")[];
-  /** Such as "p99 < 50ms" or "converges within 5s". Absent: none. */
+  /** The bounds on measurements, if any, such as "p99 < 50ms" or "converges within 5s". */
   readonly limits?: readonly string[];
   /** Names of the user's checkers. Absent: none. */
   readonly checkers?: readonly string[];
@@ -79,31 +85,36 @@ export interface TestSpec {
 export interface DatabaseInfo {
   /** As `--db` names it, or as its definition does. */
   readonly name: string;
-  /** For people, such as "kvtest's own reference store, raft mode". Absent: the name. */
+  /**
+   * A title for people, such as "kvtest's own reference store, raft mode". The default is `name`.
+   */
   readonly title?: string;
-  /** Whether kvtest contains it, so that the run can be repeated without other files. */
+  /** Whether kvtest contains the database, so that the run can be repeated without other files. */
   readonly isBuiltIn: boolean;
-  /** Null: not known. */
+  /** The version of the database, or null if it is not known. */
   readonly version: string | null;
   /** The settings as `--set` takes them. Secrets are hidden. */
   readonly settings: { readonly [name: string]: string };
   /** The settings in words. */
   readonly description: readonly string[];
-  /** The container image with its programs, and the image's ID. Absent: they were installed. */
+  /**
+   * The container image with the database's programs, and the image's ID. Both are absent for
+   * installed programs.
+   */
   readonly image?: string;
   readonly imageId?: string;
-  /** The cluster was running already. Absent: kvtest started it. */
+  /** Set if the cluster was running already, so that kvtest did not start it. */
   readonly isAttached?: true;
   /**
    * What the report shows of the logs of the nodes: lines that report a failure, the last lines, or
    * nothing.
    */
   readonly logs: "failures" | "end" | "none";
-  /** The format of its messages. Absent: that of the reference store. */
+  /** The format of the messages between nodes. The default is the format of the reference store. */
   readonly messages?: "maelstrom";
-  /** The minimum share of successful operations, 0..1. Absent: any. */
+  /** The minimum share of successful operations, 0..1. By default any share is accepted. */
   readonly availability?: number;
-  /** The text that precedes every key of the history in the database. Absent: none does. */
+  /** The text that precedes every key of the history in the database, if there is such a text. */
   readonly keyPrefix?: string;
   /** Settings that permit violations of linearizability. Absent: none are known. */
   readonly weakSettings?: readonly { readonly option: string; readonly reason: string }[];
@@ -131,7 +142,7 @@ export interface WorkloadInfo {
    * checkers can.
    */
   readonly check: (CheckableWorkload & { readonly consistency?: readonly string[] }) | null;
-  /** Operations that are methods of the client. Absent: it has none of its own. */
+  /** Operations that are methods of the client, if the workload has any of its own. */
   readonly operations?: OperationKinds;
 }
 
@@ -155,7 +166,7 @@ export interface RunConfig extends TestSpec {
    * the command line cannot start its database.
    */
   readonly like?: string;
-  /** Absent: the run belongs to no suite. */
+  /** The test of a suite that this run belongs to, if any. */
   readonly suite?: SuiteTestReference;
 }
 
@@ -179,36 +190,39 @@ export interface NemesisConfig {
   /** The shapes that `partition` draws from. */
   readonly partitions: readonly PartitionShape[];
   /**
-   * Faults of each kind begin at this interval, in one trial. Absent: each trial has its own
-   * faults.
+   * Faults of each kind begin at this interval, in one trial. Without an interval, each trial has
+   * its own faults.
    */
   readonly intervalMs?: number;
-  /** The trials are drawn during the run. Absent: they are planned. */
+  /** Set if the trials are drawn during the run instead of being planned. */
   readonly random?: true;
   /**
    * The clients hold leases of this length, so faults hit single clients too, and trials outlast a
-   * lease. Absent: they hold none.
+   * lease. The field is absent if the workload has no leases.
    */
   readonly leaseMs?: number;
   /** Restricts partitions between data centres to these two. */
   readonly between?: readonly string[];
   /** Severity of the faults, where it differs from the defaults. */
   readonly params?: FaultParams;
-  /** The trials that `--trials` names. Absent: those that fit into the time limit. */
+  /**
+   * The trials that `--trials` names. By default, the run has the trials that fit into the time
+   * limit.
+   */
   readonly trials?: readonly string[];
   /**
-   * With `trials`: the kinds among whose trials it selects. `faults` then has only those that
-   * remain.
+   * The kinds of faults among whose trials `trials` selects. `faults` then has only the kinds of
+   * the selected trials.
    */
   readonly selectedFrom?: readonly string[];
   /**
-   * The kinds that kvtest chose by itself. If one has no effect, it is listed as not tested.
-   * Absent: the user asked for all.
+   * The kinds that kvtest chose by itself. If such a kind has no effect, it is listed as not
+   * tested. The field is absent if the user asked for every kind.
    */
   readonly optional?: readonly string[];
   /**
-   * The kinds that kvtest left out when it chose them, with the reasons. Absent: the user chose the
-   * kinds.
+   * The kinds that kvtest left out when it chose the faults, with the reasons. The field is absent
+   * if the user chose the kinds.
    */
   readonly omitted?: readonly Remark[];
   /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
@@ -216,8 +230,8 @@ export interface NemesisConfig {
 }
 
 /**
- * The clients that planned and drawn faults hit. With leases, the first is mostly a holder, and the
- * second asks for one.
+ * The clients that planned and drawn faults hit. With leases, the first client mostly holds a
+ * lease, and the second asks for it.
  */
 export const AIMED_CLIENTS = [nameClient(0), nameClient(1)] as const;
 

@@ -1,5 +1,5 @@
 /**
- * A run is a series of trials. Each injects some faults, and is then judged by itself. A plan
+ * A run is a series of trials. Each trial injects some faults, and is then judged by itself. A plan
  * says which trials there are.
  */
 
@@ -12,25 +12,25 @@ export interface Trial {
   /** In the user's words, such as "leader isolated". */
   readonly name: string;
   /**
-   * The name of all trials that differ from it only in the node that they hit, such as "one node
-   * isolated". Absent: its own.
+   * The name of all trials that differ from this trial only in the node that they hit, such as "one
+   * node isolated". The default is `name`.
    */
   readonly family?: string;
   /**
-   * Each step begins when the faults of the one before are reverted, without waiting for the
+   * Each step begins when the faults of the previous step are reverted, without waiting for the
    * database to recover.
    */
   readonly steps: readonly Step[];
   /**
-   * Its faults name roles (see `listRoles`), which get their nodes when the trial starts. Absent:
-   * they name nodes.
+   * Set if the faults name roles (see `listRoles`) instead of nodes. The roles get their nodes when
+   * the trial starts.
    */
   readonly hasRoles?: true;
-  /** The role or the node that it is about. Absent: it is not about a single one. */
+  /** The role or the node that the trial is about, if it is about a single node. */
   readonly subject?: string;
   /**
-   * The first step begins when so many writes have been acknowledged. Absent: one, so that there is
-   * something to lose.
+   * The first step begins when so many writes have been acknowledged. The default is one write, so
+   * that there is something to lose.
    */
   readonly warmUpWrites?: number;
   /**
@@ -39,21 +39,29 @@ export interface Trial {
    */
   readonly load?: "max" | "fill";
   /**
-   * Where several clusters share the trials, each runs this one after its others. Absent: one of
-   * them does.
+   * Where several clusters share the trials, every cluster runs this trial after its other trials.
+   * By default only one cluster runs a trial.
    */
   readonly isOnEveryCluster?: true;
-  /** The family of other trials that have its outage too. A gate that runs those skips this one. */
+  /**
+   * The family of other trials that have the outage of this trial too. If `kvtest ci` runs that
+   * family, it skips this trial.
+   */
   readonly repeatedIn?: string;
-  /** Its result says whether the cluster fails over, and the rest of the plan depends on that. */
+  /**
+   * Set if the trial finds out whether the cluster fails over. The rest of the plan depends on its
+   * result.
+   */
   readonly measuresFailover?: true;
-  /** The ids of the situations that it is to bring about; see `checker/run/situations.ts`. */
+  /**
+   * The ids of the situations that the trial is to bring about; see `checker/run/situations.ts`.
+   */
   readonly aims?: readonly string[];
 }
 
 /** A period of a trial with its own faults. */
 export interface Step {
-  /** Their times count from the beginning of the step. */
+  /** The times of these faults count from the beginning of the step. */
   readonly faults: readonly TimedFault[];
   readonly forMs: number;
   /**
@@ -64,23 +72,26 @@ export interface Step {
    * - absent: the step lasts for its time.
    */
   readonly until?: number | "failover" | "election";
-  /** How long it goes on after that event. Absent: not at all. */
+  /** How long the step goes on after the event of `until`. By default it ends at once. */
   readonly thenMs?: number;
   /**
-   * The faults of the step before stay for so long after its own first one. Absent: they are
-   * reverted before it.
+   * How long the faults of the previous step stay after the first fault of this step. By default
+   * they are reverted before this step.
    */
   readonly overlapMs?: number;
-  /** It begins when writes succeed again, and the roles then get their nodes anew. */
+  /**
+   * Set if the step begins only when writes succeed again, and the roles then get their nodes anew.
+   */
   readonly isAfterRecovery?: true;
   /**
    * How long clients wait for a reply, from just before the first fault until the end of the step.
-   * If the last fault hits the links to one node, only its clients do. Absent: as in the test.
+   * If the last fault hits the links to one node, only the clients of that node use this timeout.
+   * The default is the timeout of the test.
    */
   readonly timeoutMs?: number;
   /**
    * From this time until `forMs`, the clients send nothing, even if the next step has begun.
-   * Absent: they go on.
+   * By default they never pause.
    */
   readonly quietFromMs?: number;
   /**
@@ -105,7 +116,7 @@ export const listRoles = (count: number): readonly string[] =>
 export const listFaults = (trials: readonly Trial[]): readonly TimedFault[] =>
   trials.flatMap(({ steps }) => steps.flatMap(({ faults }) => faults));
 
-/** The time of their steps, without the warm-ups, recoveries and read-backs. */
+/** The total time of the steps of these trials, without the warm-ups, recoveries and read-backs. */
 export const sumDurations = (trials: readonly Trial[]): number =>
   trials.flatMap(({ steps }) => steps).reduce((ms, { forMs }) => ms + forMs, 0);
 
@@ -122,7 +133,7 @@ export function estimateDuration(trials: readonly Trial[]): number {
   return trials.flatMap(({ steps }) => steps).reduce((ms, step) => ms + estimateStep(step), 0);
 }
 
-/** The same trial with other faults. `change` returns null to leave one out. */
+/** The same trial with other faults. `change` returns null to leave a fault out. */
 export const changeFaults = (
   trial: Trial,
   change: (fault: TimedFault) => TimedFault | null,
@@ -136,11 +147,11 @@ export const changeFaults = (
 
 /** What a plan learns from a trial. */
 export interface TrialResult {
-  /** One for each step that began. */
+  /** A result for each step that began. */
   readonly steps: readonly StepResult[];
-  /** How many of its `warmUpWrites` were not acknowledged in time. Default: none. */
+  /** How many of the trial's `warmUpWrites` were not acknowledged in time. Default: none. */
   readonly missingWrites?: number;
-  /** Whether it left out steps because the writes did not go on. Default: no. */
+  /** Whether the trial left out steps because the writes did not go on. Default: no. */
   readonly hasStalled?: boolean;
   /** What a trial with `measuresFailover` has found. */
   readonly failover?: Failover;
@@ -150,15 +161,17 @@ export interface TrialResult {
 
 export interface StepResult {
   /**
-   * If the step waited for that, the time from the fault until the cluster went on. Null: it did
-   * not.
+   * The time from the fault until the cluster went on. It is null if the step did not wait for a
+   * failover, or if none came.
    */
   readonly failoverMs: number | null;
   /**
    * If the step waited for writes, how many of them were not acknowledged in time. Default: none.
    */
   readonly missingWrites?: number;
-  /** Whether nodes were away, and the writes that it waited for did not all come. Default: no. */
+  /**
+   * Whether nodes were away, and the writes that the step waited for did not all come. Default: no.
+   */
   readonly isOverdue?: boolean;
   /** The name of each fault that took effect. */
   readonly effective: readonly string[];
@@ -176,15 +189,16 @@ export interface Plan {
   readonly known: readonly Trial[];
   readonly needs: FaultNeeds;
   /**
-   * All trials for such a cluster, without ids for their faults. Absent: clusters cannot share the
-   * plan.
+   * All trials for a cluster with these measurements, without ids for their faults. Only a plan
+   * that has this function can be shared among clusters.
    */
   readonly arrange?: (measured: Measured) => {
     readonly trials: readonly Trial[];
     readonly untested: readonly Remark[];
   };
   /**
-   * Yields each trial when it has the result of the one before, and returns what it has left out.
+   * Yields each trial after receiving the result of the previous trial. Returns what the plan has
+   * left out.
    */
   trials(baseline: Measured): Generator<Trial, readonly Remark[], TrialResult>;
 }
@@ -207,8 +221,8 @@ export function listSharedTrials(trials: readonly Trial[]): readonly Trial[] {
 }
 
 /**
- * Gets the shared trials of a plan whenever a cluster is free for one. Resolves with the index of
- * its next one; null: none is left.
+ * Gets the shared trials of a plan whenever a cluster is free. Resolves with the index of that
+ * cluster's next trial, or with null if no trial is left.
  */
 export type PickTrial = (trials: readonly Trial[]) => Promise<number | null>;
 

@@ -36,7 +36,7 @@ function listLoadedScripts(): readonly string[] {
   session.on("Debugger.scriptParsed", ({ params: { url } }) => {
     if (url.startsWith("file:")) paths.push(fileURLToPath(url));
   });
-  // In its own process, it reports all scripts before the call returns.
+  // In its own process, the debugger reports all scripts before the call returns.
   session.post("Debugger.enable");
   session.disconnect();
   return paths;
