@@ -55,9 +55,9 @@ export function readNemesis(
     );
   }
 
-  const given = splitSettings(options).faults;
-  const settings = readSettings(FAULT_SETTINGS, given, problems, { owner: "the nemesis" });
-  for (const [name, value] of Object.entries(given)) {
+  const givenSettings = splitSettings(options).faults;
+  const settings = readSettings(FAULT_SETTINGS, givenSettings, problems, { owner: "the nemesis" });
+  for (const [name, value] of Object.entries(givenSettings)) {
     if (name in FAULT_SETTINGS && !findKinds(name).some((kind) => nemesis.includes(kind))) {
       problems.push(
         `--set ${name}=${formatValue(value)} requires --nemesis ${findKinds(name).join(" or ")}`,
@@ -80,7 +80,7 @@ export function readNemesis(
   const {
     "partition.shapes": shapes,
     "partition.between": between,
-    ...rest
+    ...ranges
   } = settings as FaultParams & {
     readonly "partition.shapes"?: readonly PartitionShape[];
     readonly "partition.between"?: readonly string[];
@@ -112,7 +112,7 @@ export function readNemesis(
     problems.push(...findShapeProblems(partitions, nodes, places));
   }
 
-  const params = Object.entries(rest).filter(([, value]) => value !== undefined);
+  const params = Object.entries(ranges).filter(([, value]) => value !== undefined);
   return {
     faults,
     ...(own && own.length > 0 && { own }),
@@ -159,7 +159,9 @@ const LINK_KINDS = DRAWN_KINDS.filter(
   (kind) => kind === "partition" || "links" in definitionOf(kind).fields,
 ).map(String);
 
-/** The plan of a test for which `findPlanProblems` finds nothing. */
+/**
+ * Creates the plan that the options ask for. `findPlanProblems` tells whether that plan can run.
+ */
 export function createPlan(input: RandomInput & ScheduledTest, problems: string[] = []): Plan {
   const { nemesis, timeLimitMs } = input.test;
   if (input.written !== null) return createWrittenPlan(input.written);

@@ -19,7 +19,10 @@ interface Subject {
   readonly faults: readonly string[];
 }
 
-/** `expect` is undefined if the user states nothing. What is wrong is added to `problems`. */
+/**
+ * Chooses the claims, which are the checks that decide the verdict. `expect` is undefined if the
+ * user states nothing. What is wrong is added to `problems`.
+ */
 export function chooseClaims(
   subject: Subject,
   expect: readonly string[] | undefined,
@@ -101,7 +104,10 @@ function claimPromises(
   };
 }
 
-/** Whether an isolation level excludes everything that the checker of the workload finds. */
+/**
+ * Whether the promised isolation level rules out every anomaly that the checker of the workload
+ * looks for.
+ */
 function isPromised(
   { requiredIsolation = "snapshot-isolation" }: Workload,
   checker: ClaimName,
@@ -123,6 +129,7 @@ const MEANINGS: { readonly [claim in ClaimName]?: string } = {
   isolation: "an isolation level such as serializable",
 };
 
+/** Why the expected claims and models cannot be checked with this workload and database. */
 function findExpectProblems(
   { database: { info, support }, workload }: Subject,
   claims: readonly ClaimName[],
@@ -135,7 +142,8 @@ function findExpectProblems(
   else if (checker === null) own = ["linearizable", "consistency", "fresh", "durable"];
   else own = [checker];
 
-  // The state of a replica is read as keys and values.
+  // The state of a replica is read as keys and values, so convergence cannot be checked for a
+  // workload with methods of its own.
   const decidable = methods === undefined ? [...own, "converges" as const] : own;
   const undecided = claims
     .filter((claim) => !decidable.includes(claim))

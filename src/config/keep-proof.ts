@@ -8,8 +8,8 @@ import type { RunTestOptions } from "./run-test-options.js";
 import { describeRunError } from "./worker.js";
 
 /**
- * Resolves like `run`. If that rejects, for example because its process was killed, the history so
- * far is checked.
+ * Resolves like `run`. If `run` rejects, for example because the process of the run was killed, the
+ * history so far is checked.
  * @throws the error of `run`, unless the history proves a violation
  */
 export async function keepProof<Result>(

@@ -36,7 +36,10 @@ const hasFunctions = (value: unknown): boolean =>
 /** Where a test or a database was named. */
 interface Place {
   readonly locate?: Locate;
-  /** The files that are being loaded, to find those that name themselves. Default: none. */
+  /**
+   * The files that are being loaded, to detect a file that names itself as its database. Default:
+   * none.
+   */
   readonly outer?: readonly string[];
 }
 
@@ -81,7 +84,7 @@ export async function loadDatabase(
   { locate, outer }: Place = {},
 ): Promise<ParseResult<LoadedTest>> {
   // `portable` is what another process can load the database from, or null if there is nothing.
-  const found = (
+  const succeed = (
     database: Database,
     portable: unknown,
     set: Given = {},
@@ -103,7 +106,7 @@ export async function loadDatabase(
   if (name === undefined) {
     const isObject = typeof given === "object" && given !== null;
     // The compiler has checked the rest of a finished database.
-    if (isObject && "configure" in given) return found(given as Database, null);
+    if (isObject && "configure" in given) return succeed(given as Database, null);
 
     const isPreset = typeof given === "function" && "create" in given;
     if (!isPreset && (typeof given !== "object" || given === null)) {
@@ -112,7 +115,7 @@ export async function loadDatabase(
       );
     }
     const preset = isPreset ? (given as unknown as DatabasePreset) : null;
-    const known = [...DATABASES].find(([, one]) => one === preset)?.[0];
+    const known = [...DATABASES].find(([, builtIn]) => builtIn === preset)?.[0];
     if (known !== undefined) return loadDatabase(known, cwd);
 
     const parsed = parseDefinition(preset === null ? given : preset());
@@ -123,21 +126,21 @@ export async function loadDatabase(
       cwd: resolve(cwd),
       locate,
     };
-    return found(createDatabase(source, parsed.value.name), hasFunctions(given) ? null : given);
+    return succeed(createDatabase(source, parsed.value.name), hasFunctions(given) ? null : given);
   }
 
   // A name is that of a built-in database, a file, or a program for Maelstrom.
-  if (name === REFERENCE) return found(reference(), name, call?.given);
+  if (name === REFERENCE) return succeed(reference(), name, call?.given);
   const definition = DATABASES.get(name);
   if (definition !== undefined) {
     const database = createDatabase({ definition, isBuiltIn: true, cwd: resolve(".") }, name);
-    return found(database, name, call?.given);
+    return succeed(database, name, call?.given);
   }
   if (!name.startsWith(MAELSTROM_PREFIX)) return loadFile(name, cwd, outer);
 
   const file = findNodeProgram(name.slice(MAELSTROM_PREFIX.length), cwd);
   if (file === null) return refuse(invalidValue("--db", name, "no such program"));
-  return found(createMaelstromDatabase({ file, args: [] }), name);
+  return succeed(createMaelstromDatabase({ file, args: [] }), name);
 }
 
 /**
@@ -168,18 +171,24 @@ const suitePart = z.object({
 });
 /** The parts of a suite that choose its database. */
 const suiteOutline = suitePart
-  // A definition has `run` too, and a name.
+  // A definition has `run` too, but unlike a suite it has a name.
   .extend({ tests: z.array(suitePart).optional(), name: z.unknown().optional() })
   .refine(
     ({ tests, run, database, name }) =>
       tests !== undefined || (name === undefined && (run ?? database) !== undefined),
   );
 
-/** A file that only names a database is a suite, which gets all trials. */
+/**
+ * Whether a file holds a single test. A file that only names a database counts as a suite, which
+ * gets all trials.
+ */
 export const isSingleTest = (data: unknown): boolean =>
   isTest(data) && Object.keys(data).length > 1;
 
-/** Returns null if the file has a definition or a single test, and not a suite. */
+/**
+ * Reads the parts of a suite that choose its database. Returns null if the file has a definition or
+ * a single test, and not a suite.
+ */
 export const readSuiteOutline = (data: unknown) =>
   isSingleTest(data) ? null : (suiteOutline.safeParse(data).data ?? null);
 

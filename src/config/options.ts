@@ -170,7 +170,7 @@ export const HOST_OPTIONS = {
 
 export const PLACEMENT_OPTIONS = {
   simulate: option("virtual time: fast and deterministic", SWITCH, { group: "Test:" }),
-  // `hosts` chooses the other kind.
+  // The network "hosts" is no choice here, because `--hosts` selects it.
   network: option(
     "links (proxies on 127.0.0.1), namespaces (a sandbox for each node; the default with --db on Linux) or direct (no network faults)",
     choice(["links", "namespaces", "direct"]),
@@ -224,7 +224,10 @@ export type TestOptions = Inputs<typeof TEST_OPTIONS>;
  */
 export type GivenOptions = Given & { readonly set?: Given; readonly nodeCommand?: Given };
 
-/** Names may be in camel case or kebab case. Reports those that are unknown or given twice. */
+/**
+ * Gives options their names in camel case; kebab case is accepted too. Reports the names that are
+ * unknown or given twice.
+ */
 export function normalizeOptions(
   given: object,
   report: (problem: string, name: string) => void,
@@ -248,7 +251,10 @@ export function normalizeOptions(
   return Object.fromEntries(options);
 }
 
-/** "a=1,b=2" has two settings, and "a=1,2" one. A command is never split. */
+/**
+ * Splits a value of `--set` into its settings: "a=1,b=2" has two, and "a=1,2" has one. The commands
+ * of `--node-command` are never split.
+ */
 const splitPairs = (given: string): readonly string[] => given.split(/, *(?=[\w.-]+=)/);
 
 function readPairs(
@@ -279,7 +285,10 @@ function readPairs(
 export const omit = (given: Given, names: readonly string[]): Given =>
   Object.fromEntries(Object.entries(given).filter(([name]) => !names.includes(name)));
 
-/** `given` has precedence, also over options of `base` that would contradict it. */
+/**
+ * Merges two sets of options. `given` has precedence, even over options of `base` that would
+ * contradict it.
+ */
 export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOptions {
   const has = (name: string): boolean => given[name] !== undefined;
   const givenSettings = [
@@ -294,7 +303,7 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   const choosesFaults = has("nemesis") || has("faults");
   if (choosesFaults) replaced.push("nemesis", "faults", "trials");
   if (PLAN_OPTIONS.some(has)) replaced.push(...PLAN_OPTIONS);
-  // An interval among the defaults is for the tests with faults.
+  // An interval in `base` is meant for tests with faults, so a test without faults drops it.
   const drawn = choosesFaults ? given["nemesis"] : base["nemesis"];
   if (formatValue(drawn ?? "none") === "none") replaced.push("nemesisInterval");
   if (["hosts", "datacenters", "endpoints"].some(has)) replaced.push("nodes");

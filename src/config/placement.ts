@@ -28,7 +28,10 @@ import {
 
 const HOST_NAME = /^[\w][\w.:@%-]*$/;
 
-/** Names start with a letter or digit, because they become arguments of `ssh` and others. */
+/**
+ * Validates `--hosts` and `--via`. The names of hosts must not start with a dash, because they
+ * become arguments of `ssh` and others.
+ */
 function findHostProblems({ hosts, via }: Partial<Values<typeof HOST_OPTIONS>>): readonly string[] {
   if (hosts === undefined) return via === undefined ? [] : [`--via "${via}" requires --hosts`];
 
@@ -102,7 +105,9 @@ export function readDatabaseSettings(
   problems: string[],
 ): Given {
   const settings = new Map(Object.entries(splitSettings(options).database));
-  for (const name of Object.keys(REFERENCE_OPTIONS).filter((one) => options[one] !== undefined)) {
+  for (const name of Object.keys(REFERENCE_OPTIONS).filter(
+    (option) => options[option] !== undefined,
+  )) {
     const written = toKebabCase(name);
     const value = options[name];
     const other = settings.get(written) ?? settings.get(name) ?? value;
@@ -181,7 +186,7 @@ function readRoundTrips(
   nodes: DatacenterConfig["nodes"],
   problems: string[],
 ): DatacenterConfig["roundTrips"] {
-  return [...new Set(wanDelay)].flatMap((part, i, all): DatacenterConfig["roundTrips"] => {
+  return [...new Set(wanDelay)].flatMap((part, i, parts): DatacenterConfig["roundTrips"] => {
     const [, a = "", b = "", time] = /^([^-=]+)-([^-=]+)=(.+)$/.exec(part) ?? [];
     if (nodes[a] === undefined || nodes[b] === undefined || a === b) {
       const names = Object.keys(nodes).join(", ");
@@ -189,7 +194,7 @@ function readRoundTrips(
       problems.push(invalidValue("--wan-delay", part, expected));
       return [];
     }
-    if (all.slice(0, i).some((other) => other.startsWith(`${a}-${b}=`))) {
+    if (parts.slice(0, i).some((earlier) => earlier.startsWith(`${a}-${b}=`))) {
       problems.push(`--wan-delay: ${a}-${b} has several values (expected one)`);
     }
 

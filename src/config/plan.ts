@@ -52,7 +52,8 @@ export function planTest(
     nemesis === undefined && faults === undefined && (trials !== undefined || random === true);
   if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
 
-  // Weaker models than linearizability often stay undecided if values repeat.
+  // The whole plan writes unique values by default, because weaker models than linearizability
+  // often stay undecided if values repeat.
   const hasWorkload = [
     loaded.workload,
     cluster.database.workloads,
@@ -63,7 +64,8 @@ export function planTest(
     ...loaded.options,
   };
 
-  // The faults are those that the cluster supports. The test without faults shows which they are.
+  // The test gets every fault that the cluster supports. Planning it without faults first shows
+  // which faults those are.
   const calm = plan(withoutFaults(options), problems);
   if (!calm.ok) return calm;
   if (!isWholePlan) {
@@ -94,8 +96,8 @@ export function requirePlan(loaded: LoadedTest, freshSeed?: number): PlannedTest
 }
 
 /**
- * The same cluster with other options for its workload and faults. Cheaper than `planTest`, which
- * configures the database.
+ * The same cluster with other options for its workload and faults. This is cheaper than `planTest`,
+ * which configures the database.
  */
 export const replanTest = (
   { loaded, database, test }: PlannedTest,
@@ -161,15 +163,15 @@ export function planOnCluster(
   const written = problems.length > 0 ? null : readWritten(loaded, drawn.script, cluster, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
   // long the run takes.
-  let given = written;
-  if (given === null && drawn.trials !== undefined && problems.length === 0) {
-    given = createStandardPlan({ test: { ...cluster, nemesis: drawn }, database }, []).known;
+  let fixedTrials = written;
+  if (fixedTrials === null && drawn.trials !== undefined && problems.length === 0) {
+    fixedTrials = createStandardPlan({ test: { ...cluster, nemesis: drawn }, database }, []).known;
   }
   let nemesis = drawn;
-  if (given !== null) {
+  if (fixedTrials !== null) {
     nemesis = {
       ...drawn,
-      faults: listFaultNames(given),
+      faults: listFaultNames(fixedTrials),
       ...(written === null && { selectedFrom: drawn.faults }),
     };
   }
@@ -190,7 +192,7 @@ export function planOnCluster(
   // A checker with the name of one of kvtest's would take its place, and the claim would pass
   // unchecked.
   const taken: readonly string[] = check === null ? claimed.claims : CLAIM_NAMES;
-  for (const checker of loaded.checkers.filter((one) => taken.includes(one.name))) {
+  for (const checker of loaded.checkers.filter((ownChecker) => taken.includes(ownChecker.name))) {
     problems.push(
       invalidValue(
         "checkers",
@@ -203,7 +205,7 @@ export function planOnCluster(
   const { name, options: values = {}, description = [], operations } = workload;
   const test: TestSpec = {
     ...cluster,
-    ...(given !== null && { timeLimitMs: sumDurations(given) }),
+    ...(fixedTrials !== null && { timeLimitMs: sumDurations(fixedTrials) }),
     database: info,
     workload: {
       name,
@@ -246,6 +248,7 @@ function readWritten(
   return options["timeLimit"] === undefined ? read.value : limitTime(read.value, test.timeLimitMs);
 }
 
+/** Completes a planned test, unless its plan cannot run on its database. */
 function checkPlan(parts: Omit<PlannedTest, "faults" | "checkers">): ParseResult<PlannedTest> {
   const { faults, checkers } = parts.loaded;
   const problems = findPlanProblems(parts);
@@ -254,7 +257,10 @@ function checkPlan(parts: Omit<PlannedTest, "faults" | "checkers">): ParseResult
     : { ok: true, value: { ...parts, faults, checkers } };
 }
 
-/** The test's own workload, or else the one with this name. Returns null if there is none. */
+/**
+ * The test's own workload, or else the workload with this name. Returns null if the name is
+ * unknown.
+ */
 function chooseWorkload(
   { workload: own, options }: LoadedTest,
   database: ConfiguredDatabase,
@@ -326,6 +332,7 @@ export const listWorkloads = (
     )
     .map(([name]) => name);
 
+/** The methods that the workload needs and the client lacks. Scans count as a method here. */
 function findMissingMethods(
   workload: Workload,
   {

@@ -21,7 +21,9 @@ import {
 import { PLANNED_KINDS } from "../plan/scripts.js";
 
 /**
- * A hazard is a whole kind, or those of its faults in which a parameter has one of these values.
+ * The faults of each hazard. A hazard is something that a correct database need not survive. It
+ * covers a whole kind of fault, or only the faults of that kind whose `param` has one of the
+ * `values`.
  */
 export const HAZARDOUS: {
   readonly [hazard in Hazard]: {
@@ -42,7 +44,7 @@ export interface PossibleFault {
   readonly kind: string;
   /** The words that its parameters may have, for `--set`. */
   readonly params: { readonly [param: string]: readonly string[] };
-  /** Whether the test still expects something under it. */
+  /** Whether the test still expects something under this kind of fault. */
   readonly keepsClaims: boolean;
 }
 
@@ -72,25 +74,28 @@ export const listUnpromised = (planned: PlannedTest): readonly Hazard[] =>
     const isDrawn =
       faults.includes(kind) &&
       (words === undefined || values?.some((value) => words.includes(value)));
-    // A database that can replace a member promises that too.
+    // A database that can replace a member thereby promises to survive a wipe.
     const isReplaced =
       hazard === "wipe" && planned.database.promises.unpromised?.includes(hazard) === false;
     return script === undefined && isDrawn === true && !isTolerated(planned, hazard) && !isReplaced;
   });
 
-/** The kind of a hazard with only its own words, or null if the cluster does not support it. */
+/**
+ * The fault of a hazard, with its parameter restricted to the hazardous values. Returns null if the
+ * cluster does not support the hazard.
+ */
 export function findHazard(
   planned: PlannedTest,
   hazard: Hazard,
   replan: Replan,
 ): PossibleFault | null {
   const { kind, param = "", values } = HAZARDOUS[hazard];
-  const found =
-    listPossibleFaults(planned, replan, hazard).find((one) => one.kind === kind) ?? null;
+  const fault =
+    listPossibleFaults(planned, replan, hazard).find((possible) => possible.kind === kind) ?? null;
 
-  if (found === null || values === undefined) return found;
-  const words = values.filter((value) => found.params[param]?.includes(value));
-  return words.length === 0 ? null : { ...found, params: { ...found.params, [param]: words } };
+  if (fault === null || values === undefined) return fault;
+  const words = values.filter((value) => fault.params[param]?.includes(value));
+  return words.length === 0 ? null : { ...fault, params: { ...fault.params, [param]: words } };
 }
 
 /**
@@ -131,7 +136,7 @@ export function listPossibleFaults(
         hazard.param === param ? (hazard.values ?? []) : [],
       );
       const isSupported = (word: string): boolean =>
-        (supported[param] ?? among).some((one) => one === word);
+        (supported[param] ?? among).some((known) => known === word);
       const words = among.filter((word) => isSupported(word) && !unsafe.includes(word));
       return [[param, words] as const];
     });
@@ -189,8 +194,8 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
   const hazardous: readonly string[] = withFaults.map((hazard) => HAZARDOUS[hazard].kind);
   const wanted = [...PLANNED_KINDS, ...hazardous, ...calm.faults.map(({ name }) => name)];
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
-  // A database that promises nothing under faults gets them all the same, so that it does not pass
-  // without any.
+  // A database that promises nothing under faults still gets the faults, so that it does not pass
+  // without having had any.
   const chosen = usable.some(({ keepsClaims }) => keepsClaims)
     ? usable.filter(({ keepsClaims }) => keepsClaims)
     : usable;
@@ -200,15 +205,15 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
     kind: string,
     { param = "", values = [] }: Partial<(typeof HAZARDOUS)[Hazard]> = {},
   ) => {
-    const found = possible.find((one) => one.kind === kind);
+    const fault = possible.find((candidate) => candidate.kind === kind);
     const fits =
-      values.length === 0 || values.some((value) => found?.params[param]?.includes(value));
-    if (found !== undefined && chosen.includes(found) && fits) return null;
-    if (found?.keepsClaims === false) {
+      values.length === 0 || values.some((value) => fault?.params[param]?.includes(value));
+    if (fault !== undefined && chosen.includes(fault) && fits) return null;
+    if (fault?.keepsClaims === false) {
       return "the database promises nothing under it; to test it, add --expect";
     }
     if (excluded.includes(kind)) return "the definition lists it under campaign.withoutFaults";
-    const missing = DRAWN_KINDS.find((one) => one === kind && !supported.includes(one));
+    const missing = DRAWN_KINDS.find((drawn) => drawn === kind && !supported.includes(drawn));
     if (missing !== undefined) return reasons?.[missing] ?? explainMissingKind(missing, supported);
     return (
       Object.entries(optionReasons ?? {}).find(([value]) => values.includes(value))?.[1] ??
@@ -224,7 +229,7 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
         ? explain(HAZARDOUS[hazard].kind, HAZARDOUS[hazard])
         : "to test them, list them under campaign.withFaults in the definition of the database",
     })),
-  ].filter((one): one is Remark => one.why !== null);
+  ].filter((remark): remark is Remark => remark.why !== null);
 
   const optional = chosen.filter(({ kind }) => hazardous.includes(kind));
   return {

@@ -23,10 +23,13 @@ export const SUITE_FILES = [
 export const readConfigFile = (file: string): Promise<ReadSuccess | ReadFailure> =>
   /^\.ya?ml$/.test(extname(file)) ? Promise.resolve(readYaml(file)) : readModule(file);
 
-/** `given` is a file, or a directory to search. Returns null if there is no such file. */
+/**
+ * Finds the file of a suite. `given` is a file, or a directory to search. Returns null if there is
+ * no such file.
+ */
 export function findSuiteFile(given: string): string | null {
-  const found = SUITE_FILES.find((name) => existsSync(join(given, name)));
-  if (found !== undefined) return given === "." ? found : join(given, found);
+  const fileName = SUITE_FILES.find((name) => existsSync(join(given, name)));
+  if (fileName !== undefined) return given === "." ? fileName : join(given, fileName);
   return existsSync(given) && extname(given) !== "" ? given : null;
 }
 

@@ -117,16 +117,16 @@ async function loadFromSuite(
   const tests = (await loadSuite(file, 0)).tests.filter(
     ({ planned }) => findMismatch(test, planned.loaded) === null,
   );
-  const found = tests.find(({ name }) => name === was.test) ?? tests[0];
-  return found === undefined
+  const match = tests.find(({ name }) => name === was.test) ?? tests[0];
+  return match === undefined
     ? refuse(`${resolve(file)}: no test uses the database ${test.database.name}`)
-    : { ok: true, value: found.planned.loaded };
+    : { ok: true, value: match.planned.loaded };
 }
 
 /** Plans the recorded test, with its settings, on the code of `loaded`. */
 export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseResult<PlannedTest> {
-  // Secrets were not recorded. Other values may end up in a command, so they must not be code,
-  // unless the user gave the same.
+  // Secrets were not recorded. Other values may end up in a command, so they must be plain words or
+  // numbers, unless the user gave the same value.
   const settings = Object.entries(recorded.test.database.settings).filter(
     ([, value]) => value !== HIDDEN,
   );
@@ -142,7 +142,8 @@ export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseRe
     );
   }
 
-  // A variable such as BASH_ENV makes code of a plain word.
+  // Undeclared variables are refused, because a variable such as BASH_ENV turns even a plain word
+  // into code that runs.
   const given = { ...loaded.options.set, ...Object.fromEntries(settings) };
   const foreign = loaded.database
     .listUndeclared?.(given)
@@ -156,7 +157,7 @@ export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseRe
   return restoreTest(withOptions(loaded, { set: Object.fromEntries(settings) }), recorded);
 }
 
-/** Why this is not the code of the recorded test; null if it is. */
+/** Why the loaded test is not the code of the recorded test, or null if the two match. */
 function findMismatch(
   test: TestSpec,
   { database, workload, faults, checkers }: LoadedTest,

@@ -24,7 +24,8 @@ const FILES_PER_CLIENT = 2;
 const FILES_PER_PAIR = 4;
 
 /**
- * Finds the programs of the database. `say` is called before anything that can take long.
+ * Checks the limit of open files and the hosts, and finds the programs of the database. `say` is
+ * called before anything that can take long.
  * @throws UsageError with what is missing
  */
 export async function requireResources(
@@ -91,10 +92,10 @@ let machineObstacle: Promise<Obstacle | null> | undefined;
 
 /**
  * Resolves with the network of a test that runs in this process, or with "outside" if the test must
- * move into a private network first. Warns if it must do without one. `cannotMove` says why the
- * test cannot leave this process.
+ * move into a private network first. Warns if the test must do without a private network.
+ * `cannotMove` says why the test cannot leave this process.
  *
- * @throws UsageError if it requires namespaces and they are unavailable
+ * @throws UsageError if the test requires namespaces and they are unavailable
  */
 export async function chooseNetwork(
   { network, database }: TestSpec,

@@ -18,11 +18,13 @@ export interface RunTestOptions
   readonly signal?: AbortSignal;
   /** Receives the progress. Default: nothing is printed. */
   readonly observer?: Partial<RunObserver>;
-  /** The command line that repeats the run, for its report. Default: one with `--like`. */
+  /**
+   * The command line that repeats the run, for its report. The default is a command with `--like`.
+   */
   readonly command?: string;
   /**
-   * For a test with `trials` that runs on several clusters: chooses the next trial of this one.
-   * Default: it runs all, in turn.
+   * For a test with `trials` that runs on several clusters: chooses the next trial of this cluster.
+   * By default the cluster runs all trials in turn.
    */
   readonly pickTrial?: PickTrial;
 }

@@ -169,7 +169,8 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         observer,
         hosts,
         earlierCommands,
-        // A cluster that shares its trials takes none before it is ready, so it needs no verdict.
+        // A cluster that shares its trials takes no trial before it is ready, so its start can be
+        // cancelled without losing a verdict.
         cancelStart: pickTrial === undefined ? undefined : signal,
         // The run cannot continue without one of its hosts.
         signal: AbortSignal.any([signal, ...(hosts ?? []).map(({ lost }) => lost)]),
@@ -182,7 +183,9 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
   }
 }
 
-/** A process that hands its test to another one does not need this code. */
+/**
+ * The runner is loaded late, because a process that hands its test to a worker does not need it.
+ */
 const loadRunner = () => import("../run/run.js");
 
 async function loadAndPlan(test: Test): Promise<PlannedTest> {
@@ -198,7 +201,7 @@ async function loadAndPlan(test: Test): Promise<PlannedTest> {
 /** Replaces the seed of every test that a program runs. */
 const SEED_VARIABLE = "KVTEST_SEED";
 
-/** The command line cannot load a test that no file exports. */
+/** Whether the command line can load the test. It cannot load code that no file exports. */
 const isLoadable = ({ test, loaded }: PlannedTest): boolean =>
   !needsUserCode(test) || typeof loaded.origin?.database === "string";
 
@@ -207,7 +210,10 @@ const canRepeatTrials = (planned: PlannedTest): boolean =>
   planned.test.simulated !== true &&
   planned.test.database.isAttached !== true;
 
-/** Only the program that has a test which no file exports can repeat it. */
+/**
+ * The command that runs the user's program again with the same seed. It is needed only for a test
+ * that no file exports, which the command line cannot repeat.
+ */
 function formatRerun(planned: PlannedTest): string | undefined {
   if (isLoadable(planned)) return undefined;
 

@@ -312,13 +312,14 @@ const MISPLACED: ReadonlyMap<string, string> = new Map([
   ),
 ]);
 
+/** Reads the options under `run`, and reports each problem at the option that it names. */
 function readRun(run: Given = {}, path: Path, report: Report): TestParts {
   for (const [name, place] of MISPLACED) if (name in run) report([...path, name], place);
 
   const problems: string[] = [];
   const parts = splitTest(omit(run, [...MISPLACED.keys()]), problems);
   for (const problem of problems) {
-    const name = Object.keys(run).find((one) => problem.startsWith(`${one}: `));
+    const name = Object.keys(run).find((option) => problem.startsWith(`${option}: `));
     if (name === undefined) report(path, problem);
     else report([...path, name], problem.slice(`${name}: `.length));
   }
@@ -332,16 +333,17 @@ function readExpectations(
 ): readonly string[] | undefined {
   if (expect === undefined) return undefined;
   if (expect.length === 0) report(path, "expected at least one claim or limit");
-  const found = [expect].flat().flatMap((written, i) => {
-    const one = parseExpectation(written);
-    if (one.kind === "problem") {
-      report(typeof expect === "string" ? path : [...path, i], one.problem);
+  const texts = [expect].flat().flatMap((written, i) => {
+    const expectation = parseExpectation(written);
+    if (expectation.kind === "problem") {
+      report(typeof expect === "string" ? path : [...path, i], expectation.problem);
       return [];
     }
-    const impliesConvergence = one.kind === "limit" && one.metric === "converges within";
-    return impliesConvergence ? ["converges", one.text] : one.text;
+    const impliesConvergence =
+      expectation.kind === "limit" && expectation.metric === "converges within";
+    return impliesConvergence ? ["converges", expectation.text] : expectation.text;
   });
-  return [...new Set(found)];
+  return [...new Set(texts)];
 }
 
 /** The beginning of a command that runs one test of a suite, for people to copy. */

@@ -1,4 +1,7 @@
-/** A test as a value. */
+/**
+ * A test as a value: its type, and how a test of the user is validated and split into code and
+ * options.
+ */
 
 import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
@@ -79,7 +82,8 @@ export interface Test<F extends string = string>
 export const defineTest = <F extends string = never>(test: Test<F>): Test<F> => test;
 
 /**
- * A test has a database, and a definition has none. A suite has tests, or what they would share.
+ * Tells a test from a definition, which has no `database`, and from a suite, which has `tests` or
+ * the fields that its tests share.
  */
 export const isTest = (data: unknown): data is Test =>
   typeof data === "object" &&
@@ -116,7 +120,10 @@ const ownParts = z.object({
           name.refine((f) => !["dump", "close", "connect", "txn"].includes(f), "reserved name"),
           z.enum(["read", "write"]),
         )
-        .refine((all) => Object.values(all).includes("write"), "expected at least one write")
+        .refine(
+          (operations) => Object.values(operations).includes("write"),
+          "expected at least one write",
+        )
         .optional(),
       generator: code.optional(),
       readBack: code.optional(),
@@ -134,7 +141,7 @@ const ownParts = z.object({
   nemesis: z.array(
     z.object({
       name: name.refine(
-        (one) => !FAULT_KINDS.some((kind) => kind === one),
+        (ownName) => !FAULT_KINDS.some((kind) => kind === ownName),
         "name of a built-in fault",
       ),
       inject: code,
@@ -153,8 +160,8 @@ export interface TestParts {
 }
 
 /**
- * Validates a test, which may come from JavaScript. What presets returned becomes names and
- * settings. Adds to `problems`.
+ * Validates a test, which may come from JavaScript. The results of presets such as `faults.kill()`
+ * become names and settings. What is wrong is added to `problems`.
  */
 export function splitTest(test: Omit<Test, "database">, problems: string[]): TestParts {
   const { workload, nemesis, faults: given, checkers: added, ...rest } = test;
@@ -176,8 +183,8 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
   const issues =
     ownParts.safeParse({ workload: own, nemesis: faults, checkers: added }).error?.issues ?? [];
   problems.push(...issues.map(({ path, message }) => `${path.join(".")}: ${message}`));
-  const all = issues.length > 0 ? [] : [...(own?.checkers ?? []), ...(added ?? [])];
-  for (const [what, parts] of Object.entries({ checkers: all, nemesis: faults })) {
+  const ownCheckers = issues.length > 0 ? [] : [...(own?.checkers ?? []), ...(added ?? [])];
+  for (const [what, parts] of Object.entries({ checkers: ownCheckers, nemesis: faults })) {
     if (new Set(parts.map((part) => part.name)).size < parts.length) {
       problems.push(`${what}: two have the same name`);
     }
@@ -200,7 +207,7 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
   return {
     workload: own,
     faults,
-    checkers: all,
+    checkers: ownCheckers,
     options: {
       ...fromValues,
       ...options,

@@ -1,6 +1,6 @@
 /**
- * Runs tests in another process, whose program is `src/worker.ts`. A run needs one for a private
- * network, or to run beside others.
+ * Runs tests in another process, whose program is `src/worker.ts`. A run needs such a worker for a
+ * private network, or to run beside others.
  */
 
 import type { Subprocess } from "execa";
@@ -36,7 +36,8 @@ export interface WorkerJob {
    */
   readonly keepsCluster?: boolean;
   /**
-   * Whether that cluster is replaced first. The worker, which is slow to start, stays. Default: no.
+   * Whether the kept cluster is replaced first. The worker stays, because it is slow to start. By
+   * default the cluster stays too.
    */
   readonly needsNewCluster?: boolean;
 }
@@ -160,7 +161,10 @@ export function packTest({
   return { test, written, origin, options };
 }
 
-/** @throws UsageError if its file has changed */
+/**
+ * Loads the code of a test that `packTest` has packed in another process.
+ * @throws UsageError if the file of the test has changed
+ */
 export async function unpackTest({
   origin,
   options,
@@ -173,7 +177,7 @@ export async function unpackTest({
 
 /**
  * Why a run failed, without secrets. The errors of kvtest quote only text that is hidden already.
- * Any other may come from the code of the user or of a library.
+ * Any other error may come from the code of the user or of a library.
  */
 export function describeRunError(error: unknown): string {
   const isOwn = error instanceof NodeStartError || isUsageError(error);
