@@ -56,7 +56,7 @@ export function onlyKeys(history: History, keys: readonly string[]): History {
   return selectOperations(history, { keys });
 }
 
-/** Further problems often follow from the first ones. */
+/** An error lists only this many problems, because further problems often follow from the first. */
 const PROBLEMS_SHOWN = 3;
 
 const EXAMPLES: { readonly [format in Format]: string } = {

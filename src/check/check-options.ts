@@ -141,7 +141,7 @@ export async function readMapping(
 
   try {
     const exported = await importUserModule(file);
-    // What it returns is checked for every record.
+    // The cast is safe, because the result of the function is checked for every record.
     if (typeof exported === "function") return { map, mapRecord: exported as RecordFunction };
     problems.push(`--map ${file}: expected a function as the default export`);
   } catch (error) {
@@ -176,6 +176,6 @@ async function readRun(dir: string, problems: string[], warn: Warn): Promise<Che
   return { config: config.value };
 }
 
-/** Quoted, so that empty values are visible. */
+/** Joins values for a message. Unusual values are quoted, so that an empty value is visible. */
 const quoted = (parts: readonly string[]): string =>
   parts.map((part) => (/^[\w.-]+$/.test(part) ? part : JSON.stringify(part))).join(", ");

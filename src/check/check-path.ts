@@ -60,7 +60,10 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
   return checkLoaded(path, options, flags);
 }
 
-/** Workloads for models whose search often runs out of its budget. */
+/**
+ * For each model whose search often runs out of its budget, a workload that checks the same
+ * operations without a search.
+ */
 const WITHOUT_SEARCH: { readonly [model: string]: string } = {
   set: "set-full",
   counter: "counter",
@@ -93,7 +96,8 @@ async function checkLoaded(
   });
   if (!read.ok) throw refusal(file, read);
 
-  // kvtest's own records leave nothing open.
+  // kvtest wrote the history of a run itself, so there is no doubt about how to read it, and the
+  // database started empty.
   const settled = run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } };
   try {
     return checkRead(path, settled, options, flags);
@@ -128,6 +132,7 @@ function checkOwnWorkload(read: ReadHistory, recorded: RunConfig, flags: CheckFl
   return { config: recorded, history, verdict, input };
 }
 
+/** Judges a history that has been read, and describes how the input was interpreted. */
 function checkRead(
   path: string,
   read: ReadHistory,
@@ -187,7 +192,7 @@ function checkRead(
   });
 
   const isolation = verdict.verdicts.find(({ checker }) => checker === "isolation");
-  // Created by this version of the checker, so it needs no validation.
+  // The details come from this version of the checker, so they need no validation.
   const details = (isolation?.details ?? null) as IsolationDetails | null;
   if (run === null && details !== null) refuseTransactions(path, details);
   const model = decided["linearizable"]?.details as { model?: string } | undefined;
@@ -210,11 +215,12 @@ function checkRead(
 }
 
 /**
- * The summary does not say which weaker models hold, and finding that out takes longer than the
- * verdict.
+ * Whether only the summary is printed. The summary does not say which weaker models hold, and
+ * finding that out takes longer than the verdict.
  */
 const isBrief = ({ verbose, json, html }: CheckFlags): boolean =>
   verbose !== true && json !== true && html === undefined;
+/** The checkers whose results the summary shows. */
 const IN_SUMMARY = [...CLAIM_NAMES.filter((name) => name !== "consistency"), "statistics"];
 
 /** Describes the accounts according to their first read. */
@@ -232,10 +238,10 @@ function subjectIn(
   flags: CheckFlags,
 ): CheckSubject {
   const problems: string[] = [];
-  const name = CHECKABLE_NAMES.find((one) => one === flags.workload);
-  const found =
+  const name = CHECKABLE_NAMES.find((known) => known === flags.workload);
+  const detected =
     run === null ? chooseWorkload(read, { workload: { name }, model: search.model }) : null;
-  const subject = parseCheckSubject(flags, run?.config ?? null, found, problems);
+  const subject = parseCheckSubject(flags, run?.config ?? null, detected, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
 
   const { workload } = subject;

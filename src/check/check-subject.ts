@@ -73,6 +73,7 @@ export const CHECK_SETTINGS: { readonly [name: string]: CheckSetting } = {
   },
 };
 
+/** Reads one value of `--set` as options of a checker, and adds what is wrong to `problems`. */
 function readSetting(text: string, workload: Name, problems: string[]): object | null {
   const [name = "", value = ""] = text.split("=");
   const setting = Object.hasOwn(CHECK_SETTINGS, name) ? CHECK_SETTINGS[name] : undefined;
@@ -100,14 +101,14 @@ export function parseCheckSubject(
   detected: CheckableWorkload | null,
   problems: string[],
 ): CheckSubject {
-  const before = problems.length;
+  const problemsBefore = problems.length;
   const recorded = config?.workload.check ?? undefined;
   let own = recorded ?? null;
   if (recorded === undefined) own = detected;
   else if (checkerForWorkload(recorded.name) === null) own = null;
 
   const name =
-    CHECKABLE_NAMES.find((one) => one === flags.workload) ??
+    CHECKABLE_NAMES.find((known) => known === flags.workload) ??
     own?.name ??
     recorded?.name ??
     "register";
@@ -139,9 +140,10 @@ export function parseCheckSubject(
   }
 
   const settings = (flags.set ?? []).map((text) => readSetting(text, name, problems));
-  const chosen = problems.length > before ? null : workloadOf(name, own, models);
+  const chosen = problems.length > problemsBefore ? null : workloadOf(name, own, models);
   const workload =
-    chosen && settings.reduce<CheckableWorkload>((all, one) => ({ ...all, ...one }), chosen);
+    chosen &&
+    settings.reduce<CheckableWorkload>((merged, setting) => ({ ...merged, ...setting }), chosen);
   return {
     workload,
     consistency: ofRegisters ? models : null,
@@ -151,6 +153,10 @@ export function parseCheckSubject(
   };
 }
 
+/**
+ * The workload with the options of its checker, or null for registers. `own` is the recorded or
+ * detected workload, whose options are kept where they apply.
+ */
 function workloadOf(
   name: Name,
   own: CheckableWorkload | null,
@@ -167,6 +173,7 @@ function workloadOf(
   return name === "bank" ? { name, accounts: [], total: 0, negative: false } : { name };
 }
 
+/** Why these consistency models or isolation levels cannot be expected of the workload. */
 function modelProblems(models: readonly string[], name: Name): readonly string[] {
   if (name === "list-append" || name === "rw-register") {
     return levelProblems(models).map((problem) => `--expect ${problem}`);

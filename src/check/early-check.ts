@@ -18,8 +18,9 @@ export interface EarlyCheckOptions {
 
 /**
  * Returns a function that checks the history so far, if it is `growth` times as long as at the
- * check before. Each check begins anew, so that factor bounds their cost. `isSettled` is passed on
- * to `findEarlyViolation`. The function returns whether any check so far has found a violation.
+ * previous check. Each check reads the history from its start, so `growth` bounds the total cost of
+ * the checks. `isSettled` is passed on to `findEarlyViolation`. The function returns whether any
+ * check so far has found a violation.
  */
 export function createEarlyCheck({ file, history, judging, onViolation }: EarlyCheckOptions) {
   let checkedEvents = 0;

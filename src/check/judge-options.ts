@@ -61,8 +61,8 @@ const NAMES = [
 ];
 
 /**
- * What the checker of a user returns or throws is foreign text, even if it looks like a verdict of
- * kvtest.
+ * Wraps a checker so that secrets are hidden in its results. What the checker of a user returns or
+ * throws is foreign text, even if it looks like a verdict of kvtest.
  */
 const hideInResults = (checker: Checker): Checker => ({
   name: checker.name,
@@ -81,7 +81,10 @@ const hideInResults = (checker: Checker): Checker => ({
   },
 });
 
-/** The checkers that the test names. One whose code is not there cannot pass. */
+/**
+ * The checkers that the test names. A checker whose code is missing from `code` answers unknown, so
+ * the test cannot pass.
+ */
 export const listRecordedCheckers = (
   { checkers = [] }: Pick<TestSpec, "checkers">,
   code: readonly Checker[] = [],

@@ -55,6 +55,9 @@ export interface JudgedRun extends Diagnosis {
   readonly logs: readonly NodeLog[];
 }
 
+/**
+ * Judges the history of a run, diagnoses its violations, and writes the results to its directory.
+ */
 export async function judgeRun(
   { dir, config, messages, readActivity, hasFailed = false }: RecordedRun,
   options: JudgeRunOptions,
@@ -157,7 +160,8 @@ export async function judgeFailedRun(
   const read = await readHistoryFile(join(dir, RUN_FILES.history), { allowTruncatedTail: true });
   if (!stored.ok || !read.ok) return null;
 
-  // A checker of the user may take the end of the history for the end of the run.
+  // The checkers of the user are left out, because they may take the end of the history for the end
+  // of the run.
   const config = stored.value;
   const verdict = judgeHistory(
     read.history,
@@ -169,8 +173,8 @@ export async function judgeFailedRun(
 }
 
 /**
- * The file exists but the system cannot read it, which is not a defect of kvtest. Has the field of
- * Node's system errors.
+ * The file exists but the system cannot read it, which is not a defect of kvtest. The field
+ * `syscall` makes `isUsageError` treat this error like a system error of Node.js.
  */
 class UnreadableFileError extends Error {
   readonly syscall = "read";

@@ -69,11 +69,15 @@ function measureLimit(limit: Limit, history: History, verdict: Judged): LimitRes
 
 const undecided = (explanation: string): LimitResult => ({ holds: null, value: null, explanation });
 
-/** `found` is the value in the unit of the bound, or the reason why it could not be measured. */
-const compare = (limit: Limit, found: number | string): LimitResult =>
-  typeof found === "string"
-    ? undecided(found)
-    : { holds: isWithin(limit, found), value: found, explanation: describeValue(limit, found) };
+/** `measured` is the value in the unit of the bound, or the reason why it could not be measured. */
+const compare = (limit: Limit, measured: number | string): LimitResult =>
+  typeof measured === "string"
+    ? undecided(measured)
+    : {
+        holds: isWithin(limit, measured),
+        value: measured,
+        explanation: describeValue(limit, measured),
+      };
 
 /** Compares the bound with a value of which it is only known that it is higher than `least`. */
 function compareLowerBound(limit: Limit, least: number, why: string): LimitResult {
@@ -128,8 +132,8 @@ type OperationLimit = Limit & {
 };
 
 /**
- * The limit must hold for reads and for writes, as far as the history has them. The value is that
- * of the worse kind.
+ * The limit must hold for reads and for writes, as far as the history has them. The result has the
+ * worse of the two values.
  */
 function measureEachKind(limit: OperationLimit, history: History): LimitResult {
   const named = OPERATION_KINDS.find((kind) => kind === limit.f);
@@ -140,10 +144,10 @@ function measureEachKind(limit: OperationLimit, history: History): LimitResult {
   if (results.length === 0) return undecided(`there was no ${limit.f ?? "operation"}`);
 
   let holds: boolean | null = null;
-  if (results.some((one) => one.holds === false)) holds = false;
-  else if (results.every((one) => one.holds)) holds = true;
+  if (results.some((result) => result.holds === false)) holds = false;
+  else if (results.every((result) => result.holds)) holds = true;
 
-  const deciding = results.filter((one) => one.holds === holds);
+  const deciding = results.filter((result) => result.holds === holds);
   const values = deciding.flatMap(({ value }) => value ?? []);
   const findWorst = limit.comparison.startsWith(">") ? Math.min : Math.max;
   const value = values.length === 0 ? null : findWorst(...values);
@@ -154,7 +158,9 @@ function measureEachKind(limit: OperationLimit, history: History): LimitResult {
   };
 }
 
-/** Measures the metric for one kind of operation. Returns null if the history has none of it. */
+/**
+ * Measures the metric for one kind of operation. Returns null if the history has no such operation.
+ */
 function measureKind(
   limit: OperationLimit,
   history: History,
@@ -176,7 +182,7 @@ function measureKind(
       .flatMap((fault) => ({ fault, impact: selection.measureFault(fault) }));
     if (impacts.length === 0) return undecided(noPeriod);
 
-    // Of overlapping faults, the one that ends last has the time to recover.
+    // Of overlapping faults, only the last to end is followed by time to recover.
     const known = impacts.flatMap(({ fault, impact }) =>
       impact === null || (impact.isCut === true && impact.recoveryMs === 0)
         ? []
@@ -195,7 +201,8 @@ function measureKind(
     }
 
     const unconfirmed = listUnconfirmedServices(history).find(
-      (one) => selection.isOwnService(one) && known.some(({ endMs }) => endMs === one.fromMs),
+      (service) =>
+        selection.isOwnService(service) && known.some(({ endMs }) => endMs === service.fromMs),
     );
     return compareRecovery(limit, longest, unconfirmed);
   }
@@ -221,7 +228,8 @@ function measureKind(
     ? compareLowerBound(limit, ms, "the slowest operations timed out")
     : compare(limit, ms);
   // A few slow operations refute a percentile, but a few fast ones do not confirm it.
-  return hasFewSamples && result.holds === true && metric.startsWith("p")
+  const isUnconfirmed = hasFewSamples && result.holds === true && metric.startsWith("p");
+  return isUnconfirmed
     ? {
         ...result,
         holds: null,
@@ -230,7 +238,10 @@ function measureKind(
     : result;
 }
 
-/** A limit is undecided if it depends on whether conflicts count as failures. */
+/**
+ * Compares the time of recovery with its bound. A limit is undecided if it depends on whether
+ * conflicts count as failures.
+ */
 function compareRecovery(
   limit: Limit,
   leastMs: number,

@@ -1,4 +1,4 @@
-/** `--model`: the name of a built-in model, or a file that exports one. */
+/** Reads `--model`, whose value is the name of a built-in model or a file that exports a model. */
 
 import { existsSync } from "node:fs";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
@@ -15,7 +15,7 @@ export async function readModel(
   problems: string[],
 ): Promise<ModelName | Model<unknown> | null> {
   const text = flags.model;
-  const name = MODEL_NAMES.find((one) => one === text);
+  const name = MODEL_NAMES.find((known) => known === text);
   if (text === undefined || name !== undefined) return name ?? null;
 
   const refuse = (why: string): null => {
