@@ -1,8 +1,8 @@
 /**
  * Records the requests of the clients of an external database, and when its nodes logged what.
  *
- * Logs have no common format for times, and many have none. So their sizes are noted while the run
- * lasts, which dates a line to about 20 ms after it was written.
+ * Logs have no common format for times, and many logs have no times at all. So the sizes of the
+ * logs are noted while the run lasts, which dates a line to about 20 ms after it was written.
  */
 
 import { statSync } from "node:fs";
@@ -14,7 +14,7 @@ import { listLogs, readLogFrom } from "./node-logs.js";
 
 /** The sizes of the logs are measured this often. */
 const INTERVAL_MS = 20;
-/** This bounds the memory of a long run. Later exchanges are not kept. */
+/** Only the first so many exchanges are kept, which bounds the memory of a long run. */
 const EXCHANGES_MAX = 200_000;
 /** Texts are cut to this many characters, which is more than is shown of a reply or of a line. */
 const TEXT_LENGTH = 1000;
@@ -36,7 +36,10 @@ export interface LogLine extends Sighting {
   readonly node: string;
   /** The number of the line in its file, from 1. */
   readonly number: number;
-  /** Its secrets are not hidden yet. A stack trace counts as one line, and has line breaks. */
+  /**
+   * The text of the line, with its secrets not yet hidden. A stack trace counts as one line, and
+   * has line breaks.
+   */
   readonly text: string;
 }
 
@@ -118,7 +121,7 @@ export class ActivityRecorder {
 /** Cuts a text. Filler is shortened first, so that the fields after a long value stay. */
 function cutText(whole: string): string {
   const text = shortenFiller(whole);
-  // A slice would keep the whole text in memory.
+  // The slice is copied, because a slice alone would keep the whole text in memory.
   return text.length <= TEXT_LENGTH ? text : structuredClone(text.slice(0, TEXT_LENGTH));
 }
 

@@ -104,7 +104,7 @@ const check = z.union([
 const workload = z.strictObject({
   name: nodeName,
   isBuiltIn: z.boolean(),
-  // The workload validates them when the test is repeated.
+  // The workload validates its options when the test is repeated.
   options: z.record(text, z.union([z.number(), z.boolean(), text, z.record(text, z.number())])),
   description: words,
   check: check.nullable(),
@@ -180,7 +180,7 @@ const runConfig = z.strictObject({
   convergesIfReadable: z.literal(true).exactOptional(),
   unpromised: z.array(z.enum(["damage", "wipe"])).exactOptional(),
   limits: z
-    .array(text.refine((one) => parseExpectation(one).kind === "limit", "not a limit"))
+    .array(text.refine((limit) => parseExpectation(limit).kind === "limit", "not a limit"))
     .readonly()
     .exactOptional(),
   checkers: z.array(text).readonly().exactOptional(),
@@ -248,7 +248,7 @@ export function parseTrials(
     validate<Trial>(isObject(item) && "hasRoles" in item ? ofRoles : ofNodes, item, ["trials", i]),
   );
 
-  const problems = read.flatMap((one) => one.problems.map((problem) => problem.text));
+  const problems = read.flatMap((trial) => trial.problems.map((problem) => problem.text));
   return problems.length > 0
     ? { ok: false, problems }
     : { ok: true, value: read.map(({ value }) => value!) };

@@ -100,7 +100,7 @@ export function writeFileAtomically(file: string, text: string | Iterable<string
 
 /**
  * Writes a file whose path the user has chosen.
- * @throws UsageError if it is an input of the command
+ * @throws UsageError if the file is an input of the command
  */
 export function writeOutput(file: string, text: string | Iterable<string>): void {
   requireNoInput(file);

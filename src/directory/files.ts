@@ -1,4 +1,6 @@
-/** The names of the files in a run directory. It has few imports, so that it loads quickly. */
+/**
+ * The names of the files in a run directory. This module has few imports, so that it loads quickly.
+ */
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";

@@ -28,8 +28,8 @@ export function hashFile(file: string): string {
 }
 
 /**
- * Describes how the history differs from the one that `verdict.json` is about. Returns null if it
- * does not differ, or if there is no verdict.
+ * Describes how the history has changed since `verdict.json` was written. Returns null if the
+ * history is unchanged, or if there is no verdict.
  */
 export function describeChangedHistory(dir: string): string | null {
   const judged = readVerdict(dir)?.history;

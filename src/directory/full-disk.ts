@@ -2,7 +2,7 @@
 
 import { statfsSync } from "node:fs";
 
-/** With less than this, the next write of a node is likely to fail. */
+/** With fewer free bytes than this, the next write of a node is likely to fail. */
 const FREE_BYTES_MIN = 2 ** 20;
 
 /**

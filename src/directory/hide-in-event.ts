@@ -20,7 +20,10 @@ export function hideInEvent(event: HistoryEvent): HistoryEvent {
   };
 }
 
-/** Hides secrets in a field of a fault or of a fact. Most have only names and words of kvtest. */
+/**
+ * Hides secrets in a field of a fault or of a fact. Most fields have only names and words of
+ * kvtest.
+ */
 function hideInFact(text: string, field: string): string {
   if (field === "error") return hideInError(text);
   if (field === "errors" || field === "log") return hideSecrets(text);
@@ -39,7 +42,10 @@ function hideInError(error: string): string {
 const hideInStep = (step: Json): Json =>
   isArray(step) ? step.map((part, i) => (i === 0 ? part : hideInValue(part))) : hideInValue(step);
 
-/** The fields of a value in which workloads have their own names. */
+/**
+ * The fields of a value that hold names which the workload chose, so that nothing is hidden in
+ * them.
+ */
 const NAMES = new Set(["f", "id", "key", "kind", "node", "stream", "type"]);
 
 /** Arguments are hidden like results, so that a read still matches its write. */

@@ -9,7 +9,10 @@ import { findStoredTest } from "./store-folder.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { recordInput } from "../core/inputs.js";
 
-/** Larger pieces would push the tables of the reader out of the processor's cache. */
+/**
+ * A file is read in chunks of this size. Larger chunks would push the tables of the reader out of
+ * the processor's cache.
+ */
 const CHUNK_BYTES = 1 << 16;
 const GZIP = [0x1f, 0x8b];
 const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
@@ -56,14 +59,20 @@ const begins = (bytes: Uint8Array, magic: readonly number[]): boolean =>
 export const isRunDirectory = (path: string): boolean =>
   path !== "-" && isDirectory(path) && findStoredTest(path) === null;
 
-/** Whether a path is a regular file without compression. A pipe can be read only once. */
+/**
+ * Whether a path is a regular file without compression. A pipe is not examined, because it can be
+ * read only once.
+ */
 function isPlain(path: string): boolean {
   if (!statSync(path).isFile()) return false;
   const [first = new Uint8Array(0)] = chunksOf(path);
   return !begins(first, GZIP) && !begins(first, ZSTD);
 }
 
-/** The chunks of a file. Each one is valid only until the next one is requested. */
+/**
+ * The chunks of a file. The chunks share a buffer, so each is valid only until the next is
+ * requested.
+ */
 function* chunksOf(path: string): Generator<Uint8Array> {
   const descriptor = openSync(path, "r");
   try {
@@ -103,7 +112,7 @@ async function* unpacked(
   }
 }
 
-/** Counts the chunks of a source and copies them, because it may reuse its buffer. */
+/** Counts the chunks of a source and copies them, because the source may reuse its buffer. */
 async function* copied(
   source: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   size: UnpackedSize,
@@ -143,6 +152,7 @@ async function* unzstd(
   yield* ready;
 }
 
+/** Puts `head`, which was read to detect the compression, back in front of the other chunks. */
 async function* prefixed(
   head: Uint8Array,
   rest: AsyncIterator<Uint8Array>,

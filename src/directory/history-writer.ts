@@ -2,8 +2,8 @@
  * Writes the history of a run: numbers each event, checks its order, and appends it to the file.
  *
  * Events are written in order and at most 20 ms late. If kvtest is killed, the file contains a
- * prefix of the history, which is itself a valid history: a value that was read in it was also
- * invoked in it. While the disk is full, the events wait in memory.
+ * prefix of the history, which is itself a valid history: if the prefix has a read of a value, it
+ * also has the invocation that wrote the value. While the disk is full, the events wait in memory.
  */
 
 import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
@@ -54,7 +54,7 @@ export class HistoryWriter {
   readonly counts: EventCounts = { ok: 0, fail: 0, info: 0, invoke: 0 };
   /** The highest process that has invoked an operation. */
   lastProcess = -1;
-  /** Grows when a fault begins or ends, and with the phases of the run. */
+  /** A counter that grows when a fault begins or ends, and with each phase of the run. */
   epoch = 0;
 
   #index = 0;
@@ -150,8 +150,8 @@ export class HistoryWriter {
       this.record("no-result", f);
     }
 
-    // Not built with spread syntax, because this code runs for every operation while latencies are
-    // measured.
+    // The event is not built with spread syntax, because this code runs for every operation while
+    // latencies are measured.
     const event: OpEvent = {
       index: this.#index++,
       time: this.#nextTime(),
@@ -203,7 +203,10 @@ export class HistoryWriter {
     });
   }
 
-  /** Writes all recorded events to the file. If that fails, they stay for the next attempt. */
+  /**
+   * Writes all recorded events to the file. If the write fails, the events stay for the next
+   * attempt.
+   */
   flush(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;

@@ -37,7 +37,8 @@ export function readNodeLogs(
 }
 
 /**
- * Removes the passwords that nodes have logged. Call it when they have ended. Larger logs than
+ * Removes the passwords that nodes have logged. Call this only after the nodes have ended. Larger
+ * logs than
  * `SEARCHED_BYTES` stay as they are.
  */
 export function hideSecretsInLogs(dir: string): void {

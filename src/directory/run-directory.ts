@@ -21,7 +21,7 @@ import type { Violation } from "../diagnosis/violations.js";
 import { parseConfigFile, parseTrials } from "./config-file.js";
 import { recordRunAsInput, RUN_FILES } from "./files.js";
 
-/** Sizes that no run reaches. */
+/** The largest size that is accepted for each file. No real run reaches these sizes. */
 const BYTES_MAX = {
   config: 2 ** 20,
   faults: 16 * 2 ** 20,
@@ -91,7 +91,10 @@ export function readRate(dir: string, { nodes }: Pick<RunConfig, "nodes">): Meas
   return read.ok ? read.value : null;
 }
 
-/** Returns null when there is no valid verdict. `kvtest check` can create one from the history. */
+/**
+ * Reads `verdict.json`. Returns null if the file is missing or invalid; `kvtest check` can then
+ * judge the history again.
+ */
 export function readVerdict(dir: string): StoredVerdict | null {
   const read = parse(dir, "verdict", (text): ParseResult<StoredVerdict> => {
     const parsed = storedVerdict.safeParse(JSON.parse(text));
@@ -101,8 +104,8 @@ export function readVerdict(dir: string): StoredVerdict | null {
 }
 
 /**
- * Returns an empty list when no messages were kept. Invalid lines are ignored, since the file may
- * have been edited.
+ * Reads `messages.jsonl`. Returns an empty list when no messages were kept. Invalid lines are
+ * ignored, since the file may have been edited.
  */
 export function readMessages(dir: string): readonly RecordedMessage[] {
   const read = parse(dir, "messages", (text) => ({

@@ -1,4 +1,4 @@
-/** Writes kvtest's own log of a run: what it did, what it measured, and what it waited for. */
+/** Writes kvtest's own log of a run: what kvtest did, what it measured, and what it waited for. */
 
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,7 +14,10 @@ import { RUN_FILES } from "./files.js";
 export interface RunLog {
   readonly log: Log;
   readonly logCommand: (event: CommandEvent) => void;
-  /** Later lines are dropped, because the cluster may outlive the run and its directory. */
+  /**
+   * Closes the log. Later lines are dropped, because the cluster may outlive the run and its
+   * directory.
+   */
   readonly close: () => void;
 }
 
@@ -56,12 +59,16 @@ export function openRunLog(dir: string): RunLog {
   };
 }
 
-/** A command that runs this long is logged before it exits, so that one that hangs is seen. */
+/**
+ * A command that runs this long is logged before it exits, so that the log shows a command that
+ * hangs.
+ */
 const RUNNING_MS = 1000;
 
 /**
- * Logs the commands that kvtest runs. Some are polled, and a client program starts again after each
- * timeout. So a line that repeats is only counted, until a line that is not about a command is due.
+ * Logs the commands that kvtest runs. Some commands are polled, and a client program starts again
+ * after each timeout. So a line that repeats is only counted, until a line that is not about a
+ * command is due.
  *
  * A failure is no warning, because kvtest also runs commands to find out whether they work.
  */
@@ -102,7 +109,9 @@ class CommandLog {
     this.#written.clear();
   }
 
-  /** Writes a line, or counts it if one with the same `facts` was written. `details` may differ. */
+  /**
+   * Writes a line, or counts it if a line with the same `facts` was written. `details` may differ.
+   */
   #writeOnce(message: string, facts: object, details: object): void {
     const identity = JSON.stringify(facts);
     const earlier = this.#written.get(identity);

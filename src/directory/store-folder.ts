@@ -27,16 +27,16 @@ export interface StoredTest {
 
 /**
  * Finds the history in the folder of a test, or in the latest test of a store. Returns null for
- * other paths. The file that it names may be missing.
+ * other paths. The file in the result may be missing.
  */
 export function findStoredTest(path: string): StoredTest | null {
   if (!isDirectory(path) || existsSync(join(path, RUN_FILES.config))) return null;
 
   for (const dir of [path, join(path, "latest")]) {
     const files = HISTORIES.map((name) => join(dir, name)).filter(
-      (one) => existsSync(one) && !isDirectory(one),
+      (candidate) => existsSync(candidate) && !isDirectory(candidate),
     );
-    const file = files.find((one) => statSync(one).size > 0) ?? files[0];
+    const file = files.find((candidate) => statSync(candidate).size > 0) ?? files[0];
     if (file === undefined) continue;
 
     const [log, results] = ["jepsen.log", "results.edn"].map((name) => readHead(join(dir, name)));
@@ -52,7 +52,8 @@ export function findStoredTest(path: string): StoredTest | null {
 }
 
 /**
- * Reads the start of a file. It is empty if that fails, since a test that crashed has no results.
+ * Reads the start of a file. The result is empty if the file cannot be read, since a test that
+ * crashed has no results.
  */
 function readHead(path: string): string {
   recordInput(path);

@@ -41,7 +41,10 @@ export interface TraceSource extends RecordedActivity {
   readonly keyPrefix: string;
 }
 
-/** Traces a violation. One without operations gets the last writes of its key, if it has a key. */
+/**
+ * Traces a violation. A violation without operations gets the last writes of its key, if it has a
+ * key.
+ */
 export function traceViolation(violation: Violation, source: TraceSource): Trace {
   const operations = chooseOperations(violation, source.history);
   const key = violation.key === null ? null : source.keyPrefix + violation.key;
@@ -66,7 +69,8 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
 }
 
 /**
- * Most languages have the cause in the first lines of a stack trace, and Python in the last ones.
+ * How many lines of a long stack trace are kept. Most languages have the cause in the first lines,
+ * and Python has it in the last lines.
  */
 const STACK_LINES = { first: 3, last: 4 };
 
@@ -92,6 +96,7 @@ function shortenLine(whole: string, names: RegExp): string {
   return kept.length <= LINE_LENGTH ? kept : `${kept.slice(0, LINE_LENGTH)}…`;
 }
 
+/** The operations whose requests the trace shows. */
 function chooseOperations(violation: Violation, { operations }: History): readonly Operation[] {
   const own = operations.filter(({ invoked }) => violation.operations.includes(invoked));
   // The last operation shows the violation, so it always stays.
@@ -173,8 +178,8 @@ function listDistinctiveValues(
 
 /**
  * Chooses the log lines of a trace. Failures, named and unusual lines may come from any node,
- * because the one that is at fault need not have answered a client. Other lines come from the nodes
- * that did, and from the leaders.
+ * because the node that is at fault need not have answered a client. Other lines come only from the
+ * nodes that answered, and from the leaders.
  */
 function chooseLogLines(
   operations: readonly Operation[],
@@ -182,7 +187,7 @@ function chooseLogLines(
   { history, logs, keyPrefix }: TraceSource,
 ): Pick<Trace, "lines" | "omitted"> {
   const start = Math.min(...operations.map(({ invokedTime }) => invokedTime)) - MARGIN;
-  const end = Math.max(...operations.map((one) => one.completedTime ?? one.invokedTime));
+  const end = Math.max(...operations.map((op) => op.completedTime ?? op.invokedTime));
   const within = logs.filter(({ after, time }) => time >= start && after <= end);
   const meanwhile = [...listLastWords(operations, logs, within, start), ...within];
   const sortByDistance = (lines: readonly LogLine[]): readonly LogLine[] =>
@@ -206,7 +211,8 @@ function chooseLogLines(
     ...replicated,
   ];
 
-  // A violation before the first fault must not make its own lines look usual.
+  // The control is the lines from before the first fault, which show what is usual. A violation in
+  // that time must not make its own lines look usual, so those are left out.
   const firstFault = history.faults[0]?.time ?? Infinity;
   const isControl = ({ after, time }: LogLine): boolean =>
     time >= 0 && time < firstFault && (end >= firstFault || time < start + MARGIN || after > end);
@@ -214,13 +220,14 @@ function chooseLogLines(
   const unnamed = meanwhile.filter((line) => !namedLines.has(line) && !isFailure(line));
   const unusual = findUnusual(sortByDistance(unnamed), logs, isControl);
 
-  // A failure matters even if it is common without faults. One of each node and form is enough.
+  // A failure matters even if it is common without faults. One failure of each node and form is
+  // enough.
   const failures = meanwhile.filter(isFailure);
   const byOrigin = new Map<string, LogLine[]>();
   for (const line of failures) addTo(byOrigin, `${line.node} ${findForm(line)}`, line);
   const firstFailures = [...byOrigin.values()].map((lines) => lines[0]!);
 
-  // The remaining room goes to the nodes that took part, or to all if those are not known.
+  // The remaining room goes to the nodes that took part, or to all nodes if those are not known.
   const leaders = listLeaderships(history).filter(
     ({ fromTime, toTime }) => fromTime <= end && toTime >= start,
   );
@@ -275,6 +282,7 @@ function listLastWords(
 
 const isFailure = ({ text }: LogLine): boolean => text.includes("\n") || reportsFailure(text);
 
+/** The time between a line and the nearest of the operations. It is 0 during an operation. */
 const measureDistance = ({ time }: LogLine, operations: readonly Operation[]): number =>
   Math.min(
     ...operations.map(({ invokedTime, completedTime }) =>
@@ -287,8 +295,8 @@ const measureDistance = ({ time }: LogLine, operations: readonly Operation[]): n
  * node repeats a form, its first and its last line stand for the rest.
  *
  * The lines that a node writes at once, such as its settings after a restart, are one event. Each
- * event gets a line before any gets another one, so that a long one hides no short one. Among
- * equals, the form that is rarest in all logs comes first.
+ * event gets a line before any event gets a second line, so that a long event hides no short event.
+ * Among equals, the form that is rarest in all logs comes first.
  */
 function findUnusual(
   candidates: readonly LogLine[],
@@ -298,7 +306,7 @@ function findUnusual(
   const byForm = groupByForm(logs);
   const order = new Map(candidates.map((line, i) => [line, i]));
 
-  const found = [...byForm.values()]
+  const unusual = [...byForm.values()]
     .filter((lines) => !lines.some(isControl))
     .flatMap((lines) => {
       const own = lines.filter((line) => order.has(line));
@@ -306,7 +314,7 @@ function findUnusual(
         .filter(({ node }, i) => own[i - 1]?.node !== node || own[i + 1]?.node !== node)
         .map((line) => ({ line, count: lines.length }));
     });
-  const byRarity = found
+  const byRarity = unusual
     .toSorted((a, b) => a.count - b.count || order.get(a.line)! - order.get(b.line)!)
     .map(({ line }) => line);
 

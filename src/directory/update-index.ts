@@ -1,6 +1,6 @@
 /**
- * Keeps `index.html` in the directory of all runs up to date. It is made from the pages in that
- * directory, which are untrusted.
+ * Keeps `index.html` in the directory of all runs up to date. The index is made from the pages in
+ * that directory, which are untrusted.
  */
 
 import { closeSync, lstatSync, readdirSync, readSync, type Stats } from "node:fs";
@@ -34,7 +34,7 @@ export function updateIndex(out: string, observer: Pick<RunObserver, "warning">)
     if (findFile(file) !== null && !hasIndex(out)) throw new Error("another page has this name");
 
     let entries = listEntries(out);
-    // There is no lock: this write may replace that of a run that ended meanwhile. So whoever
+    // There is no lock: this write may replace the index of a run that ended meanwhile. So whoever
     // writes looks again afterwards.
     for (let round = 0; round < ROUNDS_MAX; round++) {
       writeFileAtomically(file, renderRunIndex(entries));
@@ -48,8 +48,8 @@ export function updateIndex(out: string, observer: Pick<RunObserver, "warning">)
 }
 
 /**
- * Updates the index above a directory that the user has named. The parent may be anything, so it
- * gets no index unless it has one.
+ * Updates the index above a directory that the user has named. The parent may be anything, so only
+ * an index that already exists there is updated.
  */
 export function updateIndexAbove(dir: string, observer: Pick<RunObserver, "warning">): void {
   const out = join(dir, "..");
