@@ -90,7 +90,8 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
 
 /**
  * Finds the partition that had cut off the node that acknowledged a lost write, together with all
- * nodes that returned it. Nothing then shows that the write ever reached the rest of the cluster.
+ * nodes that returned that write. Nothing then shows that the write ever reached the rest of the
+ * cluster.
  */
 function findIsolation({ lost, seenAt }: Scene, faults: readonly RecordedFault[]): Cause | null {
   if (lost === undefined || seenAt === undefined) return null;
@@ -151,10 +152,12 @@ export const isUntouched = ({ from, to, nodes }: Scene, { history, faults }: Rec
         describeEffect(fault, nodes, findLeaders(history, 0, to)) === null),
   );
 
-/** Names the client that the fault was aimed at. Returns null if it is none of these. */
+/**
+ * Names the client that the fault was aimed at. Returns null if the fault hit none of `clients`.
+ */
 function describeClientEffect(fault: RecordedFault, clients: readonly number[]): Sentence | null {
   const hit = isObject(fault.done) ? (fault.done["clients"] ?? null) : null;
-  const client = clients.find((one) => isArray(hit) && hit.includes(one));
+  const client = clients.find((sender) => isArray(hit) && hit.includes(sender));
   if (client === undefined) return null;
 
   return [cutLinks(fault).length > 0 ? " cut off " : " hit ", clientPhrase(client)];
@@ -166,17 +169,18 @@ function describeEffect(
   nodes: readonly string[],
   leaders: readonly string[],
 ): Sentence | null {
-  const all = [...nodes, ...leaders];
+  const involved = [...nodes, ...leaders];
   const name = (node: string): Sentence => [
     ...(leaders.includes(node) ? ["the leader "] : []),
     nodePhrase(node),
   ];
 
   const cutOff = listCutOff(fault);
-  const isolated = all.find((node) => cutOff.includes(node));
+  const isolated = involved.find((node) => cutOff.includes(node));
   if (isolated !== undefined) return [" cut off ", ...name(isolated)];
 
-  const isBetweenThem = ({ from, to }: Link): boolean => all.includes(from) && all.includes(to);
+  const isBetweenThem = ({ from, to }: Link): boolean =>
+    involved.includes(from) && involved.includes(to);
   const cut = cutLinks(fault).find(isBetweenThem);
   const link = cut ?? listLinks(fault).find(isBetweenThem);
   if (link !== undefined) {
@@ -189,7 +193,7 @@ function describeEffect(
   }
 
   const targets = listNodes(fault);
-  const hit = all.find((node) => targets.includes(node));
+  const hit = involved.find((node) => targets.includes(node));
   if (hit === undefined) return null;
 
   const others = targets.length - 1;
@@ -253,7 +257,7 @@ export const isEffective = (fault: RecordedFault): boolean =>
 
 /** Whether the fault ended the process of this node. */
 export function hasStopped(fault: RecordedFault, node: string | null): boolean {
-  const kind = FAULT_KINDS.find((one) => one === fault.kind);
+  const kind = FAULT_KINDS.find((known) => known === fault.kind);
   const isDown = kind !== undefined && definitionOf(kind).stopsNodes === true;
   return isDown && isEffective(fault) && node !== null && listNodes(fault).includes(node);
 }
@@ -295,8 +299,8 @@ export interface Delivery {
 }
 
 /**
- * Finds the message that brought the write to the node that was read. Returns null if it is
- * ambiguous, or arrived in time.
+ * Finds the message that brought the write to the node that was read. Returns null if the message
+ * is ambiguous, or arrived in time.
  */
 export const findMessage = (
   { read, write }: Pick<Miss, "read" | "write">,

@@ -22,15 +22,20 @@ const LOG_LINES_MAX = 3;
 export const describeExample = ({ what, why }: Violation): string =>
   sentenceText(joinSentences(what, why));
 
-/** The sentences after the counterexample. */
+/**
+ * The sentences that follow the counterexample: its meaning, its circumstances, and what still
+ * holds.
+ */
 export const describeRest = ({ meaning, circumstances, holds }: Violation): string =>
   [meaning, circumstances, holds].filter((text) => text !== "").join(" ");
 
 /** Describes the required checks that could not decide. They are shown beside any violation. */
 export const listUndecided = ({ verdicts, claims }: RunVerdict): readonly string[] =>
   verdicts
-    .filter((one) => one.status === "unknown" && claims.includes(one.checker) && !isEvidence(one))
-    .map((one) => `${capitalize(describeVerdict(one))}. ${capitalize(one.because)}`);
+    .filter(
+      (check) => check.status === "unknown" && claims.includes(check.checker) && !isEvidence(check),
+    )
+    .map((check) => `${capitalize(describeVerdict(check))}. ${capitalize(check.because)}`);
 
 /** Returns the verdict with its `because` replaced by the description of these violations. */
 export function addFindings(

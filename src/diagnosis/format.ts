@@ -89,9 +89,9 @@ const readMicroOperations = (json: Json): readonly MicroOperation[] | null => {
   const mops: MicroOperation[] = [];
   for (const mop of json) {
     if (!isArray(mop) || mop.length < 2 || mop.length > 3) return null;
-    const [f = null, key = null, found = null] = mop;
+    const [f = null, key = null, value = null] = mop;
     if (typeof f !== "string" || !MICRO.has(f)) return null;
-    mops.push([f, key, found]);
+    mops.push([f, key, value]);
   }
   return mops;
 };
@@ -99,27 +99,27 @@ const readMicroOperations = (json: Json): readonly MicroOperation[] | null => {
 /** Formats a transaction. Its name is left out if the text would be too long. */
 const formatTransaction = (f: string, mops: readonly MicroOperation[], max: number): string => {
   // Each micro-operation takes at least three characters, so further ones would be truncated.
-  const all = mops.slice(0, max).map(formatMicroOperation).join(", ");
-  return f.length + 1 + all.length <= max ? `${f} ${all}` : truncate(all, max);
+  const steps = mops.slice(0, max).map(formatMicroOperation).join(", ");
+  return f.length + 1 + steps.length <= max ? `${f} ${steps}` : truncate(steps, max);
 };
 
 /**
  * Formats a step of a transaction: `r x` (empty or unknown result), `r x [1,2]`, `append y 3`. Long
  * lists are shortened to their end.
  */
-const formatMicroOperation = ([f, name, found]: MicroOperation): string => {
+const formatMicroOperation = ([f, name, value]: MicroOperation): string => {
   const what = `${f} ${formatKey(name)}`;
-  if (found === null) return f === "w" ? `${what} nil` : what;
-  if (!isArray(found) || found.length <= LIST_MAX) return `${what} ${formatJson(found, 40)}`;
+  if (value === null) return f === "w" ? `${what} nil` : what;
+  if (!isArray(value) || value.length <= LIST_MAX) return `${what} ${formatJson(value, 40)}`;
 
-  const end = found.slice(1 - LIST_MAX).map((each) => formatJson(each, 12));
+  const end = value.slice(1 - LIST_MAX).map((each) => formatJson(each, 12));
   return `${what} […,${end.join(",")}]`;
 };
 
 /** Longer lists are shortened to their last elements, which distinguish the versions. */
 const LIST_MAX = 6;
 
-/** Null, the value of a register that was never written, is shown as nil. */
+/** Formats a value. Null, the value of a register that was never written, is shown as nil. */
 const formatValue = (json: Json, max: number): string =>
   json === null ? "nil" : formatJson(json, max);
 

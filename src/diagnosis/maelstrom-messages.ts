@@ -9,8 +9,8 @@ import type { MessageFormat, Proof } from "./messages.js";
 const CLIENTS = "clients";
 
 /**
- * All messages that the client sent and received during the operation. If it timed out, until the
- * end of the run.
+ * All messages that the client sent and received during the operation. For an operation that timed
+ * out, that includes the messages until the end of the run.
  */
 const findDialogue = (
   op: ShownOperation,
@@ -24,7 +24,8 @@ const findDialogue = (
 
 /**
  * The messages that contain a value written by the operations, in the order in which they were
- * sent. They show how the value spread. If there are none: all messages, the latest first.
+ * sent. They show how the value spread. If no message contains such a value, the result is all
+ * messages between nodes, the latest first.
  */
 const rankBetweenNodes = (
   proof: Proof,
@@ -47,7 +48,10 @@ const rankBetweenNodes = (
 /** Integers, also within strings, but not within names such as n1. */
 const INTEGER = /(?<![\w.])-?\d+(?![\w.])/g;
 
-/** Removes message ids. Truncated texts cannot be parsed as JSON. */
+/**
+ * Removes the ids of a message, so that they are not mistaken for values. It works on the text,
+ * because a truncated message cannot be parsed as JSON.
+ */
 const textWithoutIds = (text: string): string =>
   text.replace(/"(?:msg_id|in_reply_to|id)"\s*:\s*\d+/g, "");
 
@@ -78,6 +82,7 @@ const select = (proof: Proof, messages: readonly RecordedMessage[]): readonly Re
 
 /** The length of a label in the diagram of messages, in characters. */
 const LABEL_MAX = 22;
+/** The fields of a message that say nothing about its content. */
 const ENVELOPE = new Set(["type", "msg_id", "in_reply_to"]);
 
 /** Labels a message with its type and its other fields: `broadcast 7`, `read_ok […,7]`. */

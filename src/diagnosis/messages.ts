@@ -74,15 +74,16 @@ const selectAround = (
   messages: readonly RecordedMessage[],
 ): readonly RecordedMessage[] => {
   const [from, to] = proofInterval(proof);
-  const all = messages.filter(
+  const meanwhile = messages.filter(
     ({ sent, arrived }) =>
       sent <= to + MARGIN && (sent >= from - MARGIN || (arrived !== null && arrived >= from)),
   );
-  if (all.length <= KEPT_MAX) return all;
+  if (meanwhile.length <= KEPT_MAX) return meanwhile;
 
   const { key } = proof;
-  const ofKey = key === null ? all : all.filter((message) => mentions(message.text, key));
-  return [...new Set([...ofKey.slice(-KEPT_MAX), ...all.slice(-(KEPT_MAX / 4))])];
+  const ofKey =
+    key === null ? meanwhile : meanwhile.filter((message) => mentions(message.text, key));
+  return [...new Set([...ofKey.slice(-KEPT_MAX), ...meanwhile.slice(-(KEPT_MAX / 4))])];
 };
 
 const proofInterval = ({ operations }: Proof): readonly [from: number, to: number] => [
@@ -182,7 +183,7 @@ export interface SoughtDelivery {
 
 /**
  * Finds the message by which the node that accepted a write forwarded it to another node. Returns
- * null if it is ambiguous, or if any message brought the write in time.
+ * null if that message is ambiguous, or if any message brought the write in time.
  */
 export const findDelivery = (
   messages: readonly RecordedMessage[],
@@ -202,14 +203,14 @@ export const findDelivery = (
       (each) => each["key"] === sought.key && same(valueIn(each), sought.value),
     );
   };
-  const all = messages.filter(
+  const carriers = messages.filter(
     ({ from, to, sent, text }) =>
       from !== CLIENTS && to === sought.to && sent >= request.sent && carries(text),
   );
 
-  if (all.some(({ arrived }) => arrived !== null && arrived <= sought.before)) return null;
-  const found = all.find(({ from }) => from === sought.from);
-  return found !== undefined && sought.isUnique(found.sent) ? found : null;
+  if (carriers.some(({ arrived }) => arrived !== null && arrived <= sought.before)) return null;
+  const forwarded = carriers.find(({ from }) => from === sought.from);
+  return forwarded !== undefined && sought.isUnique(forwarded.sent) ? forwarded : null;
 };
 
 /**
@@ -247,12 +248,13 @@ const valuesOf = ({ f, value: own }: ShownOperation): readonly Json[] => {
   return own === null ? [] : [own];
 };
 
+/** Whether a message has a field `value` with the wanted value, at any depth. */
 const holds = (text: string, wanted: Json): boolean => {
   const message = objectIn(text);
   return message !== null && anyWithin(message, (each) => same(each["value"], wanted));
 };
 
-/** Returns null for truncated messages and for other formats than JSON. */
+/** Parses a message. Returns null for truncated messages and for other formats than JSON. */
 const objectIn = (text: string): JsonObject | null => {
   try {
     const json = JSON.parse(text) as Json;
@@ -262,6 +264,7 @@ const objectIn = (text: string): JsonObject | null => {
   }
 };
 
+/** Messages are untrusted, so the search in them stops at this depth. */
 const DEPTH_MAX = 8;
 
 /** Whether this value or any object inside it is wanted. The search ends at the first match. */
@@ -324,13 +327,13 @@ const formatCarriedValue = (message: JsonObject, key: string | null): string => 
   if (message["op"] === "read" || message["op"] === "txn") return "";
 
   const part = key === null ? message : (partOf(message, key) ?? message);
-  const found = valueIn(part);
-  if (found === undefined) return "";
-  if (found === null) return " nothing";
+  const value = valueIn(part);
+  if (value === undefined) return "";
+  if (value === null) return " nothing";
 
   // The last element distinguishes the versions of a long list.
-  const isLong = Array.isArray(found) && found.length > LIST_MAX;
-  return isLong ? ` […,${formatJson(found.at(-1) as Json, 9)}]` : ` ${formatJson(found, 14)}`;
+  const isLong = Array.isArray(value) && value.length > LIST_MAX;
+  return isLong ? ` […,${formatJson(value.at(-1) as Json, 9)}]` : ` ${formatJson(value, 14)}`;
 };
 
 /**
@@ -338,22 +341,22 @@ const formatCarriedValue = (message: JsonObject, key: string | null): string => 
  * returns the last.
  */
 const partOf = (json: Json, key: string): JsonObject | null => {
-  let found: JsonObject | null = null;
+  let part: JsonObject | null = null;
   anyWithin(json, (each) => {
-    if (each["key"] === key) found = each;
+    if (each["key"] === key) part = each;
     return false;
   });
-  return found;
+  return part;
 };
 
 /** The first field named `value` at any depth. */
 const valueIn = (json: JsonObject): Json | undefined => {
-  let found: Json | undefined;
+  let value: Json | undefined;
   anyWithin(json, (each) => {
-    found = each["value"];
-    return found !== undefined;
+    value = each["value"];
+    return value !== undefined;
   });
-  return found;
+  return value;
 };
 
 /**

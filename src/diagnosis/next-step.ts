@@ -35,6 +35,7 @@ export const ADVICE = {
 
 export type NextStep = keyof typeof ADVICE;
 
+/** The advice if the checker with this name could not decide. */
 const OF_CHECKER = new Map<string, NextStep>([
   ["not-vacuous", "the-run-tested-too-little"],
   ["completed", "the-run-did-not-finish"],
@@ -50,7 +51,9 @@ const OF_CHECKER = new Map<string, NextStep>([
 export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep | null {
   if (status !== "unknown") return null;
 
-  const open = verdicts.filter((one) => one.status === "unknown" && claims.includes(one.checker));
+  const open = verdicts.filter(
+    (check) => check.status === "unknown" && claims.includes(check.checker),
+  );
   const first = open.find(isEvidence) ?? open[0];
   if (first !== undefined && hasThrown(first)) return "a-checker-failed";
   if (first?.checker === "expected") return "nothing-was-expected";

@@ -56,8 +56,10 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
   // a defect.
   const expected = verdicts
     .filter(
-      (one) =>
-        claims.includes(one.checker) && !isEvidence(one) && !DATA_CHECKERS.includes(one.checker),
+      (check) =>
+        claims.includes(check.checker) &&
+        !isEvidence(check) &&
+        !DATA_CHECKERS.includes(check.checker),
     )
     .flatMap(listProperties);
 
@@ -86,7 +88,7 @@ export const findReached = (runs: readonly Pick<RunVerdict, "verdicts">[]): Reac
     ),
   );
 
-/** The outcomes of the operations of these runs together; empty if one has not counted them. */
+/** The outcomes of the operations of these runs together; empty if any run has not counted them. */
 export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): string {
   const total = { ok: 0, rejected: 0, fail: 0, info: 0 };
   for (const { verdicts } of runs) {
@@ -102,7 +104,10 @@ export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): str
 export const describeLogged = ({ verdicts }: RunVerdict): string | null =>
   verdicts.find(({ checker }) => checker === "logs")?.because ?? null;
 
-/** Says why a verdict is unknown. Missing evidence is the reason, beside checkers that threw. */
+/**
+ * Says why a verdict is unknown. If evidence is missing, that is given as the reason, together with
+ * any checkers that threw.
+ */
 function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title" | "reason"> {
   const open = verdicts.filter(
     ({ status, checker }) => status === "unknown" && claims.includes(checker),
@@ -137,7 +142,7 @@ export const UNTESTED_LINES_MAX = 4;
 const abbreviateList = (items: readonly string[]): string =>
   items.length <= 2 ? formatList(items) : `${items[0]} and ${formatNumber(items.length - 1)} more`;
 
-/** A line for each of the first reasons, and one for all the others. */
+/** A line for each of the first reasons, and a last line for all the other reasons. */
 export function abbreviateUntested(
   untested: readonly Untested[],
   linesMax = UNTESTED_LINES_MAX,

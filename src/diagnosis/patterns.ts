@@ -241,11 +241,15 @@ const OF_CHECKER = new Map(
   }),
 );
 
-/** The one kind of defect that a checker finds. It is null for others, such as those of users. */
+/**
+ * The one kind of defect that a checker finds. The result is null for other checkers, such as those
+ * of users.
+ */
 export const findPattern = (checker: string): string | null => OF_CHECKER.get(checker) ?? null;
 
 /**
- * The title and the definition of a pattern. An unknown one is its own title, without definition.
+ * The title and the definition of a pattern. An unknown pattern is its own title, and has no
+ * definition.
  */
 export function explainPattern(pattern: string): {
   readonly title: string;
@@ -269,6 +273,8 @@ export const describeSuspicion = (pattern: string): string =>
 
 export const PATTERN_NAMES = [...PATTERNS.keys()];
 
-/** Ranks a pattern by its harm. The most harmful has rank 0, and unknown ones come last. */
+/**
+ * Ranks a pattern by its harm. The most harmful pattern has rank 0, and unknown patterns come last.
+ */
 export const rankHarm = (pattern: string): number =>
   PATTERNS.has(pattern) ? PATTERN_NAMES.indexOf(pattern) : PATTERN_NAMES.length;

@@ -63,11 +63,11 @@ export function scoreVerdict(verdict: RunVerdict): Scorecard {
   const { verdicts, claims } = verdict;
   const isOwn = ({ checker }: Verdict<unknown>): boolean =>
     checker === "linearizable" || WORKLOAD_CHECKERS.some((name) => name === checker);
-  const isAdded = (one: Verdict<unknown>): boolean =>
-    claims.includes(one.checker) &&
-    !isEvidence(one) &&
-    !isOwn(one) &&
-    !STANDARD_CHECKERS.includes(one.checker);
+  const isAdded = (check: Verdict<unknown>): boolean =>
+    claims.includes(check.checker) &&
+    !isEvidence(check) &&
+    !isOwn(check) &&
+    !STANDARD_CHECKERS.includes(check.checker);
 
   const hasRegisters = (readNumber(verdict, "fresh", "reads") ?? 0) > 0;
   const standard = [
@@ -77,9 +77,9 @@ export function scoreVerdict(verdict: RunVerdict): Scorecard {
   ].filter(({ answer, isExpected }) => hasRegisters || isExpected || answer !== NOT_MEASURED);
 
   const rows = [
-    ...verdicts.filter(isOwn).map((one) => scoreCheck(one, verdict)),
+    ...verdicts.filter(isOwn).map((check) => scoreCheck(check, verdict)),
     ...standard,
-    ...verdicts.filter(isAdded).map((one) => scoreCheck(one, verdict)),
+    ...verdicts.filter(isAdded).map((check) => scoreCheck(check, verdict)),
   ];
 
   // Two checkers decide linearizability if the test expects it as a model.
@@ -93,7 +93,7 @@ const ROW_OF_PATTERN: { readonly [pattern: string]: string } = {
   "lost write": LOST,
 };
 
-/** The row that counts the defects of this kind, if one does. */
+/** The row that counts the defects of this kind, if there is such a row. */
 export const findCountingRow = (pattern: string): string | undefined => ROW_OF_PATTERN[pattern];
 
 /**
@@ -102,13 +102,16 @@ export const findCountingRow = (pattern: string): string | undefined => ROW_OF_P
  */
 export function isUncounted(pattern: string, verdict: RunVerdict): boolean {
   const name = findCountingRow(pattern);
-  const row = scoreVerdict(verdict).find((one) => one.name === name);
+  const row = scoreVerdict(verdict).find((score) => score.name === name);
 
   // Transactions have no row for stale reads, because the check of their isolation proves those.
   return row === undefined ? name === LOST : row.status !== "invalid";
 }
 
-/** Takes back a good answer that rests on nothing, unless the test has allowed that. */
+/**
+ * Turns a good answer into "not measured" if no read or no write succeeded, unless the test allows
+ * such a run. Also shortens the detail.
+ */
 function qualify(row: Score, verdict: RunVerdict): Score {
   const isIdle = ["okReads", "okWrites"].some(
     (field) => readNumber(verdict, "not-vacuous", field) === 0,
@@ -211,8 +214,8 @@ function scoreLostWrites(verdict: RunVerdict, hasRegisters: boolean): Score {
 }
 
 /**
- * Says how many writes were checked. Those in the trials are named apart, because the figures of
- * latency count only them.
+ * Says how many writes were checked. The writes in the trials are named apart, because the figures
+ * of latency count only them.
  */
 function describeWrites(total: number | undefined, inTrials = total): string {
   if (total === undefined || inTrials === undefined) return "of the acknowledged writes";
@@ -242,7 +245,7 @@ function scoreConvergence(verdict: RunVerdict): Score {
 
 const formatFound = (count: number): string => (count === 0 ? "none" : formatNumber(count));
 
-/** A field of a checker's details. They may come from a file, so they can have any shape. */
+/** A field of a checker's details. The details may come from a file, so they can have any shape. */
 const readField = ({ verdicts }: RunVerdict, checker: string, ...path: string[]): unknown =>
   path.reduce<unknown>(
     (value, field) => Reflect.get(Object(value), field),
@@ -255,15 +258,17 @@ function readNumber(verdict: RunVerdict, checker: string, ...path: string[]): nu
 }
 
 /** One scorecard for several runs of a test. */
-export function joinScorecards(all: readonly Scorecard[]): Scorecard {
-  const names = new Set(all.flat().map(({ name }) => name));
-  return [...names].map((name) => joinScores(name, all));
+export function joinScorecards(scorecards: readonly Scorecard[]): Scorecard {
+  const names = new Set(scorecards.flat().map(({ name }) => name));
+  return [...names].map((name) => joinScores(name, scorecards));
 }
 
 /** The worst answer of these runs for one property, with the sums of their counts. */
-export function joinScores(name: string, all: readonly Scorecard[]): Score {
+export function joinScores(name: string, scorecards: readonly Scorecard[]): Score {
   const unmeasured = markUnmeasured(name, false);
-  const rows = all.map((scorecard) => scorecard.find((row) => row.name === name) ?? unmeasured);
+  const rows = scorecards.map(
+    (scorecard) => scorecard.find((row) => row.name === name) ?? unmeasured,
+  );
   const [worst = unmeasured] = rows.toSorted((a, b) => SEVERITY[b.status] - SEVERITY[a.status]);
   const joined = { ...worst, isExpected: rows.some(({ isExpected }) => isExpected) };
   const counted = rows.filter(({ count }) => count !== undefined);

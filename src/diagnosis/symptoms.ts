@@ -1,6 +1,10 @@
 /**
  * Collects what the checkers found, by kind: every occurrence with its place in the history, and
  * how to show it.
+ *
+ * A symptom is one kind of violation, and its pattern is the name of that kind. A miss is a read
+ * that missed a write. A scene says when and where an occurrence happened, so that faults can be
+ * matched with it.
  */
 
 import { isArray, sameJson } from "../../checker/base/json.js";
@@ -62,7 +66,7 @@ import { findPattern } from "./patterns.js";
 export interface Symptom {
   readonly checker: string;
   readonly pattern: string;
-  /** Whether the test forbids it. */
+  /** Whether the test requires the property that this symptom violates. */
   readonly isRequired: boolean;
   /** The places where it occurred. There is at least one. */
   readonly occurrences: readonly Occurrence[];
@@ -82,7 +86,7 @@ export interface Occurrence extends Scene {
    * the occurrence concerns the whole run.
    */
   readonly at: number | null;
-  /** How many it stands for, such as the reads that missed the same write. */
+  /** How many cases this occurrence stands for, such as the reads that missed the same write. */
   readonly count: number;
   /** The read and the write, if a read missed a write. */
   readonly miss?: Miss;
@@ -143,7 +147,8 @@ export interface Evidence extends Recording {
 export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const { verdict, details } = evidence;
   const refuted = verdict.verdicts.filter(({ status }) => status === "invalid");
-  const isRefuted = (checker: string): boolean => refuted.some((one) => one.checker === checker);
+  const isRefuted = (checker: string): boolean =>
+    refuted.some((check) => check.checker === checker);
   const isRequired = (checker: string): boolean =>
     isRefuted(checker) && verdict.claims.includes(checker);
 
@@ -165,7 +170,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     occurrences: misses.filter(({ read }) => read.f === f).map(locateMiss),
   });
 
-  // Only a read that missed it makes a lost write a violation of linearizability.
+  // A lost write violates linearizability only if a read has missed that write.
   const losses = listLosses(misses, evidence);
   const lossChecker = losses.some(({ miss }) => miss !== undefined) ? readChecker : undefined;
   const candidates: Candidate[] = [
@@ -190,19 +195,19 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   if (isRequired("survived")) candidates.push(...listCrashes(evidence));
   if (isRequired("logs")) candidates.push(...listForbiddenLines(evidence));
 
-  const found = candidates.flatMap((one) =>
-    separateUnproven({ ...one, isRequired: isRequired(one.checker) }, verdict),
+  const symptoms = candidates.flatMap((candidate) =>
+    separateUnproven({ ...candidate, isRequired: isRequired(candidate.checker) }, verdict),
   );
 
   // A refuted claim that none of these explains is described in the words of its checker.
   const isExplained = (checker: string): boolean =>
-    found.some(
-      (one) =>
-        one.isRequired &&
-        (one.checker === checker || (one.checker === readChecker && checker === "fresh")),
+    symptoms.some(
+      (symptom) =>
+        symptom.isRequired &&
+        (symptom.checker === checker || (symptom.checker === readChecker && checker === "fresh")),
     );
   const others = refuted.filter(({ checker }) => isRequired(checker) && !isExplained(checker));
-  return [...found, ...others.map((one) => describeVerdict(one, evidence))];
+  return [...symptoms, ...others.map((check) => describeVerdict(check, evidence))];
 }
 
 /**
@@ -225,10 +230,10 @@ type Candidate = Omit<Symptom, "isRequired">;
 
 function groupByPattern(
   checker: string,
-  found: readonly (readonly [pattern: string, occurrence: Occurrence])[],
+  located: readonly (readonly [pattern: string, occurrence: Occurrence])[],
 ): readonly Candidate[] {
   const groups = new Map<string, Occurrence[]>();
-  for (const [pattern, occurrence] of found) addTo(groups, pattern, occurrence);
+  for (const [pattern, occurrence] of located) addTo(groups, pattern, occurrence);
   return [...groups].map(([pattern, occurrences]) => ({
     checker,
     pattern,
@@ -296,23 +301,24 @@ function listLosses(misses: readonly Miss[], evidence: Evidence): readonly Occur
 
 /** The scene of a lost write that a read missed. It begins when a node last returned the write. */
 function locateLoss(miss: Miss, why: string): Occurrence {
-  const found = locateMiss(miss);
+  const occurrence = locateMiss(miss);
   const seen = [...miss.lastRight].filter(([, invoked]) => invoked > endOf(miss.write));
   const from = Math.max(miss.write.invoked, ...seen.map(([, invoked]) => invoked));
 
   return {
-    ...found,
+    ...occurrence,
     from,
-    gap: { from: Math.max(from, completionOf(miss.write)), to: found.to },
+    gap: { from: Math.max(from, completionOf(miss.write)), to: occurrence.to },
     lost: miss.write,
     seenAt: seen.map(([node]) => node),
     count: 1,
-    show: () => ({ ...found.show(), why: [why] }),
+    show: () => ({ ...occurrence.show(), why: [why] }),
   };
 }
 
 /**
- * The writes that no replica had when they were compared. The first read that missed one shows it.
+ * The writes that no replica had when they were compared. Each loss is shown by the first read that
+ * missed the write, if there is such a read.
  */
 function listLossesAtEnd(
   misses: readonly Miss[],
@@ -362,7 +368,7 @@ function inferLosses(
     verdict.lostWrites === null &&
     reads + ofWrite.length > 2 &&
     (readRunRecord(history)?.hasFinalReads ??
-      [read, ...listFinalReads(read)].some((one) => rulesOutLag(history, write, one)));
+      [read, ...listFinalReads(read)].some((laterRead) => rulesOutLag(history, write, laterRead)));
 
   // A newer write may hide a loss. But if the node that acknowledged the write was stopped, and it
   // or the leader then misses the write, lag is not the likely reason.
@@ -385,7 +391,7 @@ function inferLosses(
   for (const miss of misses) addTo(byWrite, miss.write.invoked, miss);
   return [...byWrite.values()].flatMap((ofWrite) => {
     const miss = ofWrite.find(
-      (one) => staysMissing(one, ofWrite) || isGoneAfterCrash(one, ofWrite),
+      (candidate) => staysMissing(candidate, ofWrite) || isGoneAfterCrash(candidate, ofWrite),
     );
     return miss === undefined ? [] : locateLoss(miss, "No later read returned that write.");
   });
@@ -444,7 +450,7 @@ function addFailedWrite(example: Counterexample, history: History): Counterexamp
     : { ...example, operations: [toShownOperation(failed), ...example.operations] };
 }
 
-/** The reply that kvtest took for a refusal, and what to do if it was none. */
+/** The reply that kvtest took for a refusal, and what to do if it was not a refusal. */
 function quoteRefusal(operations: readonly ShownOperation[], history: History): Sentence {
   const shown = operations.findLast(({ type }) => type === "fail");
   const { f, error = null } = findOperation(history, shown?.invoked ?? null) ?? {};
@@ -458,9 +464,10 @@ function quoteRefusal(operations: readonly ShownOperation[], history: History): 
 }
 
 /**
- * Adds a cas from the value that was read to itself. It changes no correct register, so
- * counterexamples leave it out. In a broken one it may have undone the write, and then the read was
- * not stale. If other reads were stale (`hasMisses`), this is no evidence of a second defect.
+ * Adds a keeper to a counterexample: a cas from the value that was read to the same value. A keeper
+ * changes no correct register, so counterexamples leave it out. In a broken register it may have
+ * undone the write, and then the read was not stale. If other reads were stale (`hasMisses`), this
+ * is no evidence of a second defect.
  */
 function addKeeper(example: Counterexample, history: History, hasMisses: boolean): Counterexample {
   const [write, read] = example.operations
@@ -498,23 +505,23 @@ function addKeeper(example: Counterexample, history: History, hasMisses: boolean
 function listAnomalies(evidence: Evidence): readonly Candidate[] {
   const { details, verdict } = evidence;
   const { anomalies = [], counts = {} } = details.isolation ?? {};
-  const found = anomalies.map((anomaly) => locateAnomaly(anomaly, evidence));
+  const located = anomalies.map((anomaly) => locateAnomaly(anomaly, evidence));
 
   // The checker counts by type, and a type may have examples of several patterns.
   const countAll = (pattern: string): number => {
-    const types = anomalies.filter((_, i) => found[i]![0] === pattern).map(({ type }) => type);
+    const types = anomalies.filter((_, i) => located[i]![0] === pattern).map(({ type }) => type);
     const isMixed = (type: string): boolean =>
-      anomalies.some((one, i) => one.type === type && found[i]![0] !== pattern);
+      anomalies.some((anomaly, i) => anomaly.type === type && located[i]![0] !== pattern);
     return [...countEach(types)].reduce(
       (sum, [type, shown]) => sum + (isMixed(type) ? shown : (counts[type] ?? shown)),
       0,
     );
   };
 
-  return groupByPattern("isolation", found).map((one) =>
-    one.pattern === "lost write"
-      ? { ...one, total: verdict.lostWrites?.count, unit: "write" }
-      : { ...one, total: countAll(one.pattern) },
+  return groupByPattern("isolation", located).map((group) =>
+    group.pattern === "lost write"
+      ? { ...group, total: verdict.lostWrites?.count, unit: "write" }
+      : { ...group, total: countAll(group.pattern) },
   );
 }
 
@@ -546,21 +553,17 @@ function locateAnomaly(
 }
 
 /**
- * Finds the transaction whose append a later one missed, if no read from then on has it. A list
- * keeps its elements, so no other write can have replaced it.
+ * Finds the transaction whose append a later transaction missed, if no read from then on has the
+ * element. A list keeps its elements, so no other write can have replaced it.
  */
 function findLostAppend(
   anomaly: ExplainedAnomaly,
   { history, details, verdict }: Evidence,
 ): Pick<Scene, "from" | "gap" | "lost" | "seenAt"> | null {
   const edge = findStaleEdge(anomaly);
-  if (
-    edge === null ||
-    details.isolation?.workload !== "list-append" ||
-    verdict.lostWrites?.count === 0
-  ) {
-    return null;
-  }
+  const isListAppend = details.isolation?.workload === "list-append";
+  const isNothingLost = verdict.lostWrites?.count === 0;
+  if (edge === null || !isListAppend || isNothingLost) return null;
 
   const [read, write] = [edge.from, edge.to].map((name) =>
     findOperation(history, anomaly.transactions.find((txn) => txn.name === name)?.invoked ?? null),
@@ -573,7 +576,10 @@ function findLostAppend(
     .flatMap((op) =>
       (parseMicroOps(op.result) ?? []).flatMap(([f, key, list]) =>
         f === "r" && sameJson(key, edge.key)
-          ? { op, hasIt: isArray(list) && list.some((one) => sameJson(one, edge.nextValue)) }
+          ? {
+              op,
+              hasIt: isArray(list) && list.some((element) => sameJson(element, edge.nextValue)),
+            }
           : [],
       ),
     );
@@ -581,7 +587,7 @@ function findLostAppend(
   const later = reads.filter(({ op }) => endOf(op) > read.invoked);
   if (later.length < 2 || later.some(({ hasIt }) => hasIt)) return null;
   const missing = later.map(({ op }) => op).filter(({ invoked }) => invoked > endOf(write));
-  if (!missing.some((one) => rulesOutLag(history, write, one))) return null;
+  if (!missing.some((op) => rulesOutLag(history, write, op))) return null;
 
   // The append was lost between the last read that had it and the next one.
   const seen = reads
@@ -612,7 +618,7 @@ const locateEvent = (index: number, show: () => Example): Occurrence => ({
 });
 
 function listCrashes({ details: { survived } }: Evidence): readonly Candidate[] {
-  const found = (survived?.crashes ?? []).map((exit): readonly [string, Occurrence] => {
+  const crashes = (survived?.crashes ?? []).map((exit): readonly [string, Occurrence] => {
     const { node, state, log, index, time } = exit;
     const hint = state === "not-ready" ? " To allow more time, set --recovery-timeout." : "";
     const show = (): Example => ({
@@ -626,7 +632,7 @@ function listCrashes({ details: { survived } }: Evidence): readonly Candidate[] 
   });
 
   const isComplete = survived?.crashes.length === survived?.crashCount;
-  return groupByPattern("survived", found).map((one) => ({ ...one, isComplete }));
+  return groupByPattern("survived", crashes).map((group) => ({ ...group, isComplete }));
 }
 
 function listForbiddenLines({ history }: Evidence): readonly Candidate[] {
@@ -695,7 +701,7 @@ function listDivergence(
 
     // A stale read at a replica that still differs shows when it fell behind.
     const isOdd = (node: string | null): boolean =>
-      replicas.some((one) => one.node === node && one.differs);
+      replicas.some((replica) => replica.node === node && replica.differs);
     const miss = misses.findLast(
       ({ read, caughtUp }) =>
         read.key === key &&
@@ -775,20 +781,21 @@ function listReplicas(
   values: NonNullable<CheckerDetails["converges"]>["finalState"][number]["values"],
 ): Replicas {
   const whole = Object.values(values).map(
-    (held) => held?.map((one) => JSON.stringify(one)).join(", ") ?? "",
+    (held) => held?.map((value) => JSON.stringify(value)).join(", ") ?? "",
   );
 
   // Long lists differ only after a common beginning, which would hide the difference.
-  const same = (whole[0] ?? "")
+  const commonLength = (whole[0] ?? "")
     .split("")
     .findIndex((unit, i) => whole.some((text) => text[i] !== unit));
-  const from = same < COMMON_MAX ? 0 : (whole[0] ?? "").lastIndexOf(",", same - 1) + 1;
+  const from =
+    commonLength < COMMON_MAX ? 0 : (whole[0] ?? "").lastIndexOf(",", commonLength - 1) + 1;
   const texts = Object.values(values).map((held, i) => {
     if (held === null) return "nothing";
     return from > 0
       ? `…${truncate(whole[i]!.slice(from), VALUE_WIDTH)}`
       : held
-          .map((one) => truncate(one === null ? "nil" : JSON.stringify(one), VALUE_WIDTH))
+          .map((value) => truncate(value === null ? "nil" : JSON.stringify(value), VALUE_WIDTH))
           .join(", ");
   });
 
@@ -848,15 +855,16 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
 
   // Any failed operation is a witness that there was no service, so it explains nothing.
   const events = new Set(isEvidence(verdict) ? [] : example);
-  const found = history.operations.filter(
+  const witnesses = history.operations.filter(
     ({ invoked, completed }) => events.has(invoked) || events.has(completed ?? -1),
   );
-  const shown = found.slice(0, SHOWN_MAX);
+  const shown = witnesses.slice(0, SHOWN_MAX);
   const keys = new Set(shown.map(({ key }) => key));
   const [key = null] = keys.size === 1 ? keys : [];
 
   const model = details.consistency?.models.find(
-    (one) => one.status === "invalid" && sameJson(one.witness, witness) && one.by === null,
+    (judged) =>
+      judged.status === "invalid" && sameJson(judged.witness, witness) && judged.by === null,
   );
   const because =
     checker === "consistency" && model !== undefined ? model.because : verdict.because;
@@ -864,7 +872,7 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
     ...drawOperations(
       finishSentence([because]),
       shown.map(toShownOperation),
-      found.length - shown.length,
+      witnesses.length - shown.length,
     ),
     ...(checker === "recovered" && showExitInRecovery(history)),
   });
@@ -879,6 +887,7 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   };
 }
 
+/** Names the kind of defect that a refuted claim stands for. */
 function choosePattern(verdict: Verdict<unknown>): string {
   const { checker } = verdict;
   const { counts } = (verdict.details ?? {}) as Partial<FindingDetails>;
@@ -899,7 +908,7 @@ function locateVerdict(
 ): ReturnType<typeof locate> {
   // The operations of other checkers only illustrate a figure or a state, so they point to no
   // fault. A proof that spans several trials does not say in which of them it happened.
-  const isProof = checker === "consistency" || WORKLOAD_CHECKERS.some((one) => one === checker);
+  const isProof = checker === "consistency" || WORKLOAD_CHECKERS.some((name) => name === checker);
   const proof = locate(shown);
   const spansTrials = listTrials(history).some(({ from }) => proof.from < from && from < proof.to);
   if (isProof && !spansTrials) return proof;
@@ -923,7 +932,7 @@ function locateVerdict(
 /** An occurrence with the faults and the trial that it is attributed to. */
 export interface Placed extends Occurrence {
   readonly causes: readonly Cause[];
-  /** The trial of its cause, or else the one in which it was seen. */
+  /** The trial of its cause, or else the trial in which the occurrence was seen. */
   readonly trial: RecordedTrial | null;
 }
 

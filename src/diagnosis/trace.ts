@@ -11,7 +11,10 @@
 export const LINE_KINDS = ["request", "failure", "named", "unusual", "other"] as const;
 
 export interface TraceLine {
-  /** Nanoseconds since the start of the run. For a log line it is when kvtest saw it. */
+  /**
+   * Nanoseconds since the start of the run. For a log line, this is the time at which kvtest saw
+   * the line.
+   */
   readonly time: number;
   /** Such as `client 3 → n1`, or `n1.log:25` for a line of a log. */
   readonly source: string;

@@ -20,7 +20,7 @@ import {
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 
 export interface TrialTable {
-  /** The properties. One is required if the verdict depends on it. */
+  /** The properties. A property is required if the verdict depends on it. */
   readonly columns: readonly { readonly name: string; readonly isRequired: boolean }[];
   readonly rows: readonly {
     /** The name of the trial. */
@@ -47,7 +47,7 @@ const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
 
 interface Column {
   readonly name: string;
-  /** The checker that decides it for the whole run, if one does. */
+  /** The checker that decides the property for the whole run, if there is such a checker. */
   readonly verdict?: Verdict<unknown>;
   readonly status: Validity;
   readonly isRequired: boolean;
@@ -75,7 +75,8 @@ export function tabulateTrials(
   const trials = readRunRecord(history)?.trials.filter(({ name }) => name !== "") ?? [];
   if (trials.length === 0) return null;
 
-  // Each shape is reported once, so a column for changed data could not say where it holds.
+  // The checker "intact" reports each shape of key or value only once, so a column for it could not
+  // say in which trials the data was intact.
   const located = symptoms.filter(
     ({ checker, occurrences }) =>
       checker !== "intact" && occurrences.some(({ trial }) => trial !== null),
@@ -83,7 +84,8 @@ export function tabulateTrials(
   const columns = listColumns(located, evidence);
   const isMeasured = evidence.verdict.verdicts.some(({ checker }) => checker === "statistics");
   const facts = summarizeFaults(history, []);
-  const { lastSeen } = evidence.verdict.verdicts.find((one) => one.lastSeen !== undefined) ?? {};
+  const { lastSeen } =
+    evidence.verdict.verdicts.find((check) => check.lastSeen !== undefined) ?? {};
 
   // Stale reads may hide a loss. Then the scorecard leaves it open, and no trial may rule it out.
   const isLossOpen = scoreVerdict(evidence.verdict).some(
@@ -110,14 +112,16 @@ export function tabulateTrials(
         return lost === 0 ? NONE : countLosses(lost);
       }
 
-      const all = located.filter((symptom) =>
+      const ofColumn = located.filter((symptom) =>
         [nameColumnOf(symptom, evidence), symptom.checker].includes(column),
       );
-      if (column === LOST && all.length === 0 && compared.length > 0) return judgeLosses(compared);
+      if (column === LOST && ofColumn.length === 0 && compared.length > 0) {
+        return judgeLosses(compared);
+      }
 
       // Then come the violations that are attributed to this trial.
-      const isCounted = all.every(({ isComplete }) => isComplete);
-      const here = all.flatMap(({ occurrences }) =>
+      const isCounted = ofColumn.every(({ isComplete }) => isComplete);
+      const here = ofColumn.flatMap(({ occurrences }) =>
         occurrences.filter(({ trial }) => trial?.name === name),
       );
       if (here.length > 0) {
@@ -131,14 +135,15 @@ export function tabulateTrials(
       const isEarlier = runs.every(
         (trial) => trials.indexOf(trial) < (verdict?.heldForTrials ?? 0),
       );
-      if (status === "valid" || isEarlier || (all.length > 0 && isCounted)) {
+      const isOnlyElsewhere = ofColumn.length > 0 && isCounted;
+      if (status === "valid" || isEarlier || isOnlyElsewhere) {
         return column === STALE || column === LOST ? NONE : YES;
       }
       return column === LOST && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
     };
 
     const listServices = (kind: OperationKind) =>
-      measurePerformance(history)[kind]?.trials.filter((one) => one.name === name) ?? [];
+      measurePerformance(history)[kind]?.trials.filter((trial) => trial.name === name) ?? [];
     const own = facts.filter(({ index }) => isWithin(index));
     const hasNoEffect = own.length > 0 && own.every(({ effective }) => effective === false);
     const remarks = [...new Set(runs.flatMap(describeCast)), ...(hasNoEffect ? ["no effect"] : [])];
@@ -162,17 +167,23 @@ export function tabulateTrials(
   };
 }
 
-/** Joins the tables of runs that have shared the trials of a test. It is null if none has one. */
-export function joinTables(all: readonly (TrialTable | null)[]): TrialTable | null {
-  const tables = all.filter((table) => table !== null);
+/**
+ * Joins the tables of runs that have shared the trials of a test. Returns null if no run has a
+ * table.
+ */
+export function joinTables(ofRuns: readonly (TrialTable | null)[]): TrialTable | null {
+  const tables = ofRuns.filter((table) => table !== null);
   const columns = [
-    ...new Map(tables.flatMap((table) => table.columns).map((one) => [one.name, one])).values(),
+    ...new Map(
+      tables.flatMap((table) => table.columns).map((column) => [column.name, column]),
+    ).values(),
   ];
   const rows = tables.flatMap((table) =>
     table.rows.map((row) => ({
       ...row,
       cells: columns.map(
-        ({ name }) => row.cells[table.columns.findIndex((one) => one.name === name)] ?? UNDECIDED,
+        ({ name }) =>
+          row.cells[table.columns.findIndex((column) => column.name === name)] ?? UNDECIDED,
       ),
     })),
   );
@@ -216,7 +227,7 @@ function judgeLosses(compared: readonly ComparisonResult[]): Cell {
 
 function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): string {
   return (
-    COLUMN_OF_CHECKER[checker] ?? nameProperty(verdicts.find((one) => one.checker === checker)!)
+    COLUMN_OF_CHECKER[checker] ?? nameProperty(verdicts.find((check) => check.checker === checker)!)
   );
 }
 

@@ -1,7 +1,7 @@
 /**
  * Turns what the checkers found into a diagnosis: each distinct defect once, with its circumstances
- * and one counterexample. It is a function of the history, the verdict and the recorded messages,
- * and every output shows its words.
+ * and one counterexample. The diagnosis is a function of the history, the verdict and the recorded
+ * messages, and every output shows its words.
  */
 
 import { addTo } from "../../checker/base/lists.js";
@@ -148,7 +148,7 @@ export function diagnose({
   const symptoms = listSymptoms(context)
     .map((symptom) => ({
       ...symptom,
-      occurrences: symptom.occurrences.map((one) => place(one, context)),
+      occurrences: symptom.occurrences.map((occurrence) => place(occurrence, context)),
     }))
     .sort((a, b) => rankHarm(a.pattern) - rankHarm(b.pattern));
   const defects = groupSymptoms(
@@ -158,9 +158,9 @@ export function diagnose({
 
   // What changed data does to its keys says nothing about a trial.
   const isDamaged = markDamagedKeys(context);
-  const ofTrials = symptoms.map((one) => ({
-    ...one,
-    occurrences: one.occurrences.filter((each) => !isDamaged(each)),
+  const ofTrials = symptoms.map((symptom) => ({
+    ...symptom,
+    occurrences: symptom.occurrences.filter((each) => !isDamaged(each)),
   }));
 
   return {
@@ -227,7 +227,7 @@ function nameKind(symptom: Symptom): string {
 
 /**
  * Groups symptoms, which are sorted by harm, into defects. A symptom is a defect of its own if it
- * has an occurrence that no more harmful one accounts for.
+ * has an occurrence that no more harmful symptom accounts for.
  */
 function groupSymptoms(symptoms: readonly PlacedSymptom[], context: Context): readonly Defect[] {
   const defects: Defect[] = [];
@@ -236,7 +236,7 @@ function groupSymptoms(symptoms: readonly PlacedSymptom[], context: Context): re
     let own = symptom.occurrences;
     const cause = defects.find((defect) => {
       const isExplained = accountsFor(defect.symptom, symptom, context);
-      own = own.filter((one) => !isExplained(one));
+      own = own.filter((occurrence) => !isExplained(occurrence));
       return own.length === 0;
     });
 
@@ -245,8 +245,13 @@ function groupSymptoms(symptoms: readonly PlacedSymptom[], context: Context): re
     } else if (own.length === symptom.occurrences.length) {
       defects.push({ symptom, effects: [] });
     } else {
-      const rest = { ...symptom, occurrences: own, isComplete: false, total: count(symptom) };
-      defects.push({ symptom: rest, effects: [] });
+      const unexplained = {
+        ...symptom,
+        occurrences: own,
+        isComplete: false,
+        total: count(symptom),
+      };
+      defects.push({ symptom: unexplained, effects: [] });
     }
   }
   return defects;
@@ -257,7 +262,7 @@ function accountsFor(
   { pattern, occurrences }: PlacedSymptom,
   other: Symptom,
   context: Context,
-): (one: Placed) => boolean {
+): (occurrence: Placed) => boolean {
   if (pattern === "changed data") {
     return other.pattern === "value never written" ? () => true : markDamagedKeys(context);
   }
@@ -272,19 +277,23 @@ function accountsFor(
   // Damage accounts only for what happened after it began.
   const findBeginning = ({ causes, lost, from }: Placed): number =>
     Math.min(causes[0]?.fault.begin.index ?? Infinity, lost?.invoked ?? from);
-  const since = occurrences.reduce((least, one) => Math.min(least, findBeginning(one)), Infinity);
+  const since = occurrences.reduce(
+    (least, occurrence) => Math.min(least, findBeginning(occurrence)),
+    Infinity,
+  );
 
   // A node that soon catches up has lost nothing. That is another defect, unless the same faults
   // bring it out.
   const kinds = new Set(occurrences.flatMap(({ causes }) => causes.map(({ fault }) => fault.kind)));
   const isBrief = ({ miss, trial }: Placed): boolean =>
     (miss?.caughtUp ?? Infinity) < (trial?.to ?? Infinity);
-  return (one) =>
-    one.to > since && (!isBrief(one) || one.causes.some(({ fault }) => kinds.has(fault.kind)));
+  return (occurrence) =>
+    occurrence.to > since &&
+    (!isBrief(occurrence) || occurrence.causes.some(({ fault }) => kinds.has(fault.kind)));
 }
 
 const count = ({ total, occurrences }: Symptom): number =>
-  total ?? occurrences.reduce((sum, one) => sum + one.count, 0);
+  total ?? occurrences.reduce((sum, occurrence) => sum + occurrence.count, 0);
 
 /* Words */
 
@@ -346,8 +355,8 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
 }
 
 /**
- * The picture of two nodes: one with all the writes, and one that answered from its own state.
- * Returns null if the operations do not fit that picture.
+ * The picture of two nodes: the node that took all the writes, and a node that answered from its
+ * own state. Returns null if the operations do not fit that picture.
  */
 function drawPath({ source, write, read }: Miss): Picture | null {
   if (source !== null && (source.node !== write.node || source.f === "read")) return null;
@@ -362,10 +371,11 @@ function drawPath({ source, write, read }: Miss): Picture | null {
 
 type Candidate = Placed & { readonly delivery: Delivery | null };
 
+/** Chooses the occurrence that is easiest to follow, together with the message that explains it. */
 function chooseExample(occurrences: readonly Placed[], context: Context): Candidate {
-  const candidates = occurrences.slice(0, CANDIDATES_MAX).map((one) => ({
-    ...one,
-    delivery: one.miss === undefined ? null : findMessage(one.miss, context),
+  const candidates = occurrences.slice(0, CANDIDATES_MAX).map((occurrence) => ({
+    ...occurrence,
+    delivery: occurrence.miss === undefined ? null : findMessage(occurrence.miss, context),
   }));
   return candidates.sort((a, b) => rateExample(a) - rateExample(b))[0]!;
 }
@@ -421,7 +431,10 @@ function describeCount(symptom: Symptom): string {
 /** With more later trials than this, they are counted instead of named. */
 const TRIALS_NAMED = 3;
 
-/** The weakest condition under which it occurred, and the occurrences that show this, in order. */
+/**
+ * The weakest condition under which a symptom occurred, and the occurrences that show this, in
+ * order.
+ */
 function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context: Context) {
   const { history, faults } = context;
   const occurrences = all.toSorted(
@@ -461,7 +474,9 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
     return { condition, simplest: located };
   }
 
-  const untouched = located.filter((one) => one.lost === undefined && isUntouched(one, context));
+  const untouched = located.filter(
+    (occurrence) => occurrence.lost === undefined && isUntouched(occurrence, context),
+  );
   if (untouched.length > 0) {
     return { condition: "It needs no fault: none had touched these nodes.", simplest: untouched };
   }
@@ -472,7 +487,7 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
 /** The trials in which a symptom occurred, and its occurrences in the first of them. */
 function findTrials(located: readonly Placed[], isComplete: boolean, context: Context) {
   const byTrial = new Map<string, Placed[]>();
-  for (const one of located) addTo(byTrial, one.trial?.name ?? "", one);
+  for (const occurrence of located) addTo(byTrial, occurrence.trial?.name ?? "", occurrence);
 
   // What happens in later trials may be left over from the first, so the example comes from there.
   const [earliest] = byTrial.values();
@@ -491,7 +506,9 @@ function findTrials(located: readonly Placed[], isComplete: boolean, context: Co
       : `First in the trial ${first}, later in ${more}.`;
 
   // A miss between faults may be a race or the aftermath of a fault, so neither is claimed.
-  const between = located.filter((one) => one.miss !== undefined && isBetweenFaults(one, context));
+  const between = located.filter(
+    (occurrence) => occurrence.miss !== undefined && isBetweenFaults(occurrence, context),
+  );
   const isMixed = between.length > 0 && between.length < located.length;
   const also = isMixed ? " It was also seen after a fault had ended." : "";
   return { condition: where + also, simplest };
@@ -553,7 +570,8 @@ const isAtFollowers = (occurrences: readonly Placed[], history: History): boolea
   });
 
 /**
- * Separates the nodes with stale reads from the rest. It is null for other symptoms, or no rest.
+ * Separates the nodes with stale reads from the rest. Returns null for other symptoms than stale
+ * reads, and if no node is left.
  */
 function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) {
   const reads = occurrences.flatMap(({ miss }) => miss?.read ?? []);
@@ -583,9 +601,9 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
 }
 
 /**
- * Says so if two nodes answered as leaders in turns: one before and after the other one accepted
- * the write, and the other one afterwards, without having been stopped in between. Only in modes in
- * which only the leader answers.
+ * Says so if two nodes answered as the leader in turns. The reading node answered before and after
+ * the writing node accepted the write. The writing node answered again afterwards, without having
+ * been stopped in between. This applies only to databases in which only the leader answers.
  */
 function findTwoLeaders({ read, write }: Miss, { config, history, faults }: Context): Sentence {
   const isLed = config?.database.onlyLeaderAnswers === true;
@@ -631,7 +649,7 @@ function describeSharedShape({ occurrences }: Symptom, history: History): string
   const [shape = null, ...others] = new Set(
     [...keys].map((key) => findShape(key, readRunRecord(history)?.shapes ?? [])),
   );
-  // Most keys have a shape, so that of a single one says nothing.
+  // Most keys have a shape, so the shape of a single key says nothing.
   return shape === null || others.length > 0 || keys.size < 2
     ? ""
     : `All these keys are among those that test ${shape}.`;
