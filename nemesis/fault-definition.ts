@@ -1,6 +1,9 @@
 /**
  * Everything that kvtest knows about a kind of fault. Each kind is one record in `faults/`, listed
  * in `fault.ts`.
+ *
+ * A statement is a line of a written schedule, such as `at 2s kill n1 for 1s`. A drawn fault is a
+ * fault whose targets and severity are chosen from the seed.
  */
 
 import type * as z from "zod";
@@ -20,7 +23,10 @@ export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
   readonly fields: F;
   /** Why the system does not support the kind, even with its default options; null if it does. */
   findMissingCapability(system: System): string | null;
-  /** Why the system does not support these options. Without this method, it supports all. */
+  /**
+   * Why the system does not support these options. Without this method, the system supports all
+   * options.
+   */
   findUnsupportedOption?(limits: FaultLimits, fault: Values<F>): string | null;
   /** What the parameters of drawn faults are limited to, because the system supports only this. */
   limitParams?(support: FaultSupport): FaultParams;
@@ -65,7 +71,7 @@ export interface StatementOptions {
   readonly nodes: readonly NodeName[];
   /** The seed for targets that are drawn: a shape, `one`, `minority` or `majority`. */
   readonly seed: number;
-  /** The number of the statement, so that each one has draws of its own. */
+  /** The number of the statement, so that each statement has draws of its own. */
   readonly index: number;
 }
 
@@ -113,8 +119,8 @@ export const needNodeMethods =
   };
 
 /**
- * Returns null if `value` is among the `supported` ones, which are undefined if all are. `why` is
- * added to the explanation as its reason.
+ * Explains that `value` is not supported, or returns null if it is. `supported` is undefined if
+ * every value is supported. `why` is added to the explanation as its reason.
  */
 export function explainUnsupportedValue(
   what: string,

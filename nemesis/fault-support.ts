@@ -1,4 +1,7 @@
-/** The faults that a system supports, as plain data. It can be stated before the system exists. */
+/**
+ * The faults that a system supports, as plain data. The support can be stated before the system
+ * exists.
+ */
 
 import type { FaultKind } from "./fault-kinds.js";
 import type {

@@ -88,13 +88,13 @@ export interface TimedFault {
   readonly atMs: number;
   readonly forMs: number;
   /**
-   * Waits from `atMs` on until the leader has changed, or a write has been acknowledged; `forMs`
-   * counts from then.
+   * The fault waits from `atMs` on until the leader has changed, or a write has been acknowledged;
+   * `forMs` counts from then.
    */
   readonly after?: (typeof TRIGGERS)[number];
   /**
-   * Begins after this wait even without the event. The wait then counts as part of `forMs`, so the
-   * fault ends on time.
+   * The fault begins after this wait even without the event. The wait then counts as part of
+   * `forMs`, so the fault ends on time.
    */
   readonly withinMs?: number;
   readonly fault: Fault;

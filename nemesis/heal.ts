@@ -25,8 +25,8 @@ export interface HealResult {
  * how to start them.
  *
  * @param file the journal that `openUndoJournal` has written
- * @returns null while the process that wrote the journal is still running, because that undoes its
- * own faults
+ * @returns null while the process that wrote the journal is still running, because that process
+ * undoes its own faults
  * @throws if the file cannot be read, or is no journal
  */
 export async function heal(file: string): Promise<HealResult | null> {

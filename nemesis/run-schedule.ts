@@ -20,7 +20,8 @@ import { errorMessage } from "../checker/base/text.js";
  * it acts.
  *
  * The `value` of a begin event says what is actually done, and has `after` if the fault followed
- * its event. That of an end event is `{ effective, evidence }`, plus `errors` if the undo failed.
+ * its event. The `value` of an end event is `{ effective, evidence }`, plus `errors` if the undo
+ * failed.
  *
  * `nothing` in the value says why a fault was not done. It is in the begin event, or in the end
  * event if that turned out later, as for damage that finds no file.
@@ -53,8 +54,8 @@ export interface RunScheduleOptions {
   readonly startedAt?: number;
   readonly injector?: InjectorOptions;
   /**
-   * For schedules that overlap. The caller must then call its `revertAll` after the last one.
-   * Default: a new one.
+   * An injector that overlapping schedules share. The caller must then call its `revertAll` after
+   * the last schedule. By default the schedule has an injector of its own.
    */
   readonly sharedInjector?: Injector;
   /**
@@ -89,7 +90,7 @@ export interface ScheduleResult {
 
 /**
  * Injects each fault at its time, and reverts it. Resolves when all are reverted; what could not be
- * is in `broken`.
+ * reverted is listed in `broken`.
  *
  * @throws the error that `onEvent` threw, after everything is reverted
  * @example
@@ -139,7 +140,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   const removals = new Map(
     schedule
       .filter(({ fault }) => fault.f === "remove")
-      .map((one) => [one, new AbortController()] as const),
+      .map((removal) => [removal, new AbortController()] as const),
   );
 
   /**
@@ -149,7 +150,8 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
    */
   const findOverdueRemoval = async (atMs: number, untilMs: number): Promise<string | null> => {
     for (const [removal, { signal }] of removals) {
-      if (removal.atMs + removal.forMs > atMs || removal.atMs === atMs || signal.aborted) continue;
+      const overlapsByPlan = removal.atMs + removal.forMs > atMs || removal.atMs === atMs;
+      if (overlapsByPlan || signal.aborted) continue;
       await sleepUntil(startMs + untilMs, AbortSignal.any([ended, signal]), time);
       if (!signal.aborted) return removal.id;
     }
@@ -255,7 +257,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   };
 
   const outcomes = await Promise.all(
-    schedule.map((one) => run(one).finally(() => removals.get(one)?.abort())),
+    schedule.map((timed) => run(timed).finally(() => removals.get(timed)?.abort())),
   );
   const broken = options.sharedInjector ? [] : (await injector.revertAll()).map(errorMessage);
   if (thrown.length > 0) throw thrown[0];
@@ -265,7 +267,10 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
 /** Interval between two queries for the leader. */
 const POLL_INTERVAL_MS = 20;
 
-/** True when the leader has changed; false when the time was over or the signal aborted first. */
+/**
+ * Resolves with true when the leader has changed, and with false if the time was over or the signal
+ * aborted first.
+ */
 async function waitForNewLeader(
   system: System,
   untilMs: number,

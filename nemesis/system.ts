@@ -100,7 +100,10 @@ export interface Target {
    * restarted.
    */
   setDisk?(failure: DiskFailure | null): Promise<void>;
-  /** Number of disk calls affected so far. It may include those of other kinds of failure. */
+  /**
+   * Number of disk calls affected so far. It may include calls that other kinds of failure
+   * affected.
+   */
   diskHits?(kind: DiskFailure["kind"]): Promise<number>;
   /** Kinds that `damage` supports. Default: all. */
   readonly damages?: readonly Damage["kind"][];
@@ -262,7 +265,7 @@ export type InjectionResult =
 
 /**
  * A fault of your own. It is drawn like the others, on one node at a time; a schedule names it as
- * `custom NAME n1`. If kvtest is killed, it cannot revert it.
+ * `custom NAME n1`. If kvtest is killed, the fault is not reverted.
  *
  * @example
  * const flush: CustomFault = {
@@ -284,7 +287,7 @@ export interface CustomFault {
     readonly addressOf: (node: NodeName) => { readonly host: string; readonly port: number };
     readonly system: System;
   }): Promise<{
-    /** Whether it changed anything. A run in which it never did is unknown. */
+    /** Whether the fault changed anything. If it never does, the verdict of the run is unknown. */
     readonly effective: boolean;
     /** How you know that, for the report. */
     readonly evidence?: string;

@@ -32,10 +32,10 @@ const fields = {
     [
       // The clock is `offsetMs` ahead until the fault ends.
       z.strictObject({ kind: z.literal("bump"), offsetMs }),
-      // It jumps between that and the true time every `periodMs`.
+      // The clock jumps between `offsetMs` ahead and the true time every `periodMs`.
       z.strictObject({ kind: z.literal("strobe"), offsetMs, periodMs: PERIOD.schema }),
-      // It runs `rate` times as fast as true time (1.01 gains 10 ms a second) and jumps back at the
-      // end.
+      // The clock runs `rate` times as fast as true time (1.01 gains 10 ms a second) and jumps back
+      // at the end.
       z.strictObject({ kind: z.literal("rate"), rate: RATE.schema }),
     ],
     `one of ${SKEWS.among.join(", ")}`,
@@ -132,7 +132,9 @@ interface Offset {
 }
 type Offsets = readonly (Offset | null)[];
 
-/** Resolves with null if the clock cannot be read. */
+/**
+ * Measures how far the clock of a node is ahead. Resolves with null if the clock cannot be read.
+ */
 async function readOffset(target: Target): Promise<Offset | null> {
   const read = target.readClock?.bind(target);
   if (read === undefined) return null;
@@ -158,6 +160,7 @@ async function readOffset(target: Target): Promise<Offset | null> {
 const CLOCK_SHARE = 0.2;
 const CLOCK_SLACK_MS = 30;
 
+/** The fault was effective if every clock was measurably off, by about the requested amount. */
 function proveSkew(what: {
   readonly targets: readonly Target[];
   readonly skew: ClockFault["skew"];

@@ -1,4 +1,4 @@
-/** Faults that users write. The schedule has only their names, and the system their code. */
+/** Faults that users write. The schedule has only their names, and the system has their code. */
 
 import type { FaultDefinition } from "../fault-definition.js";
 import { describeTargets, unsupported } from "../inject/injection-context.js";

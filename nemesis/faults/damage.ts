@@ -136,8 +136,8 @@ export const WIPE: FaultDefinition<typeof wipeFields> = {
 };
 
 /**
- * Lost data does not come back, so all damage of a run stays within one minority. Only the power
- * may fail anywhere.
+ * Draws a node from a minority that is the same throughout the run, because lost data does not come
+ * back. Only a power failure ("lose-unsynced") may hit any node.
  */
 function drawNodeToDamage({ nodes, seed, pick }: DrawContext): readonly NodeName[] {
   const order = shuffle(nodes, createDraw(seed, 0, "damage"), "who");
@@ -145,8 +145,8 @@ function drawNodeToDamage({ nodes, seed, pick }: DrawContext): readonly NodeName
 }
 
 /**
- * The reason why a node may exit while its files are changed. It stays in force only if that fails,
- * for example because a disk cannot be mounted again.
+ * The reason why a node may exit while its files are changed. The permission stays in force only if
+ * the change fails, for example because a disk cannot be mounted again.
  */
 const NOT_CHANGED = "kvtest could not restore its disk";
 
@@ -223,8 +223,8 @@ async function changeFiles(
     kind: "done",
     value,
     undo: async () => {
-      // Only nodes that cannot start get their files back. For the others the loss is the fault,
-      // and it is permanent.
+      // Only nodes that cannot start get their files back. For the other nodes the loss is the
+      // fault, and it is permanent.
       for (const { target, startError, restore } of changed) {
         if (startError !== null && (await target.state?.()) === "gone") await restore();
       }

@@ -104,7 +104,10 @@ function drawFailure(draws: Draws): DiskFailure {
     : { kind };
 }
 
-/** A slow disk widens the time in which a kill loses a write that was acknowledged too early. */
+/**
+ * Draws a failure and its nodes. A slow disk is mostly given to the nodes that another fault kills,
+ * because it widens the time in which a kill loses a write that was acknowledged too early.
+ */
 function drawDiskFault(context: DrawContext): DiskFault {
   const { stopped, pick } = context;
   const failure = drawFailure(context);
@@ -113,7 +116,7 @@ function drawDiskFault(context: DrawContext): DiskFault {
   return { who: precedesKill ? stopped : drawNodes(context, "minority"), failure };
 }
 
-/** How long after its disk works again a node may still exit because of it. */
+/** How long after its disk works again a node may still exit because of the failure. */
 const NOTICED_WITHIN_MS = 2000;
 
 async function breakDisks(
@@ -184,7 +187,8 @@ async function restartIfGone(context: InjectionContext, target: Target): Promise
   await node.waitUntilIdle();
   if (!node.isInactive || target.start === undefined || (await target.state?.()) !== "gone") return;
 
-  // Through the shared state, so that no other fault changes the node at the same time.
+  // The restart goes through the shared state, so that no other fault changes the node at the same
+  // time.
   const reference = Symbol("restart");
   await node.acquire(reference, "killed");
   await node.release(reference);

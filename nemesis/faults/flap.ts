@@ -11,8 +11,8 @@ export const FLAP_PARAMS = [TIME, RATE];
 export const FLAP = z.strictObject({ onMs: TIME.schema, offMs: TIME.schema }, "{ onMs, offMs }");
 
 /**
- * Alternates between active for `onMs` and inactive for `offMs`, starting active. Inactive when the
- * fault ends.
+ * The rhythm of a flapping fault. The fault is active for `onMs` and then inactive for `offMs`,
+ * again and again until it ends.
  */
 export type Flap = z.output<typeof FLAP>;
 

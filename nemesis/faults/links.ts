@@ -35,6 +35,7 @@ interface LinkFault<F extends z.ZodRawShape>
   readonly counts: readonly Count[];
 }
 
+/** Completes the definition of a kind of fault with what all faults of links have in common. */
 const defineLinkFault = <F extends z.ZodRawShape>({
   method,
   apply,
@@ -53,7 +54,7 @@ const defineLinkFault = <F extends z.ZodRawShape>({
       const toClient = { from: node, to: client };
       return pick("client/direction") < 0.5 ? [toClient, { from: client, to: node }] : [toClient];
     });
-    // Every fault of links has this field.
+    // The cast is safe, because every fault of links has the field `links`.
     return { links } as object;
   },
   inject: async (context, fault: Values<F> & { readonly links: readonly LinkName[] }) => {

@@ -50,7 +50,7 @@ async function repeatMaintenance(
           if (report !== null) node.runs += 1;
           node.last = report ?? "had nothing to do";
         } catch (error) {
-          // Another fault may be active.
+          // A failure is only noted, because another fault may be active and have caused it.
           node.last = errorMessage(error);
         }
       },

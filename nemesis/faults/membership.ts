@@ -28,7 +28,10 @@ export const REMOVE: FaultDefinition<typeof removeFields> = {
 
 const addFields = { who: listOf(NAME) };
 
-/** Not drawn, because the node to add is not one of the nodes of the run. */
+/**
+ * Adds a node for a while. This fault is never drawn, because the node to add is not one of the
+ * nodes of the run.
+ */
 export const ADD: FaultDefinition<typeof addFields> = {
   fields: addFields,
   findMissingCapability,
@@ -37,6 +40,7 @@ export const ADD: FaultDefinition<typeof addFields> = {
   describe: (_, nodes) => `${nodes} added to the cluster`,
 };
 
+/** Removes or adds the nodes, and makes the opposite change when the fault ends. */
 async function changeMembers(
   context: InjectionContext,
   who: NodeSelector,

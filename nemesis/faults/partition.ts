@@ -1,6 +1,8 @@
 /**
  * Cuts links between nodes, or between nodes and clients. The evidence is the traffic that was held
  * or reset, unless the nodes had another way to each other.
+ *
+ * A grudge lists the cut links: for each receiver, the senders that it does not hear.
  */
 
 import * as z from "zod";
@@ -104,12 +106,15 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   },
 };
 
-/** The shapes that a statement can name. It writes data centres as groups of nodes. */
+/**
+ * The shapes that a statement can name. A statement has no shape for data centres, and lists them
+ * as groups of nodes instead.
+ */
 const SHAPES = PARTITION_SHAPES.filter((shape) => shape !== "datacenter");
 
 function parsePartition(subject: string, options: StatementOptions): PartitionSubject {
   const { nodes, seed, index } = options;
-  const shape = SHAPES.find((one) => one === subject);
+  const shape = SHAPES.find((known) => known === subject);
   if (shape !== undefined) {
     return { shape, grudge: drawGrudge(shape, nodes, createDraw(seed, index, "script")) };
   }
@@ -121,8 +126,8 @@ function parsePartition(subject: string, options: StatementOptions): PartitionSu
   }
 
   const groups = subject.split("|").map((group) => parseNames(group, options));
-  const all = groups.flat();
-  const double = all.find((node, i) => all.indexOf(node) !== i);
+  const listed = groups.flat();
+  const double = listed.find((node, i) => listed.indexOf(node) !== i);
   if (double !== undefined) {
     throw new StatementError(`"partition ${subject}": ${double} is in two groups`);
   }
@@ -140,14 +145,15 @@ function parseIsolation(subject: string, options: StatementOptions): PartitionSu
     : { shape: "by-hand", grudge: separate([...alone.map((node) => [node]), rest]) };
 }
 
+/** Cuts the groups off from each other. Clients have no links among themselves to cut. */
 const separate = (groups: readonly (readonly string[])[]): Grudge =>
   createGrudge(
     listCutLinks(completeGrudge(groups)).filter(({ from, to }) => !areClients(from, to)),
   );
 
 /**
- * The client reaches no node, gets no replies, reaches only some nodes, or is left with a minority
- * of them.
+ * Draws a partition that hits one client. The client reaches no node, gets no replies, reaches only
+ * some nodes, or is left with a minority of them.
  */
 function drawClientGrudge(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Grudge {
   const order = shuffle(nodes, pick, "client/order");
@@ -190,7 +196,10 @@ function drawPartition(context: DrawContext): Values<typeof fields> {
   };
 }
 
-/** Swaps nodes so that the partition affects the hub. */
+/**
+ * Swaps two nodes if that is needed for the partition to affect the hub, which is the node that all
+ * traffic goes through.
+ */
 function includeHub(grudge: Grudge, hub: NodeName | undefined): Grudge {
   const cut = Object.entries(grudge).flatMap(([receiver, senders]) =>
     senders.length > 0 ? [receiver, ...senders] : [],

@@ -12,7 +12,10 @@ import type { InjectionResult, NodeName, System } from "../system.js";
 import { poll } from "../timeout.js";
 import { errorMessage } from "../../checker/base/text.js";
 
-/** A busy new leader may answer late while the old one still claims to lead. */
+/**
+ * How long to wait for the promoted node to be reported as the leader. A busy new leader may answer
+ * late while the old leader still claims to lead.
+ */
 const LEADER_CHANGE_MAX_MS = 2_000;
 
 const fields = { who: NODE_LIST };

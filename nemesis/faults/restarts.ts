@@ -34,11 +34,12 @@ const parseDowntime = (text: string) => ({ downMs: parseTime(text) });
 
 /**
  * Kills the node, restarts it after `downMs`, kills it again `upMs` after it is ready, and so on.
- * Restarted at the end.
+ * The node is restarted when the fault ends.
  *
- * With `atSlowCalls` it need not become ready. It is killed during its first call that a slow disk
- * holds, after the next start during its second, and so on, but at the latest after `upMs`. The
- * crashes then fall between any two steps of its recovery.
+ * With `atSlowCalls`, the node need not become ready. It is killed during the first call that a
+ * slow disk holds. After the next start it is killed during the second such call, and so on. Each
+ * kill comes after `upMs` at the latest. The crashes then fall between any two steps of its
+ * recovery.
  */
 export const CRASH_LOOP: FaultDefinition<typeof crashFields> = {
   fields: crashFields,
@@ -157,7 +158,7 @@ export const ROLLING: FaultDefinition<typeof rollingFields> = {
   words: { down: parseDowntime, gap: (text) => ({ gapMs: parseTime(text) }), signal: parseSignal },
   stopsNodes: true,
   draw: ({ nodes, pick, forMs }) => {
-    // As many nodes as there is time for.
+    // The restart covers as many nodes as there is time for.
     const count = Math.max(1, Math.min(nodes.length, Math.floor(forMs / TURN_MS)));
     const who = shuffle(nodes, pick, "who").slice(0, count);
     return {
@@ -220,11 +221,11 @@ async function injectRollingRestart(
     evidence: async () => {
       const { effective, evidence } = proveStates(targets.slice(0, seen.length), seen, after);
       const missed = targets.slice(seen.length).map(({ name }) => name);
-      const rest =
+      const shortfall =
         missed.length === 0 ? "" : `; the fault ended before reaching ${missed.join(", ")}`;
       return {
         effective: effective && missed.length === 0,
-        evidence: evidence + rest + repeater.describeFailure(),
+        evidence: evidence + shortfall + repeater.describeFailure(),
       };
     },
   };

@@ -53,7 +53,7 @@ export class CpuThrottle {
     this.#active = await this.#start(cpuShare);
   }
 
-  /** Total over all limits so far, ms. */
+  /** The time for which all limits so far have kept the processes from running, ms. */
   throttledMs(): number {
     return this.#throttledMs + (this.#active?.throttledMs() ?? 0);
   }
@@ -87,7 +87,7 @@ export class CpuThrottle {
           // A signal takes effect a little later, so the time counts only if the stop was seen.
           const pids = stopped.map(({ pid }) => pid);
           const seen = await poll((1 - cpuShare) * PERIOD_MS, async () => {
-            const now = (await readProcesses(pids)).filter((one) => !hasEnded(one));
+            const now = (await readProcesses(pids)).filter((member) => !hasEnded(member));
             return now.length > 0 && now.every(isStopped) ? true : null;
           });
           stoppedAtMs = seen === true ? askedAtMs : null;

@@ -16,14 +16,16 @@ export interface DataDisk {
   sync(): Promise<void>;
   /**
    * Loses what was not synced. No program may use the directory meanwhile. `release` ends other
-   * mounts of it. Resolves with a description of the loss.
+   * mounts of the disk. Resolves with a description of the loss.
    */
   cutPower(release?: () => Promise<void>): Promise<string>;
   /** Unmounts the file system, which deletes its contents. */
   close(): Promise<void>;
 }
 
-/** The image occupies only what is written to it. */
+/**
+ * The size of the image. It can be generous, because the image occupies only what is written to it.
+ */
 const IMAGE_BYTES = 16 * 2 ** 30;
 
 /** Why no data disk can be opened here, or null if one can. */
@@ -43,8 +45,9 @@ export function explainNoDataDisk(): string | null {
 }
 
 /**
- * EXT4_IOC_SHUTDOWN with the flag NOLOGFLUSH. Afterwards nothing is written, not even by the
- * unmount. The tests of Linux file systems simulate power failures in the same way.
+ * A Perl script that sends the ioctl EXT4_IOC_SHUTDOWN with the flag NOLOGFLUSH. Afterwards nothing
+ * is written, not even by the unmount. The tests of Linux file systems simulate power failures in
+ * the same way.
  */
 const SHUT_DOWN =
   'open(my $d, "<", $ARGV[0]) or die $!; my $f = pack("L", 2); ioctl($d, 0x8004587d, $f) or die $!';

@@ -80,12 +80,15 @@ export function removeFaketimeFiles(pid: number): void {
 const formatSeconds = (ms: number): string =>
   `${ms < 0 ? "-" : "+"}${(Math.abs(ms) / 1000).toFixed(6)}`;
 
-/** Includes the rate, because libfaketime keeps the last one otherwise. */
+/**
+ * The setting for the true time. It includes the rate, because libfaketime would otherwise keep the
+ * previous rate.
+ */
 const TRUE_TIME = "+0 x1";
 
 /**
- * libfaketime applies the rate from the start of the process, so the offset subtracts what it would
- * have gained until now.
+ * Formats a setting for libfaketime. The library applies the rate from the start of the process, so
+ * the offset subtracts what the clock would have gained until now.
  */
 function formatClock({ offsetMs, rate }: ClockSetting, startMs: number | null): string {
   if (rate === 1) return `${formatSeconds(offsetMs)} x1`;

@@ -1,11 +1,11 @@
 /**
- * Disk faults for any program, also a static one or one in Go: strace attaches to its processes,
- * and holds or fails calls on data files before the kernel sees them. A write that is held when the
- * node is killed never happens.
+ * Disk faults for any program, even one that is linked statically or written in Go: strace attaches
+ * to its processes, and holds or fails calls on data files before the kernel sees them. A write
+ * that is held when the node is killed never happens.
  *
- * strace takes exact file names and process numbers, so it is replaced when there are new ones.
- * That releases the calls that it holds, so it is avoided: new files come with snapshots and
- * compactions, where crashes matter most.
+ * strace takes exact file names and process numbers, so it must be restarted for new files and
+ * processes. A restart releases the calls that strace holds, so it is put off where possible: new
+ * files come with snapshots and compactions, where crashes matter most.
  */
 
 import {
@@ -81,11 +81,17 @@ function planInjection(failure: DiskFailure): Injection {
 
 /** How often new files and processes are looked for. */
 const REFRESH_MS = 100;
-/** How long new files wait for that while calls on the others are being held. */
+/** How long the restart of strace for new files is put off while it holds calls on other files. */
 const NEW_FILES_MAX_MS = 1500;
-/** A command line has limited room. The names that were found last are kept. */
+/**
+ * strace gets at most this many names of files, because a command line has limited room. The names
+ * that were found last are kept.
+ */
 const FILES_MAX = 4_000;
-/** After SIGTERM, strace may wait forever for a killed process with several threads. */
+/**
+ * strace is killed if it takes longer than this to detach. After SIGTERM, strace may wait forever
+ * for a killed process with several threads.
+ */
 const DETACH_MAX_MS = 250;
 
 /** The arguments of setpriv that end strace with this process, even after SIGKILL. */
@@ -163,7 +169,7 @@ export function createFaultyDisk(
       // Replaces strace if it misses a process or a file.
       const refresh = async (): Promise<void> => {
         const running = await processes();
-        // Only files can be synced, so that needs no names.
+        // Only files can be synced, so strace needs no names to tell syncs from other calls.
         const paths = injection.on === "fsync" ? [] : files.list();
         const names = omitOutputs(
           [...new Set(paths.flatMap((path) => [path, alias(path)]))],
@@ -175,7 +181,8 @@ export function createFaultyDisk(
           const isComplete = tracer.knows(names);
           if (isComplete) completeAtMs = nowMs;
           const isHolding = nowMs < heldAtMs + injection.delayMs + REFRESH_MS;
-          if (isComplete || (isHolding && nowMs < completeAtMs + NEW_FILES_MAX_MS)) return;
+          const canWait = isHolding && nowMs < completeAtMs + NEW_FILES_MAX_MS;
+          if (isComplete || canWait) return;
         }
 
         completeAtMs = nowMs;
@@ -257,8 +264,8 @@ async function attach(
 
   const known = new Set(names);
   return {
-    // strace follows new threads and children by itself. It would let killed ones end only when
-    // their delay is over.
+    // strace follows new threads and children by itself. It would let killed processes end only
+    // when their delay is over.
     follows: (now) =>
       isRunning &&
       now.length > 0 &&
@@ -288,7 +295,10 @@ const isUntraced = (thread: string): boolean => /^TracerPid:\s0$/m.test(readStat
 const isKilled = ({ pid }: ProcessId): boolean =>
   /^ShdPnd:\s\w+[13579bdf]\w\w$/m.test(readStatus(`/proc/${pid}`));
 
-/** The standard output and error are logs, wherever they are written to. */
+/**
+ * Leaves out the files of the standard output and error. Those are logs, wherever they are written
+ * to.
+ */
 function omitOutputs(names: readonly string[], processes: readonly ProcessId[]): readonly string[] {
   const outputs = new Set(
     processes.flatMap(({ pid }) =>
@@ -313,7 +323,10 @@ class DataFiles {
     this.#folder = folder;
   }
 
-  /** The list is never empty. Without a name, strace would affect all calls. */
+  /**
+   * Lists the names. The list is never empty, which matters because without a name strace would
+   * affect all calls.
+   */
   list(): readonly string[] {
     this.#addFolder(this.#folder);
     return [...this.#names].slice(-FILES_MAX);
@@ -338,7 +351,10 @@ class DataFiles {
     }
   }
 
-  /** A listing misses temporary files that are renamed as soon as they are written. */
+  /**
+   * Watches a folder, because a listing misses temporary files that are renamed as soon as they are
+   * written.
+   */
   #watch(folder: string): FSWatcher {
     return watch(folder, { persistent: false }, (event, file) => {
       if (event !== "rename" || file === null) return;

@@ -8,8 +8,8 @@
  *     FOLDER/root          the root directory, in the mount namespace of the program only
  *
  * A read-only mount does not stop a connection to a Unix socket, and through it a program could
- * change anything. An overlay does: it shows the name of a socket, but nothing listens there. So
- * the files of this machine are shown through overlays.
+ * change anything. An overlay stops the connection: it shows the name of a socket, but nothing
+ * listens there. So the files of this machine are shown through overlays.
  */
 
 import { createHash } from "node:crypto";
@@ -40,8 +40,8 @@ export interface FileBoundary {
   /** The sockets of this machine stay reachable, except in copies. Default: false. */
   readonly keepsSockets?: boolean;
   /**
-   * With "mapped", the program sees itself as `USER_ID`. With "changed", it is that user, which
-   * needs root. Default: the current user.
+   * With "mapped", the program sees itself as `USER_ID`. With "changed", the program really runs as
+   * that user, which needs root. Default: the current user.
    */
   readonly user?: "mapped" | "changed";
 }
@@ -178,7 +178,8 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     }
   };
 
-  // Disks of nodes are next to the folder, and no obstacle.
+  // The disks of nodes are mounted next to the folder. They are left out, because they are no
+  // obstacle to an overlay.
   const points = listMountPoints().filter((point) => !isWithin(point, dirname(folder)));
   if (layers === undefined) {
     show("/", "/");
@@ -230,10 +231,14 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   return [...protect, ...shell, folder, ...lists, ...ids[user ?? "same"], `--wd=${cwd}`];
 }
 
+/** Formats a line of fstab(5), in which blanks and backslashes are written as octal escapes. */
 const formatMount = (fields: MountLine): string =>
   fields
     .map((field) =>
-      field.replace(/[ \t\n\\]/g, (one) => `\\${one.charCodeAt(0).toString(8).padStart(3, "0")}`),
+      field.replace(
+        /[ \t\n\\]/g,
+        (character) => `\\${character.charCodeAt(0).toString(8).padStart(3, "0")}`,
+      ),
     )
     .join(" ");
 
@@ -258,7 +263,7 @@ function hideSockets(path: string, points: readonly string[]): readonly MountLin
     (point) => point !== path && isWithin(point, path),
   );
   if (below.length === 0 && path !== "/dev") {
-    // Without an upper layer, an overlay needs two lower ones.
+    // Without an upper layer, an overlay needs two lower layers.
     const lowers = `lowerdir=${path.replace(/[\\:,]/g, "\\$&")}:table/empty`;
     return [["kvtest", target, "overlay", `ro,userxattr,${lowers}`]];
   }
@@ -291,7 +296,7 @@ export function locateInRoot(folder: string, path: string): string {
   return join(folder, "root", isWithin(path, files) ? relative(files, path) : path);
 }
 
-/** An image need not have `env`, so it gets that of this machine here. */
+/** An image need not have `env`, so this machine's `env` is mounted into the image at this path. */
 const OWN_PROGRAMS = "/.kvtest-env";
 let envFiles: readonly string[] | undefined;
 
@@ -345,7 +350,7 @@ const exists = (path: string): boolean =>
 export const isWithin = (path: string, folder: string): boolean =>
   !/^\.\.(?:\/|$)/.test(relative(folder, path));
 
-/** Leaves out the paths that lie within another one. */
+/** Leaves out the paths that lie within another of the paths. */
 export const omitNested = (paths: readonly string[]): readonly string[] =>
   [...new Set(paths)].filter(
     (path) => !paths.some((other) => other !== path && isWithin(path, other)),

@@ -27,11 +27,11 @@ import type { DamageResult, Damage } from "../system.js";
 import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
 
 export interface DamageOptions {
-  /** Candidate files. One that is not empty is chosen. */
+  /** Lists the files that may be damaged. One of them that is not empty is chosen. */
   readonly files: () => readonly string[];
   /**
-   * Text that the records of the test contain, such as the prefix of its keys. Damage prefers them.
-   * Default: none.
+   * Text that the records of the test contain, such as the prefix of its keys. Damage prefers those
+   * records. Default: none.
    */
   readonly marker?: string;
   /**
@@ -95,10 +95,11 @@ export function damageFiles(damage: Damage, options: DamageOptions): DamageResul
 
 /**
  * Every change of a node's file goes through here, because the node may have put a link to a file
- * of the user in its place, or in that of a folder above it. A missing file is created.
+ * of the user in place of its own file, or in place of a folder above it. A missing file is
+ * created.
  *
  * @param path had no links when kvtest chose it
- * @throws if it has a link now, or the file has a second name
+ * @throws if the path has a link now, or the file has a second name
  */
 function changeOwnFile<T>(path: string, change: (fd: number) => T): T {
   const refuse = () => new Error(`${path} is a link or behind one (expected a file of the node)`);
@@ -146,16 +147,18 @@ function listCandidates({
   sinceMs,
   draw,
 }: DamageOptions): readonly { file: string; records: readonly number[] }[] {
-  const all = files().filter((path) => isOwnFile(path) && statSync(path).size > 0);
+  const ownFiles = files().filter((path) => isOwnFile(path) && statSync(path).size > 0);
   const isAimed = (marker ?? sinceMs) !== undefined && draw() < AIMED_SHARE;
-  const changed = isAimed ? all.filter((file) => statSync(file).mtimeMs >= (sinceMs ?? 0)) : [];
-  const found = changed.map((file) => ({
+  const changed = isAimed
+    ? ownFiles.filter((file) => statSync(file).mtimeMs >= (sinceMs ?? 0))
+    : [];
+  const searched = changed.map((file) => ({
     file,
     records: marker === undefined ? [] : findAll(file, marker),
   }));
-  const marked = found.filter(({ records }) => records.length > 0);
+  const marked = searched.filter(({ records }) => records.length > 0);
   if (marked.length > 0) return marked;
-  return found.length > 0 ? found : all.map((file) => ({ file, records: [] }));
+  return searched.length > 0 ? searched : ownFiles.map((file) => ({ file, records: [] }));
 }
 
 /** The positions of a text in a file. */
@@ -279,7 +282,10 @@ export function listOwnFiles(folder: string): readonly string[] {
   return isOwnFolder(folder) ? list(folder).toSorted() : [];
 }
 
-/** Whether it is a regular file with one name. With a second name, it may be a file of the user. */
+/**
+ * Whether the path is a regular file with one name. A file with a second name may be a file of the
+ * user.
+ */
 function isOwnFile(path: string): boolean {
   const status = lstatSync(path, { throwIfNoEntry: false });
   return status?.isFile() === true && status.nlink === 1;

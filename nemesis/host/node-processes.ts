@@ -9,8 +9,8 @@
  * even if its parent ends or it overwrites its environment, as Redis does. Without /proc, only
  * groups and descendants are known.
  *
- * Members get signals, so only descent counts. A port or a network namespace can be shared with
- * anybody.
+ * Members get signals, so a stranger must never become a member, and only descent counts. A port or
+ * a network namespace can be shared with anybody.
  */
 
 import { readFileSync, readlinkSync } from "node:fs";
@@ -49,7 +49,9 @@ export class NodeProcesses {
     );
   }
 
-  /** For another process that has to find the same processes. */
+  /**
+   * The identity with the members so far, for another process that has to find the same processes.
+   */
   get identity(): NodeIdentity {
     return {
       ...this.#identity,
@@ -66,29 +68,31 @@ export class NodeProcesses {
       return inside.length > 0 ? inside : listInside(first);
     }
 
-    const all = await listProcesses();
-    const candidates = all.filter(
-      (one) => one.startTicks >= first.startTicks && one.pid !== process.pid,
+    const everyProcess = await listProcesses();
+    const candidates = everyProcess.filter(
+      (candidate) => candidate.startTicks >= first.startTicks && candidate.pid !== process.pid,
     );
     // The number of a group is not reused while the group exists.
-    const hasGroup = !all.some(
+    const hasGroup = !everyProcess.some(
       ({ pid, startTicks }) => pid === first.pid && startTicks !== first.startTicks,
     );
 
     const members = new Set<number>();
-    for (const one of candidates) {
+    for (const candidate of candidates) {
       const isMember =
-        this.#known.get(one.pid) === one.startTicks ||
-        (hasGroup && one.pgid === first.pid) ||
-        this.#hasMarker(one);
-      if (isMember) members.add(one.pid);
+        this.#known.get(candidate.pid) === candidate.startTicks ||
+        (hasGroup && candidate.pgid === first.pid) ||
+        this.#hasMarker(candidate);
+      if (isMember) members.add(candidate.pid);
     }
     addDescendants(members, candidates);
 
-    const found = candidates.filter((one) => members.has(one.pid) && !hasEnded(one));
+    const living = candidates.filter(
+      (candidate) => members.has(candidate.pid) && !hasEnded(candidate),
+    );
     this.#known.clear();
-    for (const { pid, startTicks } of found) this.#known.set(pid, startTicks);
-    return found;
+    for (const { pid, startTicks } of living) this.#known.set(pid, startTicks);
+    return living;
   }
 
   #hasMarker({ pid, startTicks }: ProcessInfo): boolean {
@@ -103,16 +107,17 @@ export class NodeProcesses {
 /** The processes in the PID namespace of this init process, and in namespaces below it. */
 async function listInside(init: ProcessId): Promise<readonly ProcessInfo[]> {
   const candidates = (await listProcesses()).filter(
-    (one) => one.startTicks >= init.startTicks && one.pid !== init.pid,
+    (candidate) => candidate.startTicks >= init.startTicks && candidate.pid !== init.pid,
   );
   const namespace = readPidNamespace(init.pid);
   const members = new Set(
     candidates.flatMap(({ pid }) => (readPidNamespace(pid) === namespace ? [pid] : [])),
   );
-  // Checked last: after its end, the name of the namespace may be given to another one.
+  // The init process is checked last, because after its end the name of its namespace may be given
+  // to another namespace.
   if (namespace === null || !(await isAlive(init))) return [];
   addDescendants(members, candidates);
-  return candidates.filter((one) => members.has(one.pid) && !hasEnded(one));
+  return candidates.filter((candidate) => members.has(candidate.pid) && !hasEnded(candidate));
 }
 
 /** Returns null if the process has ended or belongs to another user. */

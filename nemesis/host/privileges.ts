@@ -18,7 +18,8 @@ export const AS_USER = [
 ];
 
 /**
- * This is false for an ordinary user, also for one who is root in a user namespace of their own.
+ * Whether this process can run programs as another user. An ordinary user cannot, even one who is
+ * root in a user namespace of their own.
  */
 export const canChangeUser = (): boolean =>
   process.getuid?.() === 0 && !/^\s*0\s+\d+\s+1\s*$/.test(readIfPresent("/proc/self/uid_map"));

@@ -101,14 +101,14 @@ export function createProcessTarget(
   };
   // This is quicker than `listAll`, which looks at all processes of the machine.
   const listKnown = async (): Promise<readonly ProcessInfo[]> =>
-    (await readProcesses(known.map(({ pid }) => pid))).filter((one) =>
-      known.some(({ pid, startTicks }) => pid === one.pid && startTicks === one.startTicks),
+    (await readProcesses(known.map(({ pid }) => pid))).filter((current) =>
+      known.some(({ pid, startTicks }) => pid === current.pid && startTicks === current.startTicks),
     );
 
   const state = async (): Promise<ProcessState> => {
     const now = await listKnown();
     // The strace of a disk fault stops a process at each of its system calls.
-    const isTraced = !isPaused && now.some((one) => one.state === "t");
+    const isTraced = !isPaused && now.some((member) => member.state === "t");
     return isTraced || summarizeStates(now) === "running"
       ? "running"
       : summarizeStates(await listAll());
@@ -124,13 +124,14 @@ export function createProcessTarget(
   const kill = async (): Promise<void> => {
     isPaused = false;
     const stops = recordStops(journal);
-    const record = (found: readonly ProcessInfo[]): readonly ProcessInfo[] => {
+    const record = (members: readonly ProcessInfo[]): readonly ProcessInfo[] => {
       // A journal that cannot be written must not keep processes alive.
-      tryTo(() => stops.add(found));
-      return found;
+      tryTo(() => stops.add(members));
+      return members;
     };
 
-    // A kill that follows a write must leave no time to finish it.
+    // The known processes are stopped at once, because a kill that follows a write must leave them
+    // no time to finish that write.
     const first = record(await listKnown());
     sendSignal(first, "SIGSTOP");
     // Some of the first processes may have left the set, and must not stay stopped.
@@ -178,7 +179,7 @@ let ownGroup: Promise<number | null> | null = null;
 /** The harness's own process group. Read once, because it never changes. */
 function readOwnGroup(): Promise<number | null> {
   ownGroup ??= listProcesses().then(
-    (all) => all.find(({ pid }) => pid === process.pid)?.pgid ?? null,
+    (processes) => processes.find(({ pid }) => pid === process.pid)?.pgid ?? null,
   );
   return ownGroup;
 }
@@ -188,7 +189,7 @@ export const readGroupState = async (pgid: number): Promise<ProcessState> =>
 
 /** `gone` if only zombies are left; `stopped` if all remaining processes are stopped. */
 function summarizeStates(processes: readonly ProcessInfo[]): ProcessState {
-  const left = processes.filter((one) => !hasEnded(one));
+  const left = processes.filter((member) => !hasEnded(member));
   if (left.length === 0) return "gone";
   return left.every(isStopped) ? "stopped" : "running";
 }

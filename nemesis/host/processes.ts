@@ -20,7 +20,10 @@ export interface ProcessInfo extends ProcessId {
   readonly cpuMs: number;
 }
 
-/** Decided once, because the start times from /proc and from ps cannot be compared. */
+/**
+ * Whether /proc exists. This is decided once, because the start times from /proc and from ps cannot
+ * be compared.
+ */
 const HAS_PROC = existsSync("/proc/self/stat");
 
 /** The kernel reports CPU times in hundredths of a second (USER_HZ). */
@@ -32,16 +35,19 @@ const TICK_MS = 10;
  */
 const MISSING = new Set(["ENOENT", "ESRCH", "EACCES", "EPERM"]);
 
-/** Resolves with null if the process is gone, or if there is no /proc. */
+/**
+ * Reads one process from /proc. Resolves with null if the process is gone, or if there is no /proc.
+ */
 export const readProcess = async (pid: number): Promise<ProcessInfo | null> => readStat(pid);
 
 function readStat(pid: number): ProcessInfo | null {
   try {
-    // Synchronous, because /proc never blocks and each read through the thread pool takes about ten
-    // times as long.
+    // The read is synchronous, because /proc never blocks and each read through the thread pool
+    // takes about ten times as long.
     return parseStat(pid, readFileSync(`/proc/${pid}/stat`, "utf8"));
   } catch (error) {
-    // For example, with too many open files every process would seem to be gone.
+    // Other errors are passed on. Otherwise, with too many open files for example, every process
+    // would seem to be gone.
     if (!(error instanceof Error && "code" in error && MISSING.has(String(error.code)))) {
       throw error;
     }
@@ -98,8 +104,8 @@ export function addDescendants(members: Set<number>, candidates: readonly Proces
 }
 
 /**
- * Whether the original process is still running: neither ended, nor a zombie, nor replaced by one
- * with the same number.
+ * Whether the original process is still running: neither ended, nor a zombie, nor replaced by
+ * another process with the same number.
  */
 export async function isAlive({ pid, startTicks }: ProcessId): Promise<boolean> {
   const now = (await readProcesses([pid]))[0];
@@ -109,7 +115,7 @@ export async function isAlive({ pid, startTicks }: ProcessId): Promise<boolean> 
 /** Whether the process has ended and is only listed until its parent reaps it. */
 export const hasEnded = ({ state }: ProcessInfo): boolean => "ZXx".includes(state);
 
-/** Whether it was stopped by a signal (T) or by a debugger (t). */
+/** Whether the process was stopped by a signal (T) or by a debugger (t). */
 export const isStopped = ({ state }: ProcessInfo): boolean => "Tt".includes(state);
 
 export async function readProcesses(pids: readonly number[]): Promise<readonly ProcessInfo[]> {

@@ -11,7 +11,10 @@ export interface EndCommand {
   cancel(): void;
 }
 
-/** The command gets `args` as $1, $2 and so on. */
+/**
+ * Starts a shell that runs `command` when this process ends. The command gets `args` as $1, $2 and
+ * so on.
+ */
 export function runAtEnd(command: string, ...args: readonly string[]): EndCommand {
   // The input of the shell closes with this process. A line of input cancels the command.
   const script = `read -r cancel || { ${command}\n}`;

@@ -4,7 +4,7 @@ import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 import { execa, type Options, type Subprocess } from "execa";
 
-/** System tools take milliseconds, so one that takes this long hangs. */
+/** System tools take milliseconds, so a tool that takes this long is taken to hang. */
 export const TOOL_TIMEOUT_MS = 10_000;
 
 /**
@@ -107,7 +107,7 @@ function isExecutable(path: string): boolean {
   }
 }
 
-/** The same command, which on Linux ends with this process, even if that is killed. */
+/** The same command, which on Linux ends with this process, even if this process is killed. */
 export function endWithParent(
   command: string,
   args: readonly string[],

@@ -48,7 +48,9 @@ export interface ProgramOptions {
   readonly stdout: "pipe" | number;
   /** A pipe or a file descriptor. */
   readonly stderr: "pipe" | number;
-  /** Default: none; the processes are then recognised by their descent. */
+  /**
+   * The sandbox of the program. Without a sandbox, the processes are recognised by their descent.
+   */
   readonly sandbox?: Sandbox;
   /** Default: the program has the files of this process. */
   readonly boundary?: FileBoundary;
@@ -74,7 +76,10 @@ export interface StartedProgram {
   release(): void;
 }
 
-/** Arguments: the script for the inside, and its arguments. Descriptor 3 leads to this process. */
+/**
+ * The script that starts the init process, and then the script `INSIDE`. Its arguments are that
+ * script and the arguments for it. Descriptor 3 leads to this process.
+ */
 const OUTSIDE = `
 env --ignore-signal=CHLD cat <&3 >/dev/null 2>&1 &
 mount -t proc proc /proc
@@ -84,7 +89,8 @@ shift
 exec timeout --foreground 0 sh -ec "$script" $! "$@"`;
 
 /**
- * Arguments: the number of the init process ($0), host name, lines of /etc/hosts, and the command.
+ * The script that sets up the sandbox from within, and then runs the program. Its arguments are the
+ * number of the init process ($0), the host name, lines of /etc/hosts, and the command.
  */
 const INSIDE = `
 if hostname "$1" 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"')}; fi
@@ -127,8 +133,8 @@ export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">) 
   const wrappers = [...prefix, ...(sandbox ? enterSandbox(sandbox) : []), ...files, ...asUser];
   if (wrappers.length === 0) return { words, env };
 
-  // Under other names the variables do not affect the wrappers, and are on no command line, which
-  // every user can read.
+  // The variables are passed under other names and restored last, so that they do not affect the
+  // wrappers. They also stay off the command line, which every user can read.
   const renamed = Object.entries(env)
     .filter(([, value]) => value !== undefined)
     .map((pair, i) => [`KVTEST_${i}`, pair.join("=")] as const);
@@ -214,7 +220,7 @@ export async function explainNoSandbox(
     const { child, exited, members } = probe;
     const visit = async (): Promise<void> => {
       await once(child.stdout!, "readable");
-      // Without the line, it has ended before it was inside.
+      // If the probe has printed no line, it ended before it was inside.
       if (child.stdout!.read() !== null) whileRunning?.(child.pid!);
       child.stdin!.end();
     };

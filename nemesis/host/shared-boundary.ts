@@ -18,13 +18,16 @@ export interface SharedBoundary {
    * stays the same.
    */
   enter(cwd: string): readonly string[];
-  /** Idempotent. Commands that still run stay inside, and no other one starts. */
+  /**
+   * Closes the boundary. Commands that still run stay inside, and no new command starts. A second
+   * call does no harm.
+   */
   close(): void;
 }
 
 /**
- * `describe` returns a boundary without layers and without another user. If it cannot be opened,
- * the result is a string that says why.
+ * Opens the boundary that `describe` returns, which must have no layers and no other user. If the
+ * boundary cannot be opened, the result is a string that says why.
  */
 export async function openSharedBoundary(
   describe: () => FileBoundary,
@@ -61,8 +64,8 @@ interface Command {
 }
 
 /**
- * What to spawn for a command that ends with this process. Without a boundary, it has the files of
- * this process.
+ * What to spawn for a command that ends with this process. Without a boundary, the command has the
+ * files of this process.
  */
 export function wrapCommand(
   { command, args = [], env, cwd = "." }: Command,

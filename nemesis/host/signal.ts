@@ -15,9 +15,9 @@ export function recordStops(journal: UndoJournal) {
   return {
     add<T extends ProcessId>(list: readonly T[]): readonly T[] {
       const processes = list
-        .filter((one) => !recorded.has(identify(one)))
+        .filter((member) => !recorded.has(identify(member)))
         .map(({ pid, startTicks }) => ({ pid, startTicks }));
-      for (const one of processes) recorded.add(identify(one));
+      for (const member of processes) recorded.add(identify(member));
       if (processes.length > 0) entries.push(journal.begin({ undo: "continue", processes }));
       return list;
     },
@@ -42,14 +42,14 @@ export async function stopProcesses(
 }
 
 /**
- * Stops all processes first, because the later children of a killed process might not be found any
- * more.
+ * Kills the processes. It stops all of them first, because the later children of a killed process
+ * might not be found any more.
  */
 export async function killProcesses(list: () => Promise<readonly ProcessInfo[]>): Promise<void> {
   sendSignal(await stopProcesses(list), "SIGKILL");
 }
 
-/** Ignores processes that have ended. */
+/** Sends a signal to each process, and ignores processes that have ended. */
 export function sendSignal(processes: readonly ProcessId[], signal: NodeJS.Signals): void {
   for (const { pid } of processes) {
     try {

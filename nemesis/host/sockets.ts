@@ -52,8 +52,8 @@ export function readSocketTable(
 
 /**
  * The addresses at which the network namespace of a process accepts TCP connections. For each table
- * the kernel may visit the buckets of the whole machine, about 8 ms. So this skips the empty ones,
- * and does not block the clients.
+ * the kernel may visit the buckets of the whole machine, about 8 ms. So this function skips empty
+ * tables, and does not block the clients.
  */
 export async function listListeners(pid: number): Promise<readonly Address[]> {
   const tables = (["", "6"] as const).map(async (version) =>
@@ -116,7 +116,10 @@ function parseHexAddress(text: string): Address {
   return { host: new URL(`http://[${digits.replaceAll(/(.{4})(?!$)/g, "$1:")}]`).hostname, port };
 }
 
-/** The list contains null if the descriptors of the process are hidden. */
+/**
+ * The inodes of the sockets that a process has open. The list contains null if the descriptors of
+ * the process are hidden.
+ */
 function listSocketInodes(pid: number): readonly (number | null)[] {
   const inodes: (number | null)[] = [];
   const attempt = (read: () => void): void => {
@@ -142,7 +145,7 @@ function listSocketInodes(pid: number): readonly (number | null)[] {
 const hasMemory = (pid: number): boolean =>
   readTable(`/proc/${pid}/status`).some((line) => line.startsWith("VmSize"));
 
-/** Exported for tests, which compare it with /proc. */
+/** Like `listSockets`, but asks lsof. It is exported for tests, which compare it with /proc. */
 export async function listSocketsWithLsof(
   groups: readonly (readonly number[])[],
 ): Promise<readonly (readonly SocketInfo[])[] | null> {

@@ -29,8 +29,8 @@ import type { ProcessId } from "../system.js";
 import { readProcessId } from "./processes.js";
 
 /**
- * How to undo one operation, by any process that reads it. Processes are identified so that no
- * other one is hit.
+ * How to undo one operation, by any process that reads it. Processes are identified by their number
+ * and start time, so that no other process is hit.
  */
 export type Undo =
   /** Sends SIGCONT to those processes that are still the original ones, and to their groups. */
@@ -68,8 +68,8 @@ export async function openUndoJournal(
   const fd = openSync(file, "a");
   let last = read?.last ?? 0;
 
-  // Not synced: the file survives a crash of the harness, and a crash of the machine reverts most
-  // faults anyway.
+  // The lines are not synced: the file survives a crash of the harness, and a crash of the machine
+  // reverts most faults anyway.
   const write = (line: object): void => {
     const { size } = fstatSync(fd);
     try {
@@ -126,6 +126,7 @@ export interface UndoJournalContents {
 }
 
 /**
+ * Reads a journal, and finds the entries that have not been undone.
  * @throws if the file cannot be read, or if a line other than a cut-off one is not a journal entry
  */
 export function readUndoJournal(file: string): UndoJournalContents {

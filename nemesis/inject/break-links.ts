@@ -26,6 +26,7 @@ export interface LinkBreak<V> {
   readonly record: JsonObject;
 }
 
+/** Puts an effect on each of the links. Returns how to undo it, and how to gather its evidence. */
 export async function breakLinks<V>(
   context: InjectionContext,
   {
@@ -84,10 +85,10 @@ export async function breakLinks<V>(
 }
 
 const readCounter = (
-  all: readonly LinkCounters[],
+  counters: readonly LinkCounters[],
   { from, to }: LinkName,
   counter: keyof LinkCounters,
-): number => Number(all.find((link) => link.from === from && link.to === to)?.[counter] ?? 0);
+): number => Number(counters.find((link) => link.from === from && link.to === to)?.[counter] ?? 0);
 
 /** The evidence names at most this many links. */
 const LINKS_SHOWN = 6;

@@ -30,6 +30,7 @@ export function explainUnusable(target: Target, state: NodeFault): string | null
   );
 }
 
+/** Pauses, terminates or kills the nodes, and brings them back when the fault is undone. */
 export async function haltNodes(
   context: InjectionContext,
   who: NodeSelector,
@@ -71,7 +72,10 @@ export async function haltNodes(
   };
 }
 
-/** `after` says what became of each node when the fault ended, and is empty before that. */
+/**
+ * The evidence that each node reached the expected state. `after` says what became of each node
+ * when the fault ended, and is empty before that.
+ */
 export const proveStates = (
   targets: readonly Target[],
   observed: readonly (ObservedState | null)[],

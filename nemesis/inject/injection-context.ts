@@ -40,7 +40,10 @@ export interface AppliedFault {
   readonly flap: (flap: Flap) => void;
   /** Ends the flapping and reverts what no other fault needs. Idempotent. */
   readonly undo: () => Promise<void>;
-  /** How often it flapped, and why that ended early; empty without flapping. */
+  /**
+   * How often the effect flapped, and why the flapping ended early if it did; empty without
+   * flapping.
+   */
   readonly describeFlapping: () => string;
 }
 
@@ -88,6 +91,7 @@ export class InjectionContext {
     return withTimeout(this.operationTimeoutMs, what, work);
   }
 
+  /** The shared state that says whether this node is to be paused or down. */
   nodeFault(target: Target): SharedFault<NodeFault> {
     const known = this.#nodes.get(target.name);
     if (known !== undefined) return known;
@@ -103,7 +107,7 @@ export class InjectionContext {
   /** The state with this name. A name always stands for the same type of value. */
   sharedFault<V>(name: string, apply: (value: V | null) => Promise<void>): SharedFault<V> {
     const known = this.#sharedFaults.get(name);
-    // Created below under the same name, so it has the same type.
+    // A known state was created below under the same name, so it has the same type.
     if (known !== undefined) return known as SharedFault<V>;
     const created = new SharedFault<V>({ apply: (value) => this.withTimeout(name, apply(value)) });
     this.#sharedFaults.set(name, created as SharedFault<unknown>);
@@ -122,7 +126,7 @@ export class InjectionContext {
     await Promise.all([...this.#repeaters].map((repeater) => repeater.stop()));
     this.#repeaters.clear();
     return collectErrors(
-      [...this.#sharedFaults.values(), ...this.#nodes.values()].map((one) => one.revert()),
+      [...this.#sharedFaults.values(), ...this.#nodes.values()].map((state) => state.revert()),
     );
   }
 
@@ -200,7 +204,7 @@ export class InjectionContext {
     const targets: Target[] = [];
     for (const name of resolved.nodes) {
       const target = [...this.system.targets, ...(this.system.clients ?? [])].find(
-        (one) => one.name === name,
+        (candidate) => candidate.name === name,
       );
       if (target === undefined) {
         skipped.push(`unknown node "${name}"`);
@@ -225,7 +229,7 @@ export class InjectionContext {
       return `${target.name} is down already`;
     }
 
-    // Another fault may be restarting it, or letting it leave or join.
+    // Wait for any other fault that is restarting the node, or letting it leave or join.
     await this.#sharedFaults.get(nameChange("remove", target.name))?.waitUntilIdle();
     await node.waitUntilIdle();
     return (await target.state?.()) === "gone" ? `${target.name} is gone already` : null;

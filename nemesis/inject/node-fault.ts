@@ -25,6 +25,7 @@ export interface NodeFaultOptions {
   readonly journal: UndoJournal;
 }
 
+/** Creates the shared state of a node, which turns each change into calls of its target. */
 export function createNodeFault(
   target: Target,
   { operationTimeoutMs, journal }: NodeFaultOptions,
@@ -64,7 +65,7 @@ export function createNodeFault(
   });
 }
 
-/** If a node should be in both states, the first one wins. */
+/** The states in which a node is down. If faults ask for both, the first wins. */
 const DOWN = ["killed", "terminated"] as const;
 const isDown = (value: NodeFault | null): boolean => DOWN.some((down) => down === value);
 

@@ -67,9 +67,9 @@ export class SharedFault<V> {
   }
 
   #enqueueUpdate(): Promise<void> {
-    const mine = this.#queue.then(() => this.#update());
-    this.#queue = mine.catch(() => undefined);
-    return mine;
+    const update = this.#queue.then(() => this.#update());
+    this.#queue = update.catch(() => undefined);
+    return update;
   }
 
   async #update(): Promise<void> {

@@ -1,7 +1,7 @@
 /**
  * The NAT rules of nodes in network namespaces. They have two purposes.
  *
- * With links, all TCP connections between nodes are redirected to them.
+ * With links, all TCP connections between nodes are redirected to the links.
  *
  * With `ports`, programs that expect to share 127.0.0.1 with the other nodes keep working, for TCP:
  * - A listener on 127.0.0.1 is also reached at the address of its node, and the other way round.
@@ -29,10 +29,11 @@ interface AddressTranslationOptions {
 const LOOPBACK = "127.0.0.1";
 /** How often listeners are looked for until a node has opened its own port. */
 const STARTING_INTERVAL_MS = 20;
-/** How often they are looked for after that. */
+/** How often listeners are looked for once the node has opened its own port. */
 const STARTED_INTERVAL_MS = 250;
 /**
- * How long after its own port a node may open others. Looking for them takes time from the clients.
+ * How long listeners are looked for after a node has opened its own port. The watch must end,
+ * because looking takes time from the clients.
  */
 const WATCH_MS = 5_000;
 
@@ -42,9 +43,9 @@ let tables = 0;
 export class AddressTranslation {
   readonly #options: AddressTranslationOptions;
   readonly #table = `ip kvtest_nat${++tables}`;
-  /** By node and port: the addresses at which it has been seen listening. */
+  /** For each node and port, the addresses at which the node has been seen listening. */
   readonly #listeners = new Map<NodeName, Map<number, Set<string>>>();
-  /** The current watch of each node. An earlier one ends when it is replaced. */
+  /** The current watch of each node. An earlier watch ends when it is replaced. */
   readonly #watches = new Map<NodeName, () => Promise<void>>();
   /** The rules that were last loaded for each node, and for the clients. */
   readonly #loaded = new Map<NodeName, string>();
@@ -158,8 +159,9 @@ export class AddressTranslation {
   }
 
   /**
-   * A node that joins may be called back before its listener has been seen. Until then, its port is
-   * expected at the address that an earlier node has chosen for its own.
+   * The listeners that a node has, or is expected to have. A node that joins may be called back
+   * before its listener has been seen. Until then, its port is expected at the address that an
+   * earlier node has chosen for its own.
    */
   #expectListeners(name: NodeName): ReadonlyMap<number, ReadonlySet<string>> {
     const { nodes, ports } = this.#options;
@@ -173,8 +175,9 @@ export class AddressTranslation {
   }
 
   /**
-   * With links, the rules of the clients cover only the main port of each node. Links listen on
-   * 127.0.0.1 too, at ports that a node may use as well.
+   * The rules that lead the clients from 127.0.0.1 to the nodes. With links, the rules of the
+   * clients cover only the main port of each node. Links listen on 127.0.0.1 too, at ports that a
+   * node may use as well.
    */
   #formatClientRules(host: string): string {
     const output = this.#listOwnedPorts()
@@ -186,7 +189,7 @@ export class AddressTranslation {
   }
 
   /**
-   * The ports that identify a node. Until all nodes are up, another one may still open the same
+   * The ports that identify a node. Until all nodes are up, another node may still open the same
    * port.
    */
   #listOwnedPorts(): readonly (readonly [number, InterceptedNode])[] {

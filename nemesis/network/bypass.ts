@@ -3,9 +3,9 @@
  * therefore does not cut: connections to another port, to the address that a node announced itself,
  * and UDP.
  *
- * It samples the sockets of the nodes. It misses Unix sockets, shared files, UDP between ports that
- * the kernel chose, and connections to the main port of a node that begin and end between two
- * samples.
+ * Such traffic is called a bypass. The search samples the sockets of the nodes, so it misses Unix
+ * sockets, shared files, UDP between ports that the kernel chose, and connections to the main port
+ * of a node that begin and end between two samples.
  */
 
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
@@ -27,7 +27,10 @@ interface SampledNode extends WatchedNode {
 }
 
 const SAMPLE_INTERVAL_MS = 400;
-/** Linux chooses ports from here upwards, other systems even higher ones. */
+/**
+ * A lower port was chosen by a program. Linux chooses ports from here upwards, and other systems
+ * start even higher.
+ */
 const EPHEMERAL_PORT_MIN = 32_768;
 
 /**
@@ -63,6 +66,7 @@ const format = ({ host, port }: Address): string => `${host}:${port}`;
 const connectionKey = ({ local, remote }: SocketInfo): string =>
   [local.port, remote?.port ?? 0].sort((a, b) => a - b).join();
 
+/** Samples the sockets of the nodes while the links of `pairs` are cut. */
 class Watch {
   readonly #nodes: readonly WatchedNode[];
   readonly #pairs: readonly LinkName[];
@@ -188,7 +192,7 @@ class Watch {
   /** The kernel remembers closed connections for a while, but not who has dialled them. */
   #findClosedConnections(nodes: readonly SampledNode[]): void {
     const closed = readSocketTable("self", ["TCP"]).filter(
-      (one) => one.inode === 0 && !this.#explained.has(connectionKey(one)),
+      (socket) => socket.inode === 0 && !this.#explained.has(connectionKey(socket)),
     );
     const hasAccepted = (listener: SocketInfo): boolean =>
       closed.some(
@@ -200,7 +204,8 @@ class Watch {
       if (!this.#pairs.some(({ from, to }) => from === name || to === name)) continue;
 
       const unlinked = sockets.filter(
-        (one) => one.protocol === "TCP" && one.remote === null && one.local.port !== port,
+        (socket) =>
+          socket.protocol === "TCP" && socket.remote === null && socket.local.port !== port,
       );
       for (const { local } of unlinked.filter(hasAccepted)) {
         this.#unexplained.set(

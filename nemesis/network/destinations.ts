@@ -2,9 +2,9 @@
  * Finds out where the redirected connections of a node were meant to go, from the sockets of that
  * node.
  *
- * Reading their table takes many milliseconds. All connections that arrive meanwhile share the next
- * reading. Otherwise a node that opens a connection for each request would outrun its links, and
- * seem not to recover.
+ * Reading the table of sockets takes many milliseconds. All connections that arrive meanwhile share
+ * the next reading. Otherwise a node that opens a connection for each request would outrun its
+ * links, and seem not to recover.
  */
 
 import { addTo } from "../../checker/base/lists.js";
@@ -47,13 +47,17 @@ export class Destinations {
       if (sockets.some(isDialled)) break;
     }
 
-    // Otherwise the connection is closed already, or the program dials from its listener's port.
+    // If no socket counts as dialled, the connection is closed already, or the program dials from
+    // its listener's port.
     const newestFirst = sockets.filter(isToHost).toSorted((a, b) => b.inode - a.inode);
     return (newestFirst.find(isDialled) ?? newestFirst[0])?.remote?.port ?? null;
   }
 }
 
-/** Runs one `read` at a time. Each caller gets the result of one that began after it had asked. */
+/**
+ * Runs one `read` at a time. Each caller gets the result of a `read` that began after the caller
+ * had asked.
+ */
 function shareCalls<T>(read: () => Promise<T>): () => Promise<T> {
   let latest: Promise<unknown> = Promise.resolve();
   let waiting: Promise<T> | null = null;

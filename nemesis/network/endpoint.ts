@@ -21,10 +21,12 @@ export interface Address {
   readonly localAddress?: string;
 }
 
-/** Size of the read buffer. Every endpoint has its own, so it is small. */
+/** Size of the read buffer. It is small, because every endpoint has a buffer of its own. */
 const BUFFER_BYTES = 16 * 1024;
 
-/** @returns whether the receiver keeps the buffer, which then must not be reused */
+/**
+ * Receives a chunk. Returns whether the receiver keeps the buffer, which then must not be reused
+ */
 export type ReceiveBytes = (bytes: Buffer) => boolean;
 
 export type EndpointEvent = "connect" | "drain" | "end" | "error" | "close";
@@ -89,9 +91,9 @@ export class LinkEndpoint {
   }
 
   /**
-   * Destroys the socket without a reset in three cases: for Unix sockets and unconnected sockets,
-   * which cannot be reset, and while the end of the stream is still being sent, because Node would
-   * then leak the descriptor.
+   * Resets the connection. The socket is destroyed without a reset in three cases: for Unix sockets
+   * and unconnected sockets, which cannot be reset, and while the end of the stream is still being
+   * sent, because Node would then leak the descriptor.
    */
   reset(): void {
     const socket = this.#socket;

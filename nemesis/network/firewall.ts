@@ -56,15 +56,15 @@ export function formatFilterRules(
       `add rule inet ${TABLE} out tcp sport ${controlPort} accept`,
     );
   }
-  for (const one of classes) {
-    rules.push(`add rule inet ${TABLE} out ${one.match} meta priority set ${one.class}`);
+  for (const packets of classes) {
+    rules.push(`add rule inet ${TABLE} out ${packets.match} meta priority set ${packets.class}`);
   }
   return [...rules, ...filters.flatMap(formatLinkRules)].join("\n");
 }
 
 function formatLinkRules(filter: LinkFilter): readonly string[] {
   const { name, match, way, cut, loss } = filter;
-  const all = `add rule inet ${TABLE} ${way} ${match}`;
+  const rule = `add rule inet ${TABLE} ${way} ${match}`;
   const count = (counter: FilterCounter): string => `counter name ${counter}_${name}`;
   const dial = "tcp flags & (syn | ack) == syn";
   const lossPerMille = Math.round(1000 * loss);
@@ -72,14 +72,16 @@ function formatLinkRules(filter: LinkFilter): readonly string[] {
   const rules: string[] = [];
   if (cut === "reset") {
     // The resets that answer our own rejects must pass, because they close the local end.
-    rules.push(`${all} tcp flags rst accept`);
-    rules.push(`${all} meta l4proto tcp ${count("reset")} reject with tcp reset`);
+    rules.push(`${rule} tcp flags rst accept`);
+    rules.push(`${rule} meta l4proto tcp ${count("reset")} reject with tcp reset`);
   }
-  if (cut !== null) rules.push(`${all} ${dial} ${count("dials")}`, `${all} ${count("held")} drop`);
+  if (cut !== null) {
+    rules.push(`${rule} ${dial} ${count("dials")}`, `${rule} ${count("held")} drop`);
+  }
   if (lossPerMille > 0) {
-    rules.push(`${all} numgen random mod 1000 < ${lossPerMille} ${count("lost")} drop`);
+    rules.push(`${rule} numgen random mod 1000 < ${lossPerMille} ${count("lost")} drop`);
   }
-  rules.push(`${all} ${count("passed")}`);
+  rules.push(`${rule} ${count("passed")}`);
   return rules;
 }
 
@@ -93,7 +95,8 @@ export interface Admission {
 }
 
 /**
- * Rules that keep everybody else from these ports. They are independent of the rules for faults.
+ * Rules that let only the admitted machines and users reach the ports. They are independent of the
+ * rules for faults.
  */
 export function formatAdmissionRules({ ports, addresses, users }: Admission): string {
   const set = (items: readonly (string | number)[]): string =>

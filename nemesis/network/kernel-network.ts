@@ -179,7 +179,7 @@ export class KernelNetwork implements Network {
   }
 
   #link(from: NodeName, to: NodeName): KernelLink {
-    const link = this.#links.find((one) => one.from === from && one.to === to);
+    const link = this.#links.find((candidate) => candidate.from === from && candidate.to === to);
     if (link === undefined) throw new Error(`no link from "${from}" to "${to}"`);
     return link;
   }
@@ -219,6 +219,7 @@ export class KernelNetwork implements Network {
     await this.#reshape(from, to, { delay });
   }
 
+  /** Changes the delay or the bandwidth of a link, after its earlier changes are over. */
   #reshape(from: NodeName, to: NodeName, change: Partial<TrafficShape>): Promise<void> {
     const link = this.#link(from, to);
     const act = async (): Promise<void> => {
@@ -235,6 +236,7 @@ export class KernelNetwork implements Network {
     return link.reshaped;
   }
 
+  /** The bytes that were delayed and throttled on the link, under all its shapes so far. */
   async #countShaped(link: KernelLink): Promise<ShapeCounters> {
     if (!link.isShaped) return link.shaped;
 

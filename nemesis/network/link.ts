@@ -41,7 +41,10 @@ export class Link {
   readonly from: NodeName;
   readonly to: NodeName;
   readonly count = zeroCounters();
-  /** Only `set` writes this and the next three. They are plain fields, read for every chunk. */
+  /**
+   * Only `set` writes `state` and the three flags below. They are plain fields, because they are
+   * read for every chunk.
+   */
   state: LinkState = NO_FAULTS;
   /** No fault is active: chunks pass immediately and unchanged. */
   isUnaffected = true;

@@ -76,7 +76,9 @@ class WorkerLinks extends LinkEffects implements Links {
   }
 
   address(from: NodeName, to: NodeName): Address {
-    const link = this.#addresses.find((one) => one.from === from && one.to === to);
+    const link = this.#addresses.find(
+      (candidate) => candidate.from === from && candidate.to === to,
+    );
     if (link === undefined) throw new Error(`no link from "${from}" to "${to}"`);
     return link.at;
   }

@@ -2,7 +2,8 @@
  * Message faults for one direction of one connection: loss, duplication and reordering.
  *
  * TCP is a byte stream, so messages can be separated only with framing. A message that has partly
- * passed when the faults begin is left alone, and a partly received one is released when they end.
+ * passed when the faults begin is left alone, and a partly received message is released when the
+ * faults end.
  */
 
 import type { Link } from "./link.js";
@@ -67,15 +68,15 @@ export class MessageFaults {
     if (this.#framing === null) return [bytes];
 
     const out: Buffer[] = [];
-    const all = this.#partial === null ? bytes : Buffer.concat([this.#partial, bytes]);
+    const joined = this.#partial === null ? bytes : Buffer.concat([this.#partial, bytes]);
     this.#partial = null;
     let at = 0;
-    for (let end = all.indexOf(LINE_FEED); end >= 0; end = all.indexOf(LINE_FEED, at)) {
-      this.#alterMessage(all.subarray(at, end + 1), out);
+    for (let end = joined.indexOf(LINE_FEED); end >= 0; end = joined.indexOf(LINE_FEED, at)) {
+      this.#alterMessage(joined.subarray(at, end + 1), out);
       at = end + 1;
     }
 
-    const rest = all.subarray(at);
+    const rest = joined.subarray(at);
     if (rest.length === 0) return out;
     if (this.#isMidway || rest.length > MESSAGE_BYTES_MAX) {
       out.push(rest);

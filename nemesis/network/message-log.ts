@@ -1,9 +1,10 @@
 /**
  * Log of the latest messages on the links, with the times of sending and arrival.
  *
- * Needs framing. On an unaffected link both times are the same. Otherwise outgoing messages are
- * matched with incoming ones in order, so that a held message arrives late and a lost one never
- * does. Memory is bounded: the log keeps the latest messages and the beginning of long ones.
+ * The log needs framing, which says where a message ends. On an unaffected link both times are the
+ * same. Otherwise outgoing messages are matched with incoming ones in order, so that a held message
+ * arrives late and a lost one never does. Memory is bounded: the log keeps the latest messages and
+ * the beginning of long ones.
  */
 
 import type { NodeName } from "../system.js";
@@ -75,7 +76,8 @@ export class MessageLog {
     this.#bytes = new Uint32Array(messagesMax);
     this.#connection = new Uint32Array(messagesMax);
     this.#link = new Uint32Array(messagesMax);
-    // Not zeroed, so that the operating system allocates pages only when they are written.
+    // The buffer is not zeroed, so that the operating system allocates pages only when they are
+    // written.
     this.#texts = Buffer.allocUnsafeSlow(messagesMax * textBytesMax);
   }
 
@@ -208,15 +210,15 @@ export class MessageRecorder {
     const nowMs = this.#log.now();
     this.#out.add(bytes, (head, at, length) => {
       // A message is matched by its text, or else by its length, because a bit may have been
-      // flipped. One without a match is the copy of a duplicated message.
-      const same = this.#pending.findIndex((message) =>
+      // flipped. A message without a match is the copy of a duplicated message.
+      const sameText = this.#pending.findIndex((message) =>
         this.#log.matches(message, length, head, at),
       );
-      const found =
-        same === -1
+      const position =
+        sameText === -1
           ? this.#pending.findIndex((message) => this.#log.matches(message, length, null, 0))
-          : same;
-      const [message] = found === -1 ? [] : this.#pending.splice(found, 1);
+          : sameText;
+      const [message] = position === -1 ? [] : this.#pending.splice(position, 1);
       if (message !== undefined) this.#log.markArrived(message, nowMs);
     });
   }
@@ -262,8 +264,8 @@ class LineSplitter {
 }
 
 /**
- * Difference between the clocks of `process.hrtime` and `performance.now()`. The maximum of several
- * tries, because an interruption between the two reads makes it too small.
+ * Difference between the clocks of `process.hrtime` and `performance.now()`. The result is the
+ * maximum of several tries, because an interruption between the two reads makes it too small.
  */
 const offsetMs = (): number =>
   Math.max(

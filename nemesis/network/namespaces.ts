@@ -30,8 +30,8 @@ import { NETEM_DISTRIBUTIONS } from "./traffic-control.js";
 export interface NamespacesOptions {
   readonly nodes: readonly NodeName[];
   /**
-   * The distributions of the delays that will be injected. Those that the kernel lacks need links.
-   * Default: none.
+   * The distributions of the delays that will be injected. Distributions that the kernel lacks need
+   * links. Default: none.
    */
   readonly distributions?: readonly string[];
   /**
@@ -177,7 +177,8 @@ async function connectNodes(
     alias: layout.aliasOf(name),
   }));
   const needsLinks = distributions.some(
-    (one) => noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === one),
+    (distribution) =>
+      noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === distribution),
   );
   const links = needsLinks ? await openLinks({ nodes, intercepted }) : null;
   onClose(() => links?.close());
@@ -195,7 +196,8 @@ async function connectNodes(
 
   const kernel = new KernelNetwork({
     nodes,
-    // Packets are not matched by device, because what links relay arrives at that of the clients.
+    // Packets are not matched by device, because what links relay arrives at the device of the
+    // clients.
     match: (_, other, way) =>
       `ip ${way === "in" ? "saddr" : "daddr"} { ${layout.listAddresses(other).join(", ")} }`,
     findPackets: (from, to) => ({ device: layout.deviceOf(from, to), class: null }),
@@ -230,7 +232,10 @@ export const ALLOW_TRANSLATION = `
 echo 1 >/proc/sys/net/ipv4/conf/all/route_localnet
 { echo 1 >/proc/sys/net/netfilter/nf_conntrack_tcp_be_liberal; echo 5 >/proc/sys/net/netfilter/nf_conntrack_tcp_timeout_time_wait; } 2>/dev/null || true`;
 
-/** With IPv6, nodes could reach each other at addresses that no rule matches. */
+/**
+ * The script of a holder, which is the process that keeps a network namespace alive. It turns IPv6
+ * off, because nodes could otherwise reach each other at addresses that no rule matches.
+ */
 const HOLD = `${ALLOW_TRANSLATION}
 echo 0 >/proc/sys/net/ipv4/ip_unprivileged_port_start
 if [ -d /proc/sys/net/ipv6 ]; then echo 1 >/proc/sys/net/ipv6/conf/default/disable_ipv6; echo 0 >/proc/sys/net/ipv6/conf/lo/disable_ipv6; fi
@@ -269,7 +274,7 @@ interface Holder {
   readonly release: () => Promise<void>;
 }
 
-/** `holder` must end when its input closes. */
+/** Wraps a process that holds a namespace or a table. It must end when its input closes. */
 function hold(holder: ResultPromise<typeof HOLDER_OPTIONS>): Holder {
   const failed = holder.then((result) => Promise.reject(new Error(quoteFailure(result))));
   return {
@@ -310,8 +315,8 @@ class Layout {
   }
 
   /**
-   * Name of the device that connects `end` to `other`. Those of the clients must be unique on this
-   * machine.
+   * Name of the device that connects `end` to `other`. The names of the clients' devices must be
+   * unique on this machine.
    */
   deviceOf(end: NodeName, other: NodeName): string {
     if (end === CLIENTS) return `${this.prefix}${this.#number(other)}`;
@@ -325,8 +330,8 @@ class Layout {
   formatVethPairs(): readonly string[] {
     return this.#nodes.flatMap((node, i) => {
       const device = this.deviceOf(CLIENTS, node);
-      const inside = (one: NodeName, other: NodeName) =>
-        `name ${this.deviceOf(one, other)} netns ${this.#pidOf(one)}`;
+      const inside = (end: NodeName, other: NodeName) =>
+        `name ${this.deviceOf(end, other)} netns ${this.#pidOf(end)}`;
       return [
         `link add name ${device} type veth peer ${inside(node, CLIENTS)}`,
         ...this.#nodes
@@ -369,8 +374,8 @@ class Layout {
 
 /** A /24 subnet that is not in use on this machine; `first` or one after it. */
 function findFreeSubnet(first: number): string {
-  const addresses = Object.values(networkInterfaces()).flatMap((all) =>
-    (all ?? []).map(({ address }) => address),
+  const addresses = Object.values(networkInterfaces()).flatMap((ofDevice) =>
+    (ofDevice ?? []).map(({ address }) => address),
   );
   for (let i = 0; i < SUBNETS; i++) {
     const subnet = formatSubnet((first + i) % SUBNETS);
@@ -394,7 +399,8 @@ const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({
   delay: (...args) => links.delay(...args),
   bandwidth: (...args) => links.bandwidth(...args),
   counters: async (wanted) => {
-    // Asking the kernel starts a program for each node.
+    // The kernel is not asked if the links have all wanted counters, because asking it starts a
+    // program for each node.
     if (wanted?.every((counter) => counter === "delayedBytes" || counter === "throttledBytes")) {
       return links.counters();
     }

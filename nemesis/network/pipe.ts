@@ -114,8 +114,8 @@ export class Pipe implements LinkObserver {
   }
 
   /**
-   * Returns whether the buffer is still in use because the operating system has not taken all of
-   * it.
+   * Forwards or queues a chunk from the source. Returns whether the buffer is still in use because
+   * the operating system has not taken all of it.
    */
   #receive(chunk: Buffer): boolean {
     const link = this.#link;

@@ -1,5 +1,6 @@
 /**
- * User-space relay, needs no root: one listener per pair (from, to), and one `Link` per direction.
+ * A relay in user space, which needs no root. It has one listener per pair (from, to), and one
+ * `Link` per direction.
  *
  * A connection from a to b carries bytes in both directions: requests obey the link a > b, answers
  * the link b > a. So one-way cuts are exact, whoever dialled. The relay runs in the calling thread;
@@ -80,7 +81,10 @@ export interface Links
   close(): Promise<void>;
 }
 
-/** @throws if a listener cannot be opened, after closing the others */
+/**
+ * Opens a relay in this thread.
+ * @throws if a listener cannot be opened, after closing the others
+ */
 export async function openRelay(options: LinksOptions): Promise<Relay> {
   const relay = new Relay(options);
   try {
@@ -189,7 +193,10 @@ export class Relay extends LinkEffects implements Links {
     await listener.open();
   }
 
-  /** The socket stays paused until its destination is known. */
+  /**
+   * Connects a redirected socket to the port that its node had dialled. The socket stays paused
+   * until its destination is known.
+   */
   async #connectRedirected(
     accepted: Socket,
     source: InterceptedNode,
@@ -251,5 +258,5 @@ export function listPairs(
   );
 }
 
-/** JSON, because node names may contain any character. */
+/** The key of a link in a map. It is JSON, because node names may contain any character. */
 const linkKey = (from: NodeName, to: NodeName): string => JSON.stringify([from, to]);

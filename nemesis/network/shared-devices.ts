@@ -9,7 +9,8 @@ import { errorMessage } from "../../checker/base/text.js";
 import { parseDisciplines, SHARED_ROOT } from "./traffic-control.js";
 
 /**
- * Returns the device that sends to each address. What was added is in the journal.
+ * Returns the device that sends to each address. Each queueing discipline that is added is recorded
+ * in the journal.
  *
  * @throws if a device has a queueing discipline that somebody configured, which would be lost
  */
@@ -23,12 +24,12 @@ export async function openSharedDevices(
     ),
   );
   for (const device of new Set(Object.values(devices))) {
-    const found = (await listDisciplines()).find(
+    const existing = (await listDisciplines()).find(
       ({ dev, root }) => dev === device && root === true,
     );
-    if (found !== undefined && found.handle !== "0:") {
+    if (existing !== undefined && existing.handle !== "0:") {
       throw new Error(
-        `${device} has a configured queueing discipline, which kvtest does not replace: ${found.kind} ${found.handle} ` +
+        `${device} has a configured queueing discipline, which kvtest does not replace: ${existing.kind} ${existing.handle} ` +
           "(expected the default of the kernel)",
       );
     }

@@ -65,6 +65,7 @@ export function formatTcCommands(
   return commands;
 }
 
+/** The handles of the two queueing disciplines of a class, which no other class has. */
 const listHandles = (number: number | null): readonly [upper: string, lower: string] => {
   const first = 2 * (number ?? 0) + 1;
   return [`${first.toString(16)}:`, `${(first + 1).toString(16)}:`];
@@ -87,7 +88,10 @@ function formatDelay({
   return [ms(latencyMs), ms(jitterMs), "distribution", distribution];
 }
 
-/** The burst is one packet, or the bytes of 10 ms. */
+/**
+ * The token bucket filter that limits the bandwidth. Its burst is one packet, or the bytes of 10
+ * ms.
+ */
 function formatTbf(bytesPerSecond: number): readonly string[] {
   const burst = Math.max(1_600, Math.round(bytesPerSecond / 100));
   const rate = `${Math.max(1, Math.round(bytesPerSecond))}bps`;
@@ -111,7 +115,10 @@ export function parseShapeCounters(
   const own = parseDisciplines(json).filter(({ handle }) => handles.includes(handle));
   const bytesOf = (kind: string): number =>
     own
-      .filter((one) => one.kind === kind && (kind !== "tbf" || (one.overlimits ?? 0) > 0))
+      .filter(
+        (discipline) =>
+          discipline.kind === kind && (kind !== "tbf" || (discipline.overlimits ?? 0) > 0),
+      )
       .reduce((sum, { bytes = 0 }) => sum + bytes, 0);
   return { delayedBytes: bytesOf("netem"), throttledBytes: bytesOf("tbf") };
 }

@@ -65,7 +65,7 @@ function drawFault(name: string, options: DrawOptions, stopped: NodeSelector): F
   const pick = createDraw(seed, turn, name);
   const fields = definition.draw!({ ...options, pick, name, stopped });
 
-  // The only node has no links to others, but it can be paused.
+  // A single node has no links to other nodes, so every fault but a pause is aimed at a client.
   const share = nodes.length === 1 && kind !== "pause" ? 1 : (clients?.share ?? 0);
   const hitsClient = clients?.kinds.includes(kind) === true && pick("client") < share;
   const aimed =

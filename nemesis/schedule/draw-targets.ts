@@ -14,8 +14,8 @@ const MINORITY_SHARE = 0.3;
 const MAJORITY_SHARE = 0.1;
 
 /**
- * Draws the leader, or at most so many nodes. Avoids those that another fault stops, unless it
- * stops all.
+ * Draws the leader, or at most so many nodes. Avoids the nodes that another fault stops, unless
+ * that fault stops all nodes.
  */
 export function drawNodes(
   { nodes, hasLeader, stopped, pick }: DrawContext,
@@ -41,11 +41,12 @@ export function drawNodes(
 export function drawLinks({ nodes, pick }: DrawContext): readonly LinkName[] {
   const node = pickOne(nodes, pick("node"));
   const what = pick("what");
-  const all = nodes.flatMap((from) =>
+  const links = nodes.flatMap((from) =>
     nodes.filter((to) => to !== from).map((to) => ({ from, to })),
   );
-  if (what >= 0.75) return all;
+  const hitsAllLinks = what >= 0.75;
+  if (hitsAllLinks) return links;
 
   const includesIncoming = what < 0.5;
-  return all.filter(({ from, to }) => from === node || (includesIncoming && to === node));
+  return links.filter(({ from, to }) => from === node || (includesIncoming && to === node));
 }

@@ -17,8 +17,8 @@ export interface Limits {
 }
 
 /**
- * The message of every schema says what it expects, so that a problem reads "7 is not a number from
- * 0 to 1".
+ * The schema of a number within the limits. The message of every schema says what it expects, so
+ * that a problem reads "7 is not a number from 0 to 1".
  */
 function numberWithin({ min = 0, max, unit }: Limits) {
   const range = max === undefined ? `of at least ${min}` : `from ${min} to ${max}`;

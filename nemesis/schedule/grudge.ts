@@ -185,7 +185,7 @@ function cutClients(cut: readonly NodeName[], pick: LabelledDraw): Grudge {
 
 /**
  * Renames the nodes of a partition so that it cuts one of the busy links, if it would cut none. The
- * shape stays the same. Unchanged if no renaming helps.
+ * shape stays the same. The grudge is returned unchanged if no renaming helps.
  */
 export function aimAtTraffic(grudge: Grudge, busy: readonly LinkName[]): Grudge {
   const cut = listCutLinks(grudge);

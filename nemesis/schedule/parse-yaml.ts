@@ -12,7 +12,7 @@ const DEPTH_MAX = 100;
 const DEEP_BLOCK = /^ *(?:[-?] +){100}|^ {1000}/m;
 
 /**
- * Syntax errors are in `errors` of the document.
+ * Parses a document. Syntax errors are in `errors` of the document.
  *
  * @throws for deep nesting. `toJS` and `toJSON` of the result throw for aliases that expand to a
  * huge value.
@@ -26,7 +26,10 @@ export function parseYaml(text: string, lineCounter: LineCounter): Document.Pars
   return parseDocument(text, { lineCounter, prettyErrors: false });
 }
 
-/** Counts brackets in strings too, which is harmless for real documents. */
+/**
+ * The deepest nesting of brackets. It counts brackets in strings too, which is harmless for real
+ * documents.
+ */
 function bracketDepth(text: string): number {
   let depth = 0;
   let deepest = 0;

@@ -24,7 +24,7 @@ const VERBS = new Map(
   }),
 );
 
-/** `rest` is everything after the verb. */
+/** Parses a statement that begins a fault. `rest` is everything after the verb. */
 export function parseFault(verb: string, rest: string, options: StatementOptions): ParsedStatement {
   const statement = VERBS.get(verb);
   if (statement === undefined) {

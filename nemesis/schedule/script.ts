@@ -224,7 +224,7 @@ class ScriptReader {
   #addEnding(verb: string, rest: string, atMs: number, line: number): void {
     const kind =
       verb === "heal"
-        ? (FAULT_KINDS.find((one) => one === rest) ?? null)
+        ? (FAULT_KINDS.find((known) => known === rest) ?? null)
         : (ENDS.get(verb) ?? null);
     const names =
       kind !== null && verb === "heal"

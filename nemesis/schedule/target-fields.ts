@@ -22,7 +22,7 @@ import {
 export const NAME = z.string("a name").regex(NODE_NAME, "a name");
 
 /**
- * The name of a node, or of a single client. Whether a fault can hit one is for the system to say.
+ * The name of a node, or of a single client. The system decides whether a fault can hit a client.
  */
 export const ENDPOINT = z
   .string("a node name")
@@ -33,7 +33,7 @@ export const listOf = <Item>(item: z.ZodType<Item>) =>
     .array(item, "a non-empty list")
     .min(1, "a non-empty list")
     .refine(
-      (items) => new Set(items.map((one) => JSON.stringify(one))).size === items.length,
+      (items) => new Set(items.map((entry) => JSON.stringify(entry))).size === items.length,
       "duplicate entry",
     )
     .readonly();
@@ -53,7 +53,7 @@ export const LINKS = listOf<LinkName>(
     }),
 );
 
-/** Clients have no links to each other. */
+/** Whether all of these ends are clients. Clients have no links to each other. */
 export const areClients = (...ends: readonly string[]): boolean =>
   ends.every((end) => end === CLIENTS || isClient(end));
 

@@ -1,7 +1,8 @@
 /** Validates a saved schedule: untrusted JSON -> faults, or every problem with its location. */
 
 import * as z from "zod";
-// As `z.core`, it would bring the messages of zod in sixty languages into every command.
+// This is imported by itself, because `z.core` would bring the messages of zod in sixty languages
+// into every command.
 import { toDotPath } from "zod/v4/core";
 import { isObject } from "../../checker/base/json.js";
 import { definitionOf, type Fault, FAULT_KINDS, type TimedFault, TRIGGERS } from "../fault.js";
@@ -29,7 +30,7 @@ export function validateSchedule(json: unknown, nodes?: readonly string[]): Sche
   const read = list.map((item: unknown, i) => validate(schema, item, ["faults", i]));
   const faults = assignIds(read.flatMap(({ value }) => value ?? []));
   const problems = [
-    ...read.flatMap((one) => one.problems.map(({ text }) => text)),
+    ...read.flatMap((entry) => entry.problems.map(({ text }) => text)),
     ...[...findDuplicates(faults.map(({ id }) => id))].map((id) => `id: duplicate id "${id}"`),
   ];
   return problems.length > 0 ? { ok: false, problems } : { ok: true, faults };
@@ -123,7 +124,7 @@ interface Validated<T> {
 export function validate<T>(schema: z.ZodType<T>, json: unknown, base: Path = []): Validated<T> {
   const { data, error } = schema.safeParse(json);
   const problems = (error?.issues ?? []).flatMap((issue) => {
-    const found = issue.path.reduce<unknown>(
+    const received = issue.path.reduce<unknown>(
       (value, name) => Reflect.get(Object(value), name),
       json,
     );
@@ -136,9 +137,9 @@ export function validate<T>(schema: z.ZodType<T>, json: unknown, base: Path = []
       return issue.keys.map((name) => report("unknown field", name));
     }
     if (issue.code === "custom") return report(issue.message);
-    const shown = JSON.stringify(found);
+    const shown = JSON.stringify(received);
     return report(
-      found === undefined
+      received === undefined
         ? `missing (expected ${issue.message})`
         : `${shown} is not ${issue.message}`,
     );
