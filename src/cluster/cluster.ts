@@ -82,7 +82,10 @@ export interface ClusterOptions {
   readonly clients?: readonly string[];
   /** Default: all nodes are in one data centre. */
   readonly datacenters?: DatacenterConfig;
-  /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
+  /**
+   * When this signal is aborted while the nodes start, the nodes are stopped, and the start fails.
+   * Default: never.
+   */
   readonly cancelStart?: AbortSignal;
   /** Gets the starts and exits of the nodes. Default: they are not logged. */
   readonly log?: Log;
@@ -247,6 +250,7 @@ export class Cluster implements TestCluster {
     });
   }
 
+  /** Starts each node once the nodes in its `after` and `soonAfter` allow it. */
   async #startInOrder(): Promise<void> {
     const starts = new Map<string, NodeStart>();
     const start = (name: string): NodeStart => {
@@ -274,7 +278,10 @@ export class Cluster implements TestCluster {
     await Promise.all(this.#all.map(({ name }) => start(name).ready));
   }
 
-  /** A node that joins another one may ask only once, and needs a leader there. */
+  /**
+   * Waits until others can join this node. A node that joins may ask only once, and then needs to
+   * find a leader there.
+   */
   async #awaitJoinable(node: string): Promise<void> {
     const ask = async (): Promise<true | null> => {
       if (this.#stopped !== null) return true;
@@ -359,8 +366,8 @@ export class Cluster implements TestCluster {
   }
 
   /**
-   * Where a client connects to the node. It is a link, so that clients can be partitioned from
-   * nodes too.
+   * Where a client connects to the node. The address belongs to a link, so that clients can be
+   * partitioned from nodes too.
    */
   endpointOf(node: string, client?: string): Endpoint {
     return {
@@ -411,6 +418,7 @@ export class Cluster implements TestCluster {
     };
   }
 
+  /** Watches for traffic that goes around the links, if the network and the program allow any. */
   #watchBypass(): Pick<System, "watchBypass"> {
     if (this.#network.canBeBypassed !== true || this.#program.usesOnlyLinks === true) return {};
     const nodes = this.nodes.map(({ name, processes }) => ({
@@ -422,6 +430,7 @@ export class Cluster implements TestCluster {
     return { watchBypass: createBypassWatcher(nodes, advice) };
   }
 
+  /** Adds the kill and the start of a node to the program's own changes of members. */
   #membership(): Pick<System, "members" | "remove" | "add"> {
     const { membership } = this.#program;
     if (membership === undefined) return {};
@@ -435,7 +444,8 @@ export class Cluster implements TestCluster {
       add: async (name) => {
         const node = this.#nodeNamed(name);
         // After a change that failed half-way, the node may still be a member, and then its data
-        // must stay. If it is not, another fault may have started it, so it is killed first.
+        // must stay. If the node is no member, another fault may have started it, so it is killed
+        // first.
         if (!(await membership.members()).includes(name)) {
           await node.kill();
           await node.hardware.faults.wipe?.();
@@ -447,7 +457,10 @@ export class Cluster implements TestCluster {
     };
   }
 
-  /** A member that has lost its data must not return as the same member: it might vote twice. */
+  /**
+   * Makes a wipe replace the member too. A member that has lost its data must not return as the
+   * same member: it might vote twice.
+   */
   #replaceAfterWipe({ name, hardware }: ClusterNode): Pick<Target, "wipe"> {
     const { membership } = this.#program;
     const { wipe } = hardware.faults;
@@ -463,7 +476,7 @@ export class Cluster implements TestCluster {
   }
 
   #nodeNamed(name: string): ClusterNode {
-    const node = this.#all.find((one) => one.name === name);
+    const node = this.#all.find((candidate) => candidate.name === name);
     if (node === undefined) throw new Error(`no node ${name}`);
     return node;
   }
@@ -543,7 +556,9 @@ async function setDistances(
   }
 }
 
-/** Opens the hardware of each node. If one fails, closes the others. */
+/**
+ * Opens the hardware of each node. If that fails for one node, closes the hardware of the others.
+ */
 async function openHardware(
   specs: readonly NodeSpec[],
   open: (spec: NodeSpec) => Promise<NodeHardware>,

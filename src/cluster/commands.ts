@@ -2,8 +2,8 @@
  * Notices the programs that kvtest starts, and their exits, for its log.
  *
  * Node.js announces each child process on a diagnostics channel, whichever part or library starts
- * it. So a part needs to know of this only if its commands are to be logged differently. The few
- * programs that are started synchronously are not announced.
+ * it. So other parts of kvtest need this module only if its commands are to be logged differently.
+ * The few programs that are started synchronously are not announced.
  */
 
 import type { ChildProcess } from "node:child_process";
@@ -16,9 +16,9 @@ export interface CommandEvent {
   readonly time: string;
   /** The program and its arguments. Their secrets are not hidden yet. */
   readonly words: readonly string[];
-  /** Absent if the program could not be started. */
+  /** The process number, unless the program could not be started. */
   readonly pid?: number;
-  /** Absent if the program runs on this machine. */
+  /** The remote host of the program, unless it runs on this machine. */
   readonly host?: string;
   /** How the program ended. Absent in the event that reports its start. */
   readonly end?: {
@@ -37,7 +37,7 @@ const labels = new WeakMap<object, readonly string[] | null>();
 
 /**
  * Calls `listener` for each start and exit, until the returned function is called. If a process has
- * several runs at once, each gets the commands of all.
+ * several runs at once, each run gets the commands of all runs.
  */
 export function watchCommands(listener: Listener): () => void {
   if (listeners.size === 0) subscribe("child_process", onChild);
@@ -74,7 +74,8 @@ function onChild(message: unknown): void {
   // Node.js documents this shape for the channel. The child has no command yet.
   const { process: child } = message as { readonly process: ChildProcess };
   const startMs = performance.now();
-  // The code of a user's client may start a program for each operation.
+  // Programs that a user's client starts are not logged, because there may be one for each
+  // operation.
   if (isForeignCode()) labels.set(child, null);
 
   const report = (end?: Omit<NonNullable<CommandEvent["end"]>, "tookMs">): void => {
@@ -87,7 +88,7 @@ function onChild(message: unknown): void {
   };
   child.once("spawn", () => report());
   child.once("exit", (code, signal) => report({ code, signal }));
-  // Unlike a listener for "error", this one leaves the error to whoever started the child.
+  // Unlike a listener for "error", an error monitor leaves the error to whoever started the child.
   (child as EventEmitter).once(errorMonitor, ({ message: error }: Error) => {
     if (child.pid === undefined) report({ code: null, signal: null, error });
   });

@@ -4,6 +4,7 @@ import { ANY_HOST, listSockets } from "../../nemesis/host/sockets.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
 
+/** An error quotes this many of the last lines of a node's output. */
 const OUTPUT_LINES = 8;
 
 /** Formats the last output of a node as lines that follow the message of an error. */

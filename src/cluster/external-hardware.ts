@@ -30,7 +30,7 @@ export interface ExternalHardwareOptions extends NodeHardwareOptions {
   /** The run directory. Clock settings and file copies are kept in its subdirectory `hardware/`. */
   readonly dir: string;
   readonly seed: number;
-  /** All keys of the test begin with it. Default: unknown. */
+  /** The prefix of all keys of the test, if it is known. */
   readonly keyPrefix?: string;
 }
 

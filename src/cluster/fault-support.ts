@@ -44,7 +44,8 @@ const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
   direct: { kinds: [] },
   links: LINKS,
   namespaces: { ...LINKS, packetEffects: ["loss"] },
-  // Only a connection shows whether the kernels of the hosts have netem.
+  // Delays are assumed to work, because only a connection shows whether the kernels of the hosts
+  // have netem.
   hosts: {
     kinds: ["partition", "delay", "bandwidth", "packet"],
     cutModes: CUT_MODES,
@@ -75,8 +76,8 @@ export function describeProcessSupport(options: ProcessSupportOptions): FaultSup
 }
 
 /**
- * Adds the kinds that can hit a single client: those of its own links, and pauses if it is a
- * program.
+ * Adds the kinds that can hit a single client: the faults of its own links, and pauses if the
+ * client is a program.
  */
 export function addClientKinds(support: FaultSupport, { isProgram = false } = {}): FaultSupport {
   const possible: FaultKind[] = ["partition", "delay", "bandwidth"];
@@ -95,7 +96,9 @@ export function describeAttachedSupport(
   const findMissing = (...needed: readonly NodeAction[]) =>
     needed.find((action) => !actions.includes(action));
   const explain = (kind: FaultKind): string | null => {
-    if (kind !== "pause" && !RESTARTS.some((one) => one === kind)) return explainMissingKind(kind);
+    if (kind !== "pause" && !RESTARTS.some((restart) => restart === kind)) {
+      return explainMissingKind(kind);
+    }
     const missing =
       kind === "pause" ? findMissing("pause", "resume") : findMissing("kill", "start");
     return missing === undefined ? null : `no way to ${missing} a node`;

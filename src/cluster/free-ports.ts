@@ -16,9 +16,9 @@ const reservations: Server[] = [];
 const RESERVATIONS_MAX = 256;
 
 /**
- * The port of a node that is down looks free. So on Linux, kvtest processes announce their ports to
- * each other by abstract Unix sockets, which disappear with the process. Returns false if another
- * one has the port.
+ * Reserves a port. The port of a node that is down looks free. So on Linux, kvtest processes
+ * announce their ports to each other by abstract Unix sockets, which disappear with the process.
+ * Returns false if another process has reserved the port.
  */
 async function reserve(port: number): Promise<boolean> {
   if (process.platform !== "linux") return true;

@@ -1,5 +1,6 @@
 /**
- * The program of the guardian. Imports only what it needs, because it starts with every cluster.
+ * The program of the guardian, which kills the nodes when kvtest has ended (see `guardian.ts`). It
+ * imports only what it needs, because it starts with every cluster.
  */
 
 import { createInterface } from "node:readline";
@@ -33,7 +34,7 @@ function killWatched(watched: Watched): Promise<void> {
 /** Returns null for a line that was cut off when kvtest was killed. */
 function parseMessage(line: string): GuardianMessage | null {
   try {
-    // `Guardian` wrote the line.
+    // The line needs no validation, because `Guardian` wrote it.
     return JSON.parse(line) as GuardianMessage;
   } catch {
     return null;

@@ -43,7 +43,10 @@ export class Guardian {
     this.#send({ pid, watched });
   }
 
-  /** Call this when no process of the node is left, since process numbers are reused. */
+  /**
+   * Stops watching a node. Call this when no process of the node is left, since process numbers are
+   * reused.
+   */
   forget(pid: number): void {
     this.#send({ pid, watched: null });
   }

@@ -2,8 +2,9 @@
  * The program that kvtest runs on a remote host. It answers calls from standard input on standard
  * output, one JSON value per line, and runs the nodes as on the machine of kvtest.
  *
- * It ends everything when standard input closes or nothing arrives for `LEASE_MS`, because kvtest
- * or the connection may be gone. If it is killed itself, its guardian does that.
+ * This program, the agent, ends everything when standard input closes or nothing arrives for
+ * `LEASE_MS`, because kvtest or the connection may be gone. If the agent is killed, its guardian
+ * ends everything instead.
  */
 
 import {
@@ -39,6 +40,7 @@ import { openLocalHost, type ReplicaCommand } from "./local-host.js";
 const LEASE_MS = 30_000;
 const LEASE_CHECK_MS = 1_000;
 const SSH_PORT = 22;
+/** A log is sent in pieces of at most this size, each of which is one line of JSON. */
 const READ_BYTES_MAX = 2 ** 22;
 
 export interface HostDescription {
@@ -111,11 +113,11 @@ watchCommands(send);
 
 const dir = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "");
 mkdirSync(join(dir, WORKING_DIRECTORY));
-// Nodes may run as another user.
+// Other users may enter the directory, because nodes may run as another user.
 chmodSync(dir, 0o711);
 
 const addresses = Object.values(networkInterfaces())
-  .flatMap((all) => all ?? [])
+  .flatMap((ofDevice) => ofDevice ?? [])
   .filter(({ internal }) => !internal);
 
 const journal = await openUndoJournal(undoJournalOf(dir));
@@ -205,7 +207,7 @@ setInterval(() => {
 
 for await (const line of createInterface({ input: process.stdin })) {
   heardAtMs = performance.now();
-  // `remote-host.ts` wrote the line.
+  // The line needs no validation, because `remote-host.ts` wrote it.
   void answer(JSON.parse(line) as AgentCall);
 }
 ending ??= end();

@@ -27,8 +27,8 @@ export async function cleanUpHostDirectory(dir: string): Promise<HealResult | nu
 }
 
 /**
- * Lists the host directories that belong to this user. Those of other users are not trusted, since
- * healing kills processes.
+ * Lists the host directories that belong to this user. The directories of other users are not
+ * trusted, since healing kills processes.
  */
 export function listHostDirectories(): readonly string[] {
   return readdirSync(tmpdir())

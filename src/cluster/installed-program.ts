@@ -114,5 +114,8 @@ export async function readVersion(
   }
 }
 
-/** Images are untrusted, and some of their programs refuse to run as root. */
+/**
+ * How the programs of an image give up root (see `FileBoundary.user`). Images are untrusted, and
+ * some of their programs refuse to run as root.
+ */
 export const chooseImageUser = (): "changed" | "mapped" => (canChangeUser() ? "changed" : "mapped");

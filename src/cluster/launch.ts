@@ -115,15 +115,15 @@ export interface ClusterDefinition {
   /** Names of further ports that each node gets, for {ports.NAME}. */
   readonly ports?: readonly string[];
   /**
-   * The defaults of settings for `--set`. A setting fills {NAME} in templates; if there is none, it
-   * is a variable of the nodes.
+   * The defaults of settings for `--set`. A setting fills {NAME} in templates; if no template has
+   * that placeholder, the setting is a variable of the nodes.
    */
   readonly settings?: { readonly [name: string]: string | number | boolean };
   /** Default "tcp". */
   readonly ready?: ReadyCheck;
   /**
-   * Follows every start of a replica: the first one when all nodes are ready, and a restart when
-   * that node is.
+   * Runs after every start of a replica. After the first start it runs when all nodes are ready,
+   * and after a restart when that node is ready.
    */
   readonly afterStart?: AfterStart;
   /**
@@ -145,8 +145,8 @@ export interface ClusterDefinition {
    */
   readonly restart?: boolean;
   /**
-   * Files and folders with earlier data, relative to the working directory of a node. It starts
-   * without them.
+   * Files and folders with earlier data, relative to the working directory of a node. The node
+   * starts without them.
    */
   readonly hide?: readonly string[];
   /**
@@ -165,7 +165,10 @@ export interface ClusterDefinition {
    * starts.
    */
   readonly programs?: readonly RequiredProgram[];
-  /** npm packages that the client needs, if kvtest does not depend on them. Checked as well. */
+  /**
+   * npm packages that the client needs, if kvtest does not depend on them. They are checked before
+   * anything starts.
+   */
   readonly packages?: readonly string[];
 }
 
@@ -210,14 +213,17 @@ export interface NodeDefinition
   readonly ready?: ReadyCheck;
   /** Nodes that must be ready before its first start. */
   readonly after?: readonly string[];
-  /** Like `after`, but it waits at most 5 s, because they may need this node to become ready. */
+  /**
+   * Like `after`, but the node waits at most 5 s, because those nodes may need this node to become
+   * ready.
+   */
   readonly soonAfter?: readonly string[];
-  /** Further names under which other nodes reach it. */
+  /** Further names under which other nodes reach this node. */
   readonly hostNames?: readonly string[];
-  /** Ports of localhost that stand for it in redirects. */
+  /** Ports of localhost that stand for this node in redirects. */
   readonly published?: readonly number[];
   /**
-   * Gives it a file system of its own. `start.command` then replaces the ENTRYPOINT, and
+   * Gives the node a file system of its own. `start.command` then replaces the ENTRYPOINT, and
    * `start.args` the CMD.
    */
   readonly container?: Container;
@@ -258,7 +264,8 @@ export interface RequiredProgram {
  * Describes a command for kvtest's log. Any variable may hold a secret, so only names are given.
  */
 export function describeCommand({ command, args = [], cwd, env = {} }: LaunchCommand) {
-  // A secret would no longer be recognised after it has been quoted.
+  // Secrets are hidden first, because a secret would no longer be recognised after it has been
+  // quoted.
   const words = [command, ...args].map((word) => quoteArgument(hideSecrets(word)));
   return { command: hideInCommand(words.join(" ")), cwd, variables: Object.keys(env) };
 }

@@ -35,14 +35,17 @@ import { prepareWithoutRoot } from "./without-root.js";
  */
 const END_POLL_INTERVAL_MS = 50;
 /**
- * How long output may stay open after the end of all known processes. Without a sandbox, others may
- * have inherited it.
+ * How long output may stay open after the end of all known processes. Without a sandbox, unknown
+ * processes may have inherited the output.
  */
 const OUTPUT_END_MS = 2_000;
 
 /** A machine that runs nodes. */
 export interface Host {
-  /** Starts the reference store there. Its configuration follows as the last argument. */
+  /**
+   * The command that starts the reference store on the host. Its configuration follows as the last
+   * argument.
+   */
   readonly replica: ReplicaCommand;
   /** Directory on the host with the nodes' files: `data/NODE/`, `logs/NODE.log`, `hardware/`. */
   readonly dir: string;
@@ -175,7 +178,7 @@ export function createNodeRunner(
     if (members === null || pid === null) return;
     const { identity } = members;
     guardian.watch(pid, identity);
-    // A sandbox ends by itself.
+    // A sandbox ends by itself, so it needs no entry in the journal.
     if (identity.isInit !== true) {
       undoEntries.push(journal.begin({ undo: "end", processes: identity.known }));
     }
@@ -266,7 +269,7 @@ export function createNodeRunner(
         readSocketTable("self", ["TCP"]).some((socket) => listensAt(socket, at));
       if (!isTaken()) return false;
 
-      const pids = (await processes.processes()).map((one) => one.pid);
+      const pids = (await processes.processes()).map((member) => member.pid);
       const [own] = (await listSockets([pids])) ?? [];
       // The node may have closed its own listener meanwhile.
       return own?.some((socket) => listensAt(socket, at)) === false && isTaken();

@@ -53,7 +53,7 @@ export function limitLog(file: string, bytesMax = LOG_BYTES_MAX): () => void {
     try {
       shorten();
     } catch {
-      // The program notices a broken disk itself.
+      // The error is ignored, because the program notices a broken disk itself.
     }
   };
   const timer = setInterval(check, INTERVAL_MS).unref();

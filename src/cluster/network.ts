@@ -64,7 +64,10 @@ interface ClusterNetworkOptions {
   readonly unixSockets: boolean;
   /** Default: anybody may connect. */
   readonly closed?: ClusterDefinition["closed"];
-  /** The ports of nodes that may assume that they all run on 127.0.0.1. Default: they do not. */
+  /**
+   * The ports of nodes that may assume that they all run on 127.0.0.1. The field is absent if the
+   * nodes make no such assumption.
+   */
   readonly loopbackPorts?: readonly number[];
   /** Whether links record messages. */
   readonly recordMessages: boolean;
@@ -98,8 +101,8 @@ export async function openClusterNetwork(
 }
 
 /**
- * The links of single clients lead to the addresses that all clients use, so the faults of all
- * clients hit them too.
+ * Adds links for single clients to a network. These links lead to the addresses that all clients
+ * use, so a fault that hits all clients hits the single clients too.
  */
 function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
   const shared = network.faults;
@@ -222,8 +225,8 @@ async function openNamespaceNetwork({
 }
 
 /**
- * Changes the firewall and the traffic control of the hosts only if the faults or a closed database
- * need it.
+ * Opens the network of remote hosts. It changes the firewall and the traffic control of the hosts
+ * only if the faults or a closed database need it.
  */
 async function openHostNetwork({
   nodes,
@@ -311,7 +314,10 @@ async function openHostNetwork({
   };
 }
 
-/** @throws HostError with the problems of all hosts */
+/**
+ * Calls `prepare` for all hosts at once.
+ * @throws HostError with the problems of all hosts
+ */
 async function prepareHosts<T>(
   hosts: readonly RemoteHost[],
   prepare: (host: RemoteHost, index: number) => Promise<T>,

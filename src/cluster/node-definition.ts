@@ -65,12 +65,12 @@ export function findNodeAt(
   port: number,
 ): string | null {
   const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(hostName);
-  const found = Object.entries(nodes).find(([name, { hostNames = [], published = [] }]) =>
+  const entry = Object.entries(nodes).find(([name, { hostNames = [], published = [] }]) =>
     isLocal
       ? published.includes(port)
-      : [name, ...hostNames].some((one) => one.toLowerCase() === hostName),
+      : [name, ...hostNames].some((known) => known.toLowerCase() === hostName),
   );
-  return found?.[0] ?? null;
+  return entry?.[0] ?? null;
 }
 
 const DAEMON_CLIENT =
@@ -94,7 +94,7 @@ export function explainDaemonClient({
 
 /**
  * The command that starts a node. Writes the files of its template.
- * @throws if it asks a daemon to start the node
+ * @throws if the command asks a daemon to start the node
  */
 export function resolveLaunchCommand(database: ClusterDefinition, node: NodeSpec): LaunchCommand {
   const { start } = resolveNode(database, node.name);
@@ -150,15 +150,15 @@ export function fillLaunchTemplate(
     separator = ",",
   } = template;
 
-  const all = node.peers.toSpliced(node.index, 0, node);
-  const describe = (one: Peer): Values => ({
-    name: one.name,
-    index: String(all.indexOf(one)),
-    number: String(all.indexOf(one) + 1),
-    host: one.host,
-    port: String(one.port),
+  const allNodes = node.peers.toSpliced(node.index, 0, node);
+  const describe = (member: Peer): Values => ({
+    name: member.name,
+    index: String(allNodes.indexOf(member)),
+    number: String(allNodes.indexOf(member) + 1),
+    host: member.host,
+    port: String(member.port),
     ...Object.fromEntries(
-      Object.entries(one.ports ?? {}).map(([name, port]) => [`ports.${name}`, String(port)]),
+      Object.entries(member.ports ?? {}).map(([name, port]) => [`ports.${name}`, String(port)]),
     ),
   });
   const isReplica = ({ name }: Peer): boolean =>
@@ -166,9 +166,9 @@ export function fillLaunchTemplate(
   const list = (nodes: readonly Peer[]): readonly string[] =>
     nodes
       .filter(isReplica)
-      .flatMap((one) => [peer].flat().map((text) => fill(text, describe(one))));
+      .flatMap((member) => [peer].flat().map((text) => fill(text, describe(member))));
   const peers = list(node.peers);
-  const nodes = list(all);
+  const nodes = list(allNodes);
 
   const values: Values = {
     ...describe(node),
@@ -176,8 +176,8 @@ export function fillLaunchTemplate(
     peers: peers.join(separator),
     nodes: nodes.join(separator),
     ...Object.fromEntries(
-      all.flatMap((one) =>
-        Object.entries(describe(one)).map(([name, value]) => [`${one.name}.${name}`, value]),
+      allNodes.flatMap((member) =>
+        Object.entries(describe(member)).map(([name, value]) => [`${member.name}.${name}`, value]),
       ),
     ),
   };

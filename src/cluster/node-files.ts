@@ -1,8 +1,9 @@
 /**
  * The files of the nodes of an external database. A node sees the project, the folder around it and
  * the home folder as private copies, has its own /tmp and data directory, and cannot change
- * anything else. All that it writes is in `data/NODE` of the run directory, or in `data/.shared`
- * for the folders that the definition shares.
+ * anything else. This view of the files is called its boundary. All that a node writes is in
+ * `data/NODE` of the run directory, or in `data/.shared` for the folders that the definition
+ * shares.
  *
  * The other programs of a definition, which are its clients and the commands after a start, share
  * one more such view. It also has the data directories of all nodes with their sockets. What these
@@ -48,10 +49,13 @@ export interface NodeFilesOptions extends Pick<ClusterDefinition, "writable" | "
   readonly project: string;
   /** Files and folders that nodes do not see, relative to their working directory. */
   readonly hide?: readonly string[];
-  /** All keys of the test begin with it. Default: shared files cannot be recognised. */
+  /**
+   * The prefix of all keys of the test. Without it, files that nodes share cannot be recognised.
+   */
   readonly keyPrefix?: string;
   /**
-   * A text with the commands of the other programs. They see what it names in /tmp. Default: none.
+   * A text with the commands of the other programs. Those programs see the paths in /tmp that the
+   * text names. Default: none.
    */
   readonly commands?: string;
   /** The nodes are servers of this machine, so clients may need its sockets. Default: false. */
@@ -82,7 +86,10 @@ export class NodeFiles {
   readonly obstacle: string | null;
   /** The boundary of the other programs, if there is one. */
   readonly boundary?: SharedBoundary;
-  /** Set 2 s back, because file systems have a coarser clock. */
+  /**
+   * When the boundary was opened. The time is set 2 s back, because file systems have a coarser
+   * clock.
+   */
   readonly #startedMs = Date.now() - 2000;
   #findings: FileFindings | null = null;
   /** The latest start of each node. */
@@ -96,7 +103,7 @@ export class NodeFiles {
 
   /**
    * Opens the boundary of the other programs. That also shows whether the kernel and the file
-   * systems allow one for nodes.
+   * systems allow a boundary for nodes.
    */
   static async open(given: NodeFilesOptions): Promise<NodeFiles> {
     mkdirSync(join(given.dir, "data"), { recursive: true });
@@ -141,7 +148,8 @@ export class NodeFiles {
   }
 
   /**
-   * Adds the boundary to a launch. A node with a `root` gets one in any case, or does not start.
+   * Adds the boundary to a launch. A node with a `root` gets a boundary in any case, or does not
+   * start.
    */
   confine<Launch extends LaunchCommand>(
     node: string,
@@ -351,8 +359,8 @@ const listSharedMounts = ({
     .map((path) => ({ kind: "write", path, from: join(dir, "data", ".shared", path) }));
 
 /**
- * A shared folder begins with what it has on this machine, except for earlier runs and sockets. A
- * shared /tmp begins empty.
+ * Fills the copy of a shared folder. It begins with what it has on this machine, except for earlier
+ * runs and sockets. A shared /tmp begins empty.
  */
 function copyShared({ path, from }: Required<Mount>, runDir: string): void {
   mkdirSync(from, { recursive: true });
@@ -426,7 +434,7 @@ const TEMPORARY_PATH = /(?<![\w./-])(?:\/var)?\/tmp\/(?!\.\.?\/)(?:[^/\n]+(?=\/)
 
 /**
  * Lists the paths of which a program gets a copy: the home folder, the given folders, and what the
- * command or its variables name in /tmp. None contains another.
+ * command or its variables name in /tmp. No path in the result contains another.
  */
 function listCopies(
   { command, args = [], env }: LaunchCommand,

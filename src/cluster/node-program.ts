@@ -17,7 +17,9 @@ export interface NodeProgram {
     spec: NodeSpec,
     ready: ReadyLine | null,
   ): LaunchCommand & Pick<NodeLaunch, "files" | "withoutRoot" | "dataDir" | "pipes" | "sandbox">;
-  /** Default: the nodes have the files of their host. */
+  /**
+   * The boundary around the files of the nodes. By default the nodes have the files of their host.
+   */
   readonly files?: NodeFiles;
   /**
    * The files of clients and of the commands after a start. The cluster closes them. Default: there
@@ -31,7 +33,10 @@ export interface NodeProgram {
    */
   readonly readyBy: "ready line" | "polling" | ((spec: NodeSpec) => Promise<void>);
   readonly readyTimeoutMs: number;
-  /** Default: a replica that starts at once and must not exit by itself. */
+  /**
+   * The definition of a node. By default a node is a replica that starts at once and must not exit
+   * by itself.
+   */
   describeNode?(name: string): NodeDefinition & Pick<ClusterDefinition, "mayExit">;
   /**
    * Whether the node answers. `nodeAddress` is its own port, `clientAddress` the link that clients
@@ -60,7 +65,7 @@ export interface NodeProgram {
   readonly usesOnlyLinks?: boolean;
   /** Whether the nodes may assume that they all run on 127.0.0.1. Default: false. */
   readonly expectsLoopback?: boolean;
-  /** Default: anybody may connect. */
+  /** Restricts who may connect to the nodes. By default anybody may. */
   readonly closed?: ClusterDefinition["closed"];
   /** Sets up the hardware faults of a node. @throws when this machine does not support them */
   openHardware(spec: NodeSpec, options: NodeHardwareOptions): Promise<NodeHardware>;

@@ -23,6 +23,7 @@ import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeHardware, ReadyLine } from "./node-hardware.js";
 import type { NodeProgram } from "./node-program.js";
 
+/** How often a starting node is asked whether it is ready, and how long each answer may take. */
 const POLL_INTERVAL_MS = 30;
 const POLL_TIMEOUT_MS = 1000;
 
@@ -39,7 +40,7 @@ export interface ClusterNodeOptions {
   readonly runner: NodeRunner;
   /** Where the user finds the log when the node does not start. */
   readonly logFile: string;
-  /** Whether it runs on another machine. Default: no. */
+  /** Whether the node runs on another machine. Default: no. */
   readonly isRemote?: boolean;
   /** The log of kvtest itself. */
   readonly log?: Log;
@@ -52,6 +53,7 @@ export interface ClusterNodeOptions {
   readonly onExit: () => void;
 }
 
+/** Matches a line of a log that is likely to say why a node did not start. */
 const ERROR_LINE = /error|fatal|panic|denied|cannot|not found|no such file|usage/i;
 const ERROR_LENGTH_MAX = 200;
 const LINES_MAX = 50;
@@ -62,6 +64,7 @@ const LOG_BYTES = 16_384;
 const EXIT_LINES = 20;
 /** Like a supervisor, kvtest does not restart a crashing program in a tight loop. */
 const RESTART_DELAY_MS = 500;
+/** A node with `restart` gets this many attempts to become ready for the first time. */
 const FIRST_STARTS_MAX = 12;
 
 /** Reads the last lines after the byte `from`, or of the whole log if it has become shorter. */
@@ -87,8 +90,8 @@ export function readLogEnd(
 }
 
 /**
- * A program that refuses its arguments prints its usage before or after the error, which would push
- * the error out of sight.
+ * Removes a usage text from the lines of a log. A program that refuses its arguments prints its
+ * usage before or after the error, which would push the error out of sight.
  */
 export function dropUsage(lines: readonly string[]): readonly string[] {
   const at = lines.findLastIndex((line) => /^usage(?::(?! *\d)| of \S+:$)/i.test(line));
@@ -106,7 +109,7 @@ export const describeStatus = ({ code, signal }: ExitStatus): string => {
 /** The program of a node did not start, which is not a defect of kvtest. */
 export class NodeStartError extends Error {
   /**
-   * For each node, the TCP ports that it listened on when the start was given up, and the one that
+   * For each node, the TCP ports that it listened on when the start was given up, and the port that
    * kvtest tried.
    */
   ports: {
@@ -182,8 +185,8 @@ export class ClusterNode {
   }
 
   /**
-   * Resolves when the node is ready. Throws with the path of its log when it ends before that. Does
-   * nothing if it is running.
+   * Starts the node, unless it is running, and resolves when it is ready. If the node ends before
+   * that, the error has the path of its log.
    */
   start(): Promise<ReadyLine> {
     if (this.#started !== null) return this.#started;
@@ -322,7 +325,7 @@ export class ClusterNode {
 
   async #restartLater(): Promise<void> {
     await sleep(RESTART_DELAY_MS, null, { ref: false });
-    // A failure is reported as an exit.
+    // The rejection is ignored, because a failure to start is reported as an exit.
     if (this.#state === "running") await this.start().catch(() => null);
   }
 
@@ -366,13 +369,19 @@ export class ClusterNode {
     return { open, expected: this.#options.spec.port };
   }
 
-  /** The sockets of a remote host cannot be seen from here. */
+  /**
+   * Where the node listens. The result is null if the node is down, or on a remote host, whose
+   * sockets cannot be seen from here.
+   */
   async #findListeners(): Promise<readonly Address[] | null> {
     if (this.#pid === null || this.#options.isRemote === true) return null;
     return findListeners(this.processes).catch(() => null);
   }
 
-  /** If the handshake fails, all processes of the node are killed. */
+  /**
+   * Waits for the handshake of a node. If the handshake fails, all processes of the node are
+   * killed.
+   */
   async #awaitHandshake(handshake: Promise<void>, pid: number): Promise<ReadyLine> {
     try {
       await handshake;

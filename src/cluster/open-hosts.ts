@@ -4,7 +4,10 @@ import { errorMessage } from "../../checker/base/text.js";
 import { connectHosts, type RemoteHost } from "../cluster/remote-host.js";
 import { UsageError } from "../core/usage-error.js";
 
-/** @throws UsageError with the problems of all hosts */
+/**
+ * Connects to all hosts, or to none.
+ * @throws UsageError with the problems of all hosts
+ */
 export async function openHosts(
   names: readonly string[],
   via: string | undefined,

@@ -1,8 +1,8 @@
 /**
  * Starts a process of kvtest in network and mount namespaces of its own, and for an ordinary user
  * in a user namespace. There it may give each node a network, and nobody else on the machine can
- * connect to the nodes. The clients must be there too, and a running process with threads cannot
- * enter a user namespace.
+ * connect to the nodes. A new process is needed, because the clients must be in the namespaces too,
+ * and a running process with threads cannot enter a user namespace.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -64,7 +64,7 @@ export function startInPrivateNetwork(
   env: { readonly [name: string]: string },
   stdio: "inherit" | "ignore" = "inherit",
 ) {
-  // Nodes may refer clients to their host names.
+  // The names of the nodes go into /etc/hosts, because nodes may refer clients to these names.
   const lines = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`);
   const hosts = lines.join("\n");
 
@@ -93,6 +93,7 @@ const PACKAGES: { readonly [program: string]: string } = {
   nft: "nftables",
 };
 
+/** A script that tries the kernel features that the networks of nodes need. */
 const PROBE = `
 PATH=$PATH:/usr/sbin:/sbin
 ip link add name kvtest type veth
@@ -129,8 +130,8 @@ export async function findObstacle(): Promise<Obstacle | null> {
 }
 
 /**
- * Settings of the kernel that forbid user namespaces: name, the value that does, and one that does
- * not.
+ * Settings of the kernel that forbid user namespaces: the name, the value that forbids them, and a
+ * value that allows them.
  */
 const SETTINGS = [
   ["kernel.apparmor_restrict_unprivileged_userns", "1", "0"],

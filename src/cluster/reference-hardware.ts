@@ -95,7 +95,10 @@ export function createReferenceHardware({
   };
 }
 
-/** Three times the interval at which the node reads the file (10 ms). */
+/**
+ * How long the node gets to notice a change. This is three times the interval at which the node
+ * reads the file (10 ms).
+ */
 const NODE_POLL_MS = 30;
 const REQUEST_TIMEOUT_MS = 2_000;
 

@@ -43,6 +43,7 @@ const CLOSE_TIMEOUT_MS = 20_000;
 /** The interval of pings and the longest silence are both less than the lease of the agent. */
 const PING_INTERVAL_MS = 5_000;
 const SILENCE_MAX_MS = 20_000;
+/** The clock of a host is read this often, and the reading with the fastest round trip counts. */
 const CLOCK_SAMPLES = 5;
 /** Logs are copied as often as a run looks at them, to give their lines a time. */
 const COPY_INTERVAL_MS = 20;
@@ -370,7 +371,7 @@ class Connection {
   #receive(reply: AgentMessage): void {
     this.#heardAtMs = performance.now();
     if ("words" in reply) {
-      // The clock of the host may differ.
+      // The event gets the time of this machine, because the clock of the host may differ.
       reportCommand({ ...reply, host: this.#name, time: new Date().toISOString() });
       return;
     }
@@ -386,7 +387,7 @@ class Connection {
     this.#process.kill("SIGKILL");
   }
 
-  /** The agent ends everything when its standard input closes. */
+  /** Closes the input of the agent without waiting. The agent then ends everything. */
   abandon(): void {
     this.#process.stdin.destroy();
   }
@@ -407,9 +408,11 @@ function explainEnd(stderr: string): string {
   }
   const lines = hideSecrets(stderr).trim().split("\n");
   // Node.js prints an error before its stack trace.
-  const line = lines.find((one) => one.includes("Error: ")) ?? lines.at(-1);
+  const line = lines.find((text) => text.includes("Error: ")) ?? lines.at(-1);
   return line || "the connection was closed";
 }
 
-/** The shell is detached, because Ctrl-C in the terminal must not reach it. */
+/**
+ * Starts `sh` on a host. The command is detached, because Ctrl-C in the terminal must not reach it.
+ */
 const startShell = (command: string) => startDetached("sh", ["-c", `exec ${command} sh`]);

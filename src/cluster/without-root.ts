@@ -8,9 +8,9 @@ import { findExecutable } from "../../nemesis/host/run-program.js";
 import { HostError } from "../core/usage-error.js";
 
 /**
- * Covers each folder that the user cannot enter, such as /root, with an empty one, and shows there
- * only what the program needs. Arguments: "cover FOLDER", "show PATH" (relative to that folder),
- * and after "--" the command.
+ * Covers each folder that the user cannot enter, such as /root, with an empty folder, and shows
+ * there only what the program needs. Arguments: "cover FOLDER", "show PATH" (relative to that
+ * folder), and after "--" the command.
  */
 const SHOW = `
 work=$PWD
@@ -41,7 +41,8 @@ export function prepareWithoutRoot(dataDir: string, cwd: string): readonly strin
   chmodSync(dataDir, 0o700);
   if (process.getuid?.() !== 0) return [];
 
-  // If the user cannot be changed, it is mapped: some servers refuse the number 0 all the same.
+  // If the user cannot be changed, root is mapped to another user number, because some servers
+  // refuse to run with the number 0.
   if (!canChangeUser()) {
     return ["unshare", "--ipc", `--map-user=${USER_ID}`, `--map-group=${USER_ID}`];
   }

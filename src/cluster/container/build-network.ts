@@ -1,7 +1,7 @@
 /**
  * Runs a step of a build in a network of its own, so that it cannot reach the services on 127.0.0.1
- * of this machine. Compilers download libraries, so slirp4netns connects it to the outside, as it
- * does for podman without root.
+ * of this machine. Compilers download libraries, so slirp4netns connects that network to the
+ * outside, as it does for podman without root.
  */
 
 import { once } from "node:events";
@@ -13,8 +13,8 @@ import type { wrapProgram } from "../../../nemesis/host/sandbox.js";
 /** This subnet is reserved for documentation, so it hides no real network. */
 const SUBNET = "--cidr=198.51.100.0/24";
 /**
- * slirp4netns passes queries on to the name server of this machine, which may listen on its
- * loopback.
+ * The resolv.conf of a build step. It names slirp4netns, which passes queries on to the name server
+ * of this machine, which may listen on its loopback.
  */
 export const RESOLV_CONF = "nameserver 198.51.100.3\n";
 

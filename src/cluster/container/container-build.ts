@@ -23,6 +23,7 @@ export interface Copy {
 
 /** Results of kvtest, and what belongs to this machine. They are copied only if they are named. */
 const NOT_COPIED = /^(?:runs|\.git|node_modules|__pycache__|kvtest\.config\.\w+)$/;
+/** Whether a folder is a virtual environment or a cache, which belongs to this machine. */
 const isEnvironment = (folder: string): boolean =>
   ["pyvenv.cfg", "CACHEDIR.TAG", "conda-meta"].some((name) => fs.existsSync(join(folder, name)));
 
@@ -73,8 +74,8 @@ function matchPaths(folder: string, pattern: string): readonly string[] {
       .replaceAll("*", ".*")
       .replaceAll("?", ".");
     const name = new RegExp(`^${source}$`);
-    const list = (path: string) => fs.readdirSync(path).filter((one) => name.test(one));
-    return paths.filter(isFolder).flatMap((path) => list(path).map((one) => join(path, one)));
+    const list = (path: string) => fs.readdirSync(path).filter((entry) => name.test(entry));
+    return paths.filter(isFolder).flatMap((path) => list(path).map((entry) => join(path, entry)));
   };
   return join("/", pattern).split("/").reduce(match, [folder]).filter(fs.existsSync);
 }
@@ -162,7 +163,8 @@ export async function buildOnMachine(
     const machine = join(folder, "machine");
     fs.rmSync(machine, { recursive: true, force: true });
     root.linkMachine(machine, trees, [join(folder, "files")]);
-    // The file is a link to that of this machine, so it is removed before it is written.
+    // The layer's resolv.conf is a link to the file of this machine, so it is removed before it is
+    // written.
     fs.rmSync(join(machine, "etc/resolv.conf"), { force: true });
     fs.writeFileSync(join(machine, "etc/resolv.conf"), RESOLV_CONF);
 
@@ -173,7 +175,7 @@ export async function buildOnMachine(
       { kind: "write", from: compilers, path: CACHES } as const,
     ];
 
-    // Compilers download libraries.
+    // Compilers download libraries, so they get the user's settings for proxies and certificates.
     const network = Object.entries(process.env).filter(([name]) => NETWORK_SETTING.test(name));
     const caches = CACHE_VARIABLES.map((name) => [name, join(CACHES, name)]);
     const env = {
@@ -272,7 +274,8 @@ function readIgnored(context: string): (path: string) => boolean {
   const text = fs.readFileSync(file, "utf8");
   const rules = create({ ignorecase: false }).add(text);
 
-  // An exception may be for a file in an excluded folder.
+  // If the rules have exceptions, excluded folders are still entered, because an exception may name
+  // a file in such a folder.
   const hasExceptions = /^!.*\//m.test(text);
   const real = fs.realpathSync(context);
   return (path) => rules.ignores(relative(real, path)) && !(hasExceptions && isFolder(path));

@@ -27,7 +27,7 @@ export interface ContainerImage extends ImageConfig {
   readonly name: string;
   /** Identifies the content of the image, in 64 hexadecimal digits. */
   readonly id: string;
-  /** The environment that it sets for its programs, without PATH. */
+  /** The environment that the image sets for its programs, without PATH. */
   readonly env: { readonly [name: string]: string };
   /** The directories of its PATH. */
   readonly path: readonly string[];
@@ -40,7 +40,7 @@ export const locateCache = (): string =>
 
 /** The supported engines, in the order of preference. */
 export const CONTAINER_ENGINES = ["docker", "podman"];
-/** Names of processor architectures in images, where Node.js has another one. */
+/** Names of processor architectures in images, where they differ from the names in Node.js. */
 const ARCHITECTURES: { readonly [name: string]: string } = { x64: "amd64", ppc64: "ppc64le" };
 
 /** The PATH of an image that sets none. */
@@ -63,6 +63,7 @@ export const exportImages = (): { readonly [name: string]: string } => ({
   [IMAGES_VARIABLE]: JSON.stringify([...opened]),
 });
 
+/** Opens an image, unless it was asked for before. A failure is remembered too. */
 async function openOnce(key: string, open: () => Promise<ContainerImage>): Promise<ContainerImage> {
   const image =
     opened.get(key) ??
@@ -79,8 +80,8 @@ async function openOnce(key: string, open: () => Promise<ContainerImage>): Promi
 const ENGINE_MARKER = "KVTEST_ENGINE";
 
 /**
- * Without root, podman starts a process that holds its namespaces for ever. This ends the one that
- * has our marker.
+ * Without root, podman starts a process that holds its namespaces for ever. This script ends the
+ * holder that has our marker.
  */
 const END_PAUSE = `for file in $(grep -lzx "${ENGINE_MARKER}=$${ENGINE_MARKER}" /proc/[0-9]*/environ); do
   if grep -qzx _PODMAN_PAUSE=1 "$file"; then kill "$(basename "$(dirname "$file")")"; fi
@@ -268,7 +269,10 @@ const COPY = [
   ...REPLACED_FOLDERS.map((folder) => `--exclude="${folder}/*"`),
   "&& cat >/dev/null; }",
 ].join(" ");
-/** Kills the copying first, because podman does not end by itself when nobody reads its output. */
+/**
+ * A script that removes the container and the incomplete copy. It kills the copying first, because
+ * podman does not end by itself when nobody reads its output.
+ */
 const CLEAN_UP = 'kill -s KILL -- "-$1"; "$2" rm --volumes "$3"; rm -rf "$4"';
 
 async function exportImage(engine: string, id: string, root: string): Promise<void> {
@@ -306,7 +310,7 @@ function renameIntoPlace(from: string, to: string): void {
 
 /** The folders of the image with programs, as PATH has them. */
 export const listImageFolders = ({ root, path }: ContainerImage): readonly string[] => [
-  ...listProgramFolders((one) => locateInImage(root, one)),
+  ...listProgramFolders((folder) => locateInImage(root, folder)),
   ...path,
 ];
 
@@ -314,8 +318,8 @@ export const listImageFolders = ({ root, path }: ContainerImage): readonly strin
 export function findInImage(image: ContainerImage, program: string): string | null {
   const paths = program.startsWith("/")
     ? [program]
-    : listImageFolders(image).map((one) => join(one, program));
-  return paths.find((one) => locateInImage(image.root, one) !== null) ?? null;
+    : listImageFolders(image).map((folder) => join(folder, program));
+  return paths.find((path) => locateInImage(image.root, path) !== null) ?? null;
 }
 
 /** Linux gives up on a path after this many symbolic links. */
@@ -326,13 +330,13 @@ const LINKS_MAX = 40;
  * inside of the image.
  */
 function locateInImage(root: string, path: string): string | null {
-  const rest = path.split("/");
+  const remaining = path.split("/");
   let reached = "/";
   let links = 0;
-  while (rest.length > 0) {
-    const next = join(reached, rest.shift()!);
+  while (remaining.length > 0) {
+    const next = join(reached, remaining.shift()!);
     const status = lstatSync(join(root, next), { throwIfNoEntry: false });
-    if (status === undefined || links > LINKS_MAX || (status.isFile() && rest.length > 0)) {
+    if (status === undefined || links > LINKS_MAX || (status.isFile() && remaining.length > 0)) {
       return null;
     }
 
@@ -344,7 +348,7 @@ function locateInImage(root: string, path: string): string | null {
     links += 1;
     const target = readlinkSync(join(root, next));
     if (target.startsWith("/")) reached = "/";
-    rest.unshift(...target.split("/"));
+    remaining.unshift(...target.split("/"));
   }
   return join(root, reached);
 }

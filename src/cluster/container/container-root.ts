@@ -71,7 +71,7 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
   const local = inHome(".local/bin");
   const links = [
     findExecutable("python3") ?? [],
-    isFolder(local) ? fs.readdirSync(local).map((one) => join(local, one)) : [],
+    isFolder(local) ? fs.readdirSync(local).map((name) => join(local, name)) : [],
   ];
   const linked = links
     .flat()
@@ -95,23 +95,25 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
     ...more,
     "/etc/resolv.conf",
   ].filter(isOpen);
-  const all = [
+  const trees = [
     ...new Set(existing.flatMap((path) => [path.replace(/\/+$/, ""), fs.realpathSync(path)])),
   ];
   const isInsideAnother = (path: string): boolean =>
-    all.some((other) => other.length > 1 && other !== path && isWithin(path, other));
-  return all.filter((path) => path.length > 1 && !isInsideAnother(path));
+    trees.some((other) => other.length > 1 && other !== path && isWithin(path, other));
+  return trees.filter((path) => path.length > 1 && !isInsideAnother(path));
 }
 
-/** Dockerfiles and programs create files here. */
+/**
+ * Dockerfiles and programs create files in these folders, so they are real folders and not links.
+ */
 const WRITABLE = ["/usr", "/usr/local", "/usr/local/bin", "/usr/src", "/etc", "/opt"];
 const EMPTY_FOLDERS = ["/run", "/var/lib", "/var/log", "/var/run", "/var/tmp", "/home", "/root"];
 /** A folder at the end of PATH. It offers this machine's python3 under the name python. */
 export const STAND_INS = "/.kvtest";
 
 /**
- * Makes the lowest layer, which stands for this machine. Folders that the layers `above` have too
- * are real ones, so that the contents of both are visible.
+ * Makes the lowest layer, which stands for this machine. A folder that one of the layers `above`
+ * has too becomes a real folder instead of a link, so that the contents of both layers are visible.
  */
 export function linkMachine(
   layer: string,
@@ -137,6 +139,7 @@ export function linkMachine(
   if (python !== null) fs.symlinkSync(python, join(layer, STAND_INS, "python"));
 }
 
+/** A cached folder that has not been used for this long is removed. */
 const UNUSED_MS = 7 * 24 * 3600 * 1000;
 
 /**

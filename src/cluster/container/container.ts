@@ -112,9 +112,8 @@ async function findPrograms(
       const config = { ...image, env: { ...image.env, PATH: image.path.join(":") } };
       return { config, image, layers: [image.root], notes: [] };
     } catch (error) {
-      if ((programs === "image" && fallback === undefined) || !(error instanceof ProgramError)) {
-        throw error;
-      }
+      const hasNoAlternative = programs === "image" && fallback === undefined;
+      if (hasNoAlternative || !(error instanceof ProgramError)) throw error;
       why = ` (${shortenReason(error.message)})`;
     }
   }
@@ -161,7 +160,10 @@ export function isImageOfProgram(image: string): boolean {
   return exposed.length > 0 || findExecutable(cmd[0]!) !== null;
 }
 
-/** An image usually runs the program that it is named after. */
+/**
+ * Guesses how an image starts from its name. An image usually runs the program that it is named
+ * after.
+ */
 function guessConfig(image: string): ImageConfig {
   const name = basename(image).replace(/[:@].*/, "");
   const known = Object.hasOwn(KNOWN_IMAGES, name) ? KNOWN_IMAGES[name] : undefined;
@@ -241,7 +243,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
 
     // Output that waits in a buffer is lost at a kill, and has the wrong time in the report.
     const defaults = { HOSTNAME: name, PYTHONUNBUFFERED: "1", PYTHONDONTWRITEBYTECODE: "1" };
-    const all: Variables = {
+    const merged: Variables = {
       ...defaults,
       ...(image === null && root.listLocations()),
       ...config.env,
@@ -253,7 +255,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
       ...root.mountTrees(trees),
       ...empty.map((path) => ({ kind: "empty", path }) as const),
     ];
-    const variables = { HOME: "/root", ...all, PATH: `${all["PATH"]}:${root.STAND_INS}` };
+    const variables = { HOME: "/root", ...merged, PATH: `${merged["PATH"]}:${root.STAND_INS}` };
     return {
       command: program,
       args: rest,
@@ -265,11 +267,17 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
 
 type Variables = { readonly [name: string]: string };
 
-/** The entrypoints of common images put their program before options. */
+/**
+ * Whether a command consists only of options. The entrypoints of common images then put their
+ * program in front.
+ */
 const isOptionsOnly = ({ entrypoint }: ImageConfig, args: readonly string[]): boolean =>
   entrypoint.length === 0 && args[0]?.startsWith("-") === true;
 
-/** Programs that only start the next one, in an environment that was not installed. */
+/**
+ * Matches launchers such as `uv run` and tini. They only start the next program, in an environment
+ * that was not installed.
+ */
 const LAUNCHER =
   /^(?:(?:uv|poetry|pipenv) run(?: --[\w-]+)*|(?:\S*\/)?(?:tini|dumb-init)(?: --)?) /;
 
@@ -287,6 +295,7 @@ function adaptToMachine(words: readonly string[], layers: readonly string[]): re
   return [isElsewhere ? basename(program) : program, ...args];
 }
 
+/** How programs report something that is not installed, and how to describe that to the user. */
 const MISSING: readonly (readonly [RegExp, (name: string) => string])[] = [
   [
     /No module named '?([\w-]+)/,

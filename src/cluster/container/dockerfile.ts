@@ -91,7 +91,7 @@ export function readDockerfile(build: Build): Stage {
     let next = stage;
     if (instruction.getKeyword() === "FROM") {
       const [image = "", , name] = (instruction.getArgumentsContent() ?? "").split(/\s+/);
-      const base = expandVariables(image, (one) => globalArgs[one]);
+      const base = expandVariables(image, (variable) => globalArgs[variable]);
       next = stages.get(base.toLowerCase()) ?? { ...EMPTY_STAGE, base };
       const number = String(count++);
       names = name === undefined ? [number] : [number, name.toLowerCase()];

@@ -11,8 +11,8 @@ const VARIABLE =
   /\$(?:\$|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?[-+?])((?:[^{}]|\{(?:[^{}]|\{[^{}]*\})*\})*))?\})/g;
 
 /**
- * Knows $A, ${A}, ${A:-default}, ${A:+other} and ${A:?message}, also without the colon, and $$ for
- * a dollar sign (Compose Specification, "Interpolation").
+ * Expands the variables in a text. It knows $A, ${A}, ${A:-default}, ${A:+other} and ${A:?message},
+ * also without the colon, and $$ for a dollar sign (Compose Specification, "Interpolation").
  *
  * @param onValue called with what each variable with a value or a default stands for
  * @throws if a required variable is missing
