@@ -45,7 +45,7 @@ test("a leader with majority writes is valid under partition, kill and pause, an
   const kinds = new Set(
     readFileSync(join(verdict.dir, "history.jsonl"), "utf8")
       .split("\n")
-      .filter((line) => line.includes('"nemesis"'))
+      .filter((line) => line.includes('"phase":"begin"'))
       .map((line) => (JSON.parse(line) as { f: string }).f),
   );
   expect(kinds).toEqual(new Set(["partition", "kill", "pause"]));

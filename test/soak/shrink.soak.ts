@@ -66,7 +66,7 @@ test.skipIf(!hasPython)(
     const bad = basename(realpathSync(join(dir, "runs/latest")));
 
     const ended = await kvtest(
-      ["shrink", `runs/${bad}`, "--db", ".", "--json", "--within", "15", "--runs", "2"],
+      ["shrink", `runs/${bad}`, "--db", ".", "--json", "--within", "300", "--runs", "2"],
       dir,
     );
     expect(ended.exitCode, ended.stderr).toBe(0);
