@@ -2,8 +2,9 @@
 
 import { describe, expect, test } from "vitest";
 import { DEFECTS, listExitCodes, testDefect } from "../run/broken-stores.js";
+import { rounds } from "../rounds.js";
 
-const SEEDS = 10;
+const SEEDS = rounds(10);
 
 describe.concurrent("with the suite of kvtest init", () => {
   test.each(Object.keys(DEFECTS))("a store that %s passes with no seed", async (defect) => {

@@ -3,12 +3,13 @@
 import { expect, test } from "vitest";
 import { PROMISES } from "../reference/server/modes.js";
 import { firstWithout } from "../reference/server/protocol/simulated.js";
+import { rounds } from "../rounds.js";
 
 for (const { mode, simulated, properties } of PROMISES) {
-  test(`${mode}, 500 seeds: ${Object.keys(properties).join(", ")}`, async () => {
+  test(`${mode}: ${Object.keys(properties).join(", ")}`, async () => {
     const holdsAll = Object.values(properties);
     expect(
-      await firstWithout(500, simulated, (run) => holdsAll.every((holds) => holds(run))),
+      await firstWithout(rounds(500), simulated, (run) => holdsAll.every((holds) => holds(run))),
     ).toBeNull();
   });
 }

@@ -7,8 +7,9 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { rounds } from "../rounds.js";
 
-const SEEDS = Number(process.env["SEEDS"] ?? 200);
+const SEEDS = rounds(200);
 
 const store = String.raw`
 const { createServer, request } = require("node:http");

@@ -4,8 +4,9 @@ import { expect, test } from "vitest";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { rounds } from "../rounds.js";
 
-const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
+const SEEDS = Array.from({ length: rounds(20) }, (_, i) => String(i + 1));
 
 for (const workload of ["list-append", "rw-register"]) {
   test(`${workload} with serializable isolation is valid under partition and kill`, async () => {

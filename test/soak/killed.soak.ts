@@ -9,7 +9,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { draw } from "../../checker/base/random.js";
 import { type CommandResult, freshDir, kvtest, listProcesses, until } from "../cli/kvtest.js";
+import { rounds } from "../rounds.js";
 
+const KILLS = rounds(20);
 const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));
 
 async function runAndKill(
@@ -40,10 +42,10 @@ async function runAndKill(
   return { ...ended, out };
 }
 
-test("after SIGKILL the history can be checked, twenty times", async () => {
+test("after SIGKILL the history can be checked", async () => {
   console.log(`SEED=${SEED}`);
   let checked = 0;
-  for (let n = 0; n < 20; n++) {
+  for (let n = 0; n < KILLS; n++) {
     const ms = 100 + draw(SEED, n, "kill") * 9000;
     const { out } = await runAndKill(ms, "SIGKILL", n);
     // If kvtest was killed before the run began, there is nothing to check.
@@ -53,13 +55,13 @@ test("after SIGKILL the history can be checked, twenty times", async () => {
     expect([0, 2], `${stderr}\n${stdout}`).toContain(exitCode);
     checked++;
   }
-  expect(checked).toBeGreaterThan(10);
+  expect(checked).toBeGreaterThan(KILLS / 2);
 });
 
-test("after Ctrl-C there is a verdict if the run has begun, twenty times", async () => {
+test("after Ctrl-C there is a verdict if the run has begun", async () => {
   console.log(`SEED=${SEED}`);
   let judged = 0;
-  for (let n = 0; n < 20; n++) {
+  for (let n = 0; n < KILLS; n++) {
     const ms = 300 + draw(SEED, n, "interrupt") * 9000;
     const { out, exitCode, stderr, stdout } = await runAndKill(ms, "SIGINT", n);
     const runs = existsSync(out) ? readdirSync(out) : [];
@@ -71,5 +73,5 @@ test("after Ctrl-C there is a verdict if the run has begun, twenty times", async
     expect(existsSync(join(out, "latest", "verdict.json"))).toBe(true);
     judged++;
   }
-  expect(judged).toBeGreaterThan(10);
+  expect(judged).toBeGreaterThan(KILLS / 2);
 });

@@ -10,15 +10,16 @@ import { WORKLOADS as PRESETS } from "../../src/workload/presets.js";
 import { compareWithAxioms } from "../checker/isolation/decisions.js";
 import { smallEvents } from "../checker/isolation/random-history.js";
 import { between, drawn } from "../drawn.js";
+import { rounds } from "../rounds.js";
 import { simulateHistory } from "../workload/simulate-generator.js";
 import { transactionalStore, type TxnAnomaly } from "../workload/transactional-store.js";
 
 const WORKLOADS = ["list-append", "rw-register"] as const;
 
-test.each(WORKLOADS)("%s: 20,000 random histories", (workload) => {
-  const counts = compareWithAxioms(smallEvents(workload), workload, 20_000);
+test.each(WORKLOADS)("%s: random histories", (workload) => {
+  const counts = compareWithAxioms(smallEvents(workload), workload, rounds(20_000));
   console.log(workload, counts);
-  expect(counts["serializable"]?.violated).toBeGreaterThan(100);
+  expect(counts["serializable"]?.violated).toBeGreaterThan(rounds(100));
 });
 
 const ANOMALIES = ["stale", "fractured", "aborted"] as const;
@@ -26,10 +27,10 @@ const cases = WORKLOADS.flatMap((workload) =>
   ANOMALIES.map((anomaly) => [workload, anomaly] as const),
 );
 
-test.each(cases)("%s: 2,000 histories of a store with %s transactions", (workload, anomaly) => {
-  const counts = compareWithAxioms(simulatedEvents(workload, anomaly), workload, 2_000);
+test.each(cases)("%s: histories of a store with %s transactions", (workload, anomaly) => {
+  const counts = compareWithAxioms(simulatedEvents(workload, anomaly), workload, rounds(2_000));
   console.log(workload, anomaly, counts["strict-serializable"]);
-  expect(counts["strict-serializable"]?.violated).toBeGreaterThan(100);
+  expect(counts["strict-serializable"]?.violated).toBeGreaterThan(rounds(100));
 });
 
 /**

@@ -1,7 +1,6 @@
 /**
  * Compares what every configuration of the reference store promises with many runs, and prints a
- * table. Simulated unless REAL=1. SEEDS: runs per configuration and fault. ROW: part of the names
- * to test.
+ * table. Simulated unless REAL=1. ROW: part of the names to test.
  */
 
 import { rmSync } from "node:fs";
@@ -20,9 +19,12 @@ import {
 } from "../reference/server/matrix/outcome.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../reference/server/matrix/rows.js";
 import { buildMatrix, formatMatrixMarkdown } from "../reference/server/matrix/table.js";
+import { rounds } from "../rounds.js";
 
-const { REAL, SEEDS = "3", ROW = "" } = process.env;
-const [simulated, seeds] = [REAL !== "1", Number(SEEDS)];
+const { REAL, ROW = "" } = process.env;
+const simulated = REAL !== "1";
+/** The runs for each configuration and fault. */
+const seeds = rounds(3);
 
 test("no configuration violates what it promises", { timeout: 6 * 3_600_000 }, async () => {
   const rows = MATRIX_ROWS.filter(({ name }) => name.includes(ROW));

@@ -3,8 +3,11 @@
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { rounds } from "../rounds.js";
 
-const SEEDS = Array.from({ length: 20 }, (_, i) => String(i + 1));
+const SEEDS = Array.from({ length: rounds(20) }, (_, i) => String(i + 1));
+/** A weak mode must be caught with 9 of 10 seeds. */
+const CAUGHT_MIN = Math.floor(0.9 * SEEDS.length);
 
 interface Tally {
   readonly valid: number;
@@ -52,10 +55,10 @@ test("a leader with majority writes and leader reads is valid under partition, k
     "--nemesis",
     "partition,kill,pause",
   ];
-  expect(await countVerdicts(flags)).toMatchObject({ valid: 20 });
+  expect(await countVerdicts(flags)).toMatchObject({ valid: SEEDS.length });
 });
 
-test("asynchronous replication with reads from any node is invalid under partition on at least 18 seeds", async () => {
+test("asynchronous replication with reads from any node is invalid under partition on nearly all seeds", async () => {
   const { invalid, stale } = await countVerdicts([
     "--mode",
     "leader",
@@ -66,11 +69,11 @@ test("asynchronous replication with reads from any node is invalid under partiti
     "--nemesis",
     "partition",
   ]);
-  expect(invalid).toBeGreaterThanOrEqual(18);
-  expect(stale).toBeGreaterThanOrEqual(18);
+  expect(invalid).toBeGreaterThanOrEqual(CAUGHT_MIN);
+  expect(stale).toBeGreaterThanOrEqual(CAUGHT_MIN);
 });
 
-test("quorums with R=1 W=1 are invalid under partition on at least 18 seeds", async () => {
+test("quorums with R=1 W=1 are invalid under partition on nearly all seeds", async () => {
   const { invalid, stale } = await countVerdicts([
     "--mode",
     "quorum",
@@ -81,6 +84,6 @@ test("quorums with R=1 W=1 are invalid under partition on at least 18 seeds", as
     "--nemesis",
     "partition",
   ]);
-  expect(invalid).toBeGreaterThanOrEqual(18);
-  expect(stale).toBeGreaterThanOrEqual(18);
+  expect(invalid).toBeGreaterThanOrEqual(CAUGHT_MIN);
+  expect(stale).toBeGreaterThanOrEqual(CAUGHT_MIN);
 });

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { type KilledResult, killRun } from "../cli/killed.js";
+import { rounds } from "../rounds.js";
 
 const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));
-const ROUNDS = Number(process.env["ROUNDS"] ?? 50);
 
 async function repeat(
   count: number,
@@ -27,5 +27,5 @@ async function repeat(
 }
 
 test("heal reverts the faults of kvtest run, with or without its guardian", async () => {
-  await repeat(ROUNDS, killRun);
+  await repeat(rounds(50), killRun);
 });

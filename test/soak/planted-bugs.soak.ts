@@ -9,6 +9,7 @@ import { afterAll, expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, program } from "../cli/kvtest.js";
 import { ALL_BUGS, buildKvtest } from "../reference/server/hunt/variants.js";
+import { rounds } from "../rounds.js";
 
 /**
  * For each bug. A count of runs gives the same result on every machine, and these take up to a
@@ -53,7 +54,7 @@ test("without a bug, thousands of drawn tests pass, and few prove nothing", asyn
   const { exitCode, report } = await campaign(
     program,
     "--runs",
-    "3000",
+    String(rounds(3000)),
     "--seed",
     seed,
     "--allow-unknown",

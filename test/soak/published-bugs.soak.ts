@@ -14,6 +14,7 @@ import { describe, expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
 import { install, type Version } from "./versions.js";
+import { rounds } from "../rounds.js";
 
 interface Row {
   /** The first cell in the guide begins with it. */
@@ -98,8 +99,8 @@ const ROWS: readonly Row[] = [
   },
 ];
 
-const BUDGET_MS = 600_000;
-const CONTROL_MS = 300_000;
+const BUDGET_MS = rounds(600_000);
+const CONTROL_MS = rounds(300_000);
 
 /**
  * Runs a campaign until it shows the symptom. A version can have several bugs, so after another

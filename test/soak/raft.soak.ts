@@ -8,14 +8,15 @@ import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 import { killAll } from "../reference/server/kill-all.js";
 import { raftConfig } from "../reference/server/protocol/single-node.js";
 import { RealCluster } from "../reference/server/real-node.js";
+import { rounds } from "../rounds.js";
 
 for (const bug of ALL_BUGS.filter(({ mode }) => mode === "raft" || mode === "leader")) {
-  test(`${bug.name} is found within 2,000 seeds, and the correct protocol is never invalid in 200`, async () => {
+  test(`${bug.name} is found within 2,000 seeds, and the correct protocol is never invalid`, async () => {
     const hunt = createBugHunt(bug);
     const seed = (await huntBug(hunt, 2000))?.seed;
     console.log(`${bug.name}: seed ${seed}`);
     expect(seed).toBeDefined();
-    for (let n = 1; n <= 200; n++) {
+    for (let n = 1; n <= rounds(200); n++) {
       expect((await huntWithSeed(withoutBug(hunt), n)).verdict.status, `seed ${n}`).not.toBe(
         "invalid",
       );
@@ -40,8 +41,8 @@ test("acknowledged writes survive SIGKILL of every node at once, twenty times", 
   }
 });
 
-test("real clusters are valid under partition, kill and pause on five seeds", async () => {
-  for (let seed = 1; seed <= 5; seed++) {
+test("real clusters are valid under partition, kill and pause", async () => {
+  for (let seed = 1; seed <= rounds(5); seed++) {
     const out = freshDir();
     const flags = [
       "--mode",

@@ -2,13 +2,14 @@
 
 import { expect, test } from "vitest";
 import { damageFiles, FORMATS } from "../checker/history/damage.js";
+import { rounds } from "../rounds.js";
 
 const seed = Number(process.env["SEED"] ?? 4);
 
 test.each(Object.keys(FORMATS))(
   "damaged files are rejected or keep their verdict: %s",
   (format) => {
-    const unseen = damageFiles(format, 10_000, seed);
+    const unseen = damageFiles(format, rounds(10_000), seed);
     console.log(`${format}, undetected damages without effect: ${unseen}`);
     expect(unseen).not.toBe("");
   },

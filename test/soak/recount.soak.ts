@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { recountRun, recountSimulatedRuns } from "../report/recount-runs.js";
-import { chooseSeed } from "../rounds.js";
+import { chooseSeed, rounds } from "../rounds.js";
 
-test("a recount agrees with the figures and explanations of 200 simulated runs", async () => {
-  const counts = await recountSimulatedRuns(200, chooseSeed("recount"));
+test("a recount agrees with the figures and explanations of simulated runs", async () => {
+  const counts = await recountSimulatedRuns(rounds(200), chooseSeed("recount"));
   console.log(counts);
   expect(Object.keys(counts).length).toBeGreaterThan(20);
 });

@@ -14,8 +14,8 @@ import { readVariable } from "../../nemesis/host/node-processes.js";
 import { hasEnded, listProcesses } from "../../nemesis/host/processes.js";
 import { freshDir } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
+import { rounds } from "../rounds.js";
 
-const ROUNDS = 30;
 const FAULTS =
   "at 0s pause n1 for 60s; at 0s isolate n2 for 60s; at 0s starve n3 share=0.5 for 60s";
 /** Programs that appear one after the other: the probe, the network, the sandboxes, the nodes. */
@@ -24,7 +24,7 @@ const STAGES = ["unshare", "nsenter", "cat", "etcd", "stopped"] as const;
 test("SIGKILL leaves no process, namespace, mount or device, and bystanders alone", async () => {
   const bystander = spawn("sleep", ["3000"], process.getuid?.() === 0 ? { uid: 1, gid: 1 } : {});
   try {
-    for (let round = 0; round < ROUNDS; round++) {
+    for (let round = 0; round < STAGES.length * rounds(6); round++) {
       const dir = freshDir();
       writeFileSync(join(dir, "precious"), "precious");
       // Everything that the run starts inherits its home. Namespaces end with their last process.

@@ -3,12 +3,12 @@ import { defineConfig } from "vitest/config";
 import { UNIT_TESTS } from "../unit.config.js";
 
 // Runs for hours: real clusters, and the unit tests with new seeds. `npm run soak -- modes` runs
-// one file.
+// one file, and ROUNDS=0.2 runs a fifth of the seeds of each test.
 export default defineConfig({
   test: {
     include: ["test/soak/**/*.soak.ts", ...UNIT_TESTS],
     globalSetup: fileURLToPath(new URL("../temporary-folder.ts", import.meta.url)),
-    env: { ROUNDS: "1", SOAK: "1" },
+    env: { ROUNDS: process.env["ROUNDS"] ?? "1", SOAK: "1" },
     pool: "forks",
     maxWorkers: 1,
     fileParallelism: false,
