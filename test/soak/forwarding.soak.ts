@@ -3,7 +3,7 @@
  * valid.
  */
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
@@ -48,7 +48,6 @@ test(`${SEEDS} seeds are valid`, async () => {
   const dir = freshDir();
   writeFileSync(join(dir, "kvtest.config.mjs"), suite);
   const failures: string[] = [];
-  let redrawn = 0;
   for (let seed = 1; seed <= SEEDS; seed++) {
     const out = join(dir, String(seed));
     const { exitCode, stdout } = await kvtest(
@@ -56,10 +55,7 @@ test(`${SEEDS} seeds are valid`, async () => {
       dir,
     );
     if (exitCode !== 0) failures.push(`seed ${seed}: ${stdout}`);
-    const [run] = readdirSync(out).filter((name) => !["latest", "index.html"].includes(name));
-    redrawn += readFileSync(join(out, run!, "history.jsonl"), "utf8").split('"redrawn"').length - 1;
   }
-  console.log(`${SEEDS} seeds, ${redrawn} partitions moved to links with traffic`);
   expect(failures).toEqual([]);
   expect(listProcesses(dir)).toEqual([]);
 });
