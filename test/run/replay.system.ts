@@ -45,7 +45,7 @@ test("a saved schedule can be repeated from its run directory or file", async ()
     const again = await run(out, "--faults", saved, "--seed", "1");
     expect(planIn(again)).toEqual(planIn(first));
     expect(orderIn(again).toSorted()).toEqual(orderIn(first).toSorted());
-    // How late a fault begins depends on the load of the machine. The soak test measures it.
+    // How late a fault begins depends on the load of the machine.
     const began = new Map(
       faultsIn(again).map(({ fault, phase, time }) => [`${fault} ${phase}`, time / 1e6]),
     );

@@ -28,9 +28,8 @@ async function runOnce(seed: number, flags: readonly string[]): Promise<RunResul
   ]);
   expect(listProcesses(out)).toEqual([]);
   const verdict = JSON.parse(stdout) as RunVerdict;
-  const witness =
-    verdict.verdicts.find(({ checker }) => checker === verdict.claims[0])?.witness ?? [];
-  return [exitCode, verdict.because, witness];
+  const claimed = verdict.verdicts.find(({ checker }) => checker === verdict.claims[0])!;
+  return [exitCode, `${claimed.checker}: ${claimed.because}`, claimed.witness];
 }
 
 /** Repeats the run with other seeds until it is valid or invalid. */
