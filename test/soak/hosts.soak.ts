@@ -202,7 +202,6 @@ test("when kvtest, its agents and their guardians are all killed, heal reverts e
   await running;
   expect(await hosts.listResources()).not.toEqual([]);
   const { exitCode, stdout } = await hosts.kvtest(
-    "nemesis",
     "heal",
     "--hosts",
     hosts.names.join(","),
