@@ -24,6 +24,7 @@ export interface CommandResult {
 export interface RunningCommand extends PromiseLike<CommandResult> {
   kill(signal: NodeJS.Signals): boolean;
   readonly stdout: NodeJS.ReadableStream;
+  readonly stderr: NodeJS.ReadableStream;
 }
 
 /** Never rejects. `input` is written to standard input. */

@@ -18,11 +18,14 @@ const blocks = [...tutorial.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(
   ([, kind = "", text = ""]) => ({ kind, text }),
 );
 
+/** The warning about a storm of messages. The reader ends that run with Ctrl-C. */
+const STORM = /sent each other \d+ messages for \d+ requests/;
+
 /** The exit code of each command, and a part of its output that the tutorial also shows. */
 const FAILURES = [
   [254, /sent a malformed reply: its "in_reply_to" is null/],
   [1, /n\d never got \d+ elements? \(/],
-  [0, /sent each other \d+ messages for \d+ requests/],
+  [2, STORM],
   [1, /n\d never got \d+ elements? \(/],
   [1, /n\d never got \d+ elements? \(/],
   [0, /challenge 3d: target missed: [\d.]+ messages per operation/],
@@ -55,8 +58,14 @@ function applyDiff(diff: string): void {
   }
 }
 
-const run = async (command: string, seed: number): Promise<CommandResult> =>
-  kvtest([...command.trim().split(" ").slice(2), "--seed", String(seed), "--quiet"], dir);
+async function run(command: string, seed: number): Promise<CommandResult> {
+  const words = command.trim().split(" ").slice(2);
+  const running = kvtest([...words, "--seed", String(seed), "--quiet"], dir);
+  running.stderr.on("data", (text) => {
+    if (STORM.test(String(text))) running.kill("SIGINT");
+  });
+  return running;
+}
 
 const output = ({ stdout, stderr }: CommandResult): string =>
   `${stderr}\n${stdout}`.replaceAll(/\s+/g, " ");
