@@ -124,8 +124,8 @@ function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
       delay: async (from, to, delay) => choose(from, to).delay?.(from, to, delay),
       bandwidth: async (from, to, limit) => choose(from, to).bandwidth?.(from, to, limit),
       packet: shared?.packet?.bind(shared),
-      counters: async () =>
-        (await Promise.all([shared?.counters() ?? [], links.counters()])).flat(),
+      counters: async (wanted) =>
+        (await Promise.all([shared?.counters(wanted) ?? [], links.counters()])).flat(),
     },
     address: (from, to, port) =>
       isClient(from) ? links.address(from, to) : network.address(from, to, port),
