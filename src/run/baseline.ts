@@ -1,6 +1,9 @@
 /**
- * Measures what a cluster does without faults. Everything that the trials show is compared with
- * this.
+ * Measures the baseline: what a cluster does without faults. Everything that the trials show is
+ * compared with the baseline.
+ *
+ * A probe is a read or write that kvtest sends outside of the history. A service is one kind of
+ * operation at one node. The home of a client is the node to which it is assigned.
  */
 
 import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
@@ -19,9 +22,9 @@ const JOIN_MS = 5000;
 const RETRY_MS = 100;
 
 /**
- * Sends only probes, so the history of the workload is not affected. It takes a moment if the
- * database is quick and healthy. What the preflight of a definition has found out about reads is
- * not measured again.
+ * Measures which services the cluster gives, how fast it is, and which node leads. Only probes are
+ * sent, so the history of the workload is not affected. What the preflight of a definition has
+ * found out about reads is not measured again.
  */
 export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   const { prober, clients } = run;
@@ -107,7 +110,7 @@ async function measureServices(
         continue;
       }
       servedHomes[kind].add(unserved[i]!);
-      if (!services.some((one) => one.node === node && one.kind === kind)) {
+      if (!services.some((service) => service.node === node && service.kind === kind)) {
         services.push({ node, kind });
       }
       if (kind === "write") writtenKey ??= prober.keyOf(unserved[i]!);
@@ -192,7 +195,7 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
       });
     }
 
-    // Where requests queue up, those of many clients take longer than those of one.
+    // If requests queue up, they take longer with many clients than with a single client.
     const alone = await runRound(run, probes.slice(0, 1));
     const queuedLatencyMs = Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs;
     const hasQueue = best.hasFailures || best.latencyMs > queuedLatencyMs;
@@ -203,8 +206,8 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
 }
 
 /**
- * If a database serves one request at a time, n clients make each take n times as long. This share
- * of that shows a queue.
+ * If a database serves one request at a time, each request takes n times as long with n clients.
+ * A slowdown of more than this share of n is taken as the sign of a queue.
  */
 const QUEUED_SHARE = 1 / 3;
 
@@ -217,6 +220,7 @@ interface Round {
   readonly hasFailures: boolean;
 }
 
+/** Lets all probe clients write and read at once, without pauses, and measures their speed. */
 async function runRound({ time }: ConnectedRun, probes: readonly ProbeClient[]): Promise<Round> {
   const startMs = time.nowMs();
   let sent = 0;

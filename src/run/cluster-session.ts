@@ -1,6 +1,6 @@
 /**
- * The life of a cluster. It usually serves one run. In a campaign it serves one run after the
- * other, each with keys of its own.
+ * Starts, keeps and stops a cluster. A cluster usually serves one run. In a campaign it serves one
+ * run after the other, and each run uses keys of its own.
  */
 
 import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
@@ -18,6 +18,7 @@ import { createDirectory } from "../directory/create-run.js";
 import { createJournal, type JournalFile } from "./journals.js";
 import { hideSecretsInLogs } from "../directory/node-logs.js";
 
+/** One cluster from its start to its stop, with its directory and its undo journal. */
 export class ClusterSession {
   /** The nodes write to `data/` and `logs/` in this directory. */
   readonly dir: string;
@@ -26,7 +27,7 @@ export class ClusterSession {
   readonly #test: TestSpec;
   #journalFile: JournalFile | null = null;
   #started: StartedDatabase | null = null;
-  /** The nodes that have exited between two runs. They count for the second. */
+  /** The nodes that have exited between two runs. The later run records these exits. */
   readonly #exits: NodeExit[] = [];
   /** The log of the latest run. */
   #log: Log | undefined;
@@ -47,22 +48,23 @@ export class ClusterSession {
    */
   async connect(
     database: ConfiguredDatabase,
-    given: Omit<StartContext, "dir" | "journal" | "needs">,
+    runContext: Omit<StartContext, "dir" | "journal" | "needs">,
   ): Promise<StartedDatabase> {
     // A simulated cluster changes nothing on this machine. Remote hosts have journals of their own.
     if (this.#test.simulated !== true && this.#test.network !== "hosts") {
       this.#journalFile ??= await createJournal(this.dir);
     }
 
-    // The nodes keep the function that they got from the first run, so it must follow the runs.
-    this.#log = given.log;
+    // The nodes keep the log function of the first run, so that function forwards to the latest
+    // log.
+    this.#log = runContext.log;
     const log: Log = (...line) => this.#log?.(...line);
     if (this.#started !== null) {
       const ageMs = Math.round(performance.now() - this.startedMs);
       log("the cluster of the run before is still running", { ageMs });
     }
 
-    const context = { ...given, log, dir: this.dir, journal: this.journal, needs: this.needs };
+    const context = { ...runContext, log, dir: this.dir, journal: this.journal, needs: this.needs };
     this.#started = await (this.#started === null
       ? database.start(context)
       : this.#started.reconnect!(context));
@@ -91,13 +93,13 @@ export class ClusterSession {
 }
 
 /**
- * A cluster is replaced at this age. No run deletes its data, so an older one could fill its disk
- * or its quota, and be accused of the outage.
+ * A cluster is replaced at this age. No run deletes its data, so an older cluster could fill its
+ * disk or its quota, and the database would be blamed for the outage.
  */
 const AGE_MAX_MS = 5 * 60_000;
 
 /**
- * Keeps a cluster for runs that all have the same database, settings and nodes. Its database must
+ * Keeps a cluster for runs that all have the same database, settings and nodes. The database must
  * have `canReconnect`.
  */
 export class ClusterKeeper {
@@ -108,8 +110,8 @@ export class ClusterKeeper {
   }
 
   /**
-   * The cluster of the run before, or a new one in `out` if that is not set up for the faults of
-   * this run.
+   * Returns the cluster of the previous run. If that cluster is too old, or is not set up for the
+   * faults of this run, it is replaced by a new cluster in `out`.
    */
   async take(out: string, test: TestSpec, needed: FaultNeeds): Promise<ClusterSession> {
     const earlier = this.#session;
@@ -127,7 +129,7 @@ export class ClusterKeeper {
 
   /**
    * Stops the cluster and removes its files. `runDir` gets the data of the nodes, which may show
-   * the cause of its finding.
+   * the cause of what that run has found.
    */
   async release(runDir?: string): Promise<void> {
     const session = this.#session;

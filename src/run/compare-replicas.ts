@@ -5,6 +5,9 @@
  * A timeout alone proves nothing: TCP retransmits late after a long partition, and a replica may
  * have much to catch up on. So kvtest writes new keys (probes). A replica has diverged if it gets
  * them and still lacks old writes, or if it stays without them for as long as a recovery may take.
+ *
+ * A look is one reading of all replicas, and the patience is how long the wait may go on without
+ * progress (see wait-for.ts). A dump is the whole state of a node, read with one request.
  */
 
 import type { Json } from "../../checker/base/json.js";
@@ -23,10 +26,11 @@ import {
 } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
-/** Replicas that keep changing for this many times the patience never come to rest. */
+/** Replicas that keep changing for this many times the patience count as never coming to rest. */
 const PATIENCES_MAX = 6;
 /**
- * Replicas that have not changed for this long get the repair, and then a probe at this interval.
+ * When the replicas have not changed for this long, the caller's `repair` is called. From then on,
+ * probes are written at this interval.
  */
 const REST_MS = 500;
 /** The pause between two looks begins at this length, and grows by a factor up to `REST_MS`. */
@@ -35,14 +39,15 @@ const PAUSE_GROWTH = 1.6;
 /** A pause may be this share of the wait so far, which bounds the error of the measured time. */
 const PAUSE_SHARE = 0.02;
 /**
- * A write that every replica lacks is not on its way between them, so it is not waited for as long.
+ * The longest wait for a write that every replica lacks. Such a write cannot be on its way from one
+ * replica to another, so the wait is short.
  */
 const LOST_AFTER_MS = 3000;
-/** Without a dump, only the probes of so many attempts are looked for. */
+/** Without a dump, only the probes of this many latest attempts are looked for. */
 const PROBES_READ = 10;
 /** The process of the first replica's dumps. No client ever gets such a high number. */
 const DUMP_PROCESS = 1e9;
-/** A shortfall names at most this many keys as examples. */
+/** The record of lost writes (the shortfall) names at most this many keys as examples. */
 const EXAMPLE_KEYS = 10;
 
 /**
@@ -61,10 +66,12 @@ export async function compareReplicas(
   const { time, history, tracker, signal, workload } = run;
   const comparison = new Comparison(run, replicas, keys);
 
-  // A loss is waited for in any case, because it would otherwise be counted for the next trial.
+  // Missing writes are always waited for, because their loss would otherwise be blamed on the next
+  // trial.
   const isWorthWaiting = (): boolean =>
     (replicas.isLast || replicas.isRequired || comparison.lacksWrites()) && !tracker.hasFailed;
 
+  // Writing counts as lost if it has worked since the faults were reverted, but every probe fails.
   const listLostServices = (): readonly FailedService[] => {
     const service = { node: null, kind: "write" };
     const { hasProbed, probeError: error } = comparison;
@@ -112,7 +119,7 @@ export async function compareReplicas(
     return "progress";
   };
 
-  // Every look is recorded, so they become rarer in a wait of minutes.
+  // Every look is recorded, so the pauses grow to keep the history of a long wait small.
   let pauseMs = FIRST_PAUSE_MS;
   const choosePause = (): number => {
     pauseMs = Math.min(REST_MS, PAUSE_GROWTH * pauseMs);
@@ -249,12 +256,12 @@ class Comparison {
     };
   }
 
-  /** Whether every replica was read, and none shows some acknowledged write. */
+  /** Whether every replica was read, and some acknowledged write is missing from all of them. */
   lacksWrites(): boolean {
     return this.#isRead && this.#listIncomplete().length > 0;
   }
 
-  /** Writes a new key through each home, unless such keys have arrived already. */
+  /** Writes a new key through the node of each client, unless earlier probes have arrived. */
   async writeProbes(): Promise<void> {
     const { prober, clients, history } = this.#run;
     if (this.isReplicating || prober === null) return;
@@ -290,15 +297,15 @@ class Comparison {
       outcome === "stalled" || (outcome !== "changing" && this.differing.length === 0);
     if (!this.#isRead || !isAtRest) return null;
 
-    const found = this.#listIncomplete().map((key) => ({
+    const shortfalls = this.#listIncomplete().map((key) => ({
       key,
       ...ledger.compare(key, this.#listValues(key))!,
     }));
-    for (const { key } of found) ledger.accept(key, this.#listValues(key));
+    for (const { key } of shortfalls) ledger.accept(key, this.#listValues(key));
     return {
-      lost: found.reduce((sum, { lost }) => sum + lost, 0),
-      older: found.filter(({ isOlder }) => isOlder).length,
-      keys: found.slice(0, EXAMPLE_KEYS).map(({ key }) => key),
+      lost: shortfalls.reduce((sum, { lost }) => sum + lost, 0),
+      older: shortfalls.filter(({ isOlder }) => isOlder).length,
+      keys: shortfalls.slice(0, EXAMPLE_KEYS).map(({ key }) => key),
     };
   }
 
@@ -309,13 +316,14 @@ class Comparison {
     );
   }
 
-  /** The values that any replica holds, with null if too few hold one. */
+  /** The values that any replica holds for the key, and null if too few replicas hold the key. */
   #listValues(key: string): readonly Json[] {
     const held = this.#listHeld(key);
     const values = held.flat();
     return held.length < this.#holders ? [...values, null] : values;
   }
 
+  /** The values of the key at each replica that has the key. */
   #listHeld(key: string): readonly (readonly Json[])[] {
     return this.#replicas.readers
       .map(({ state }) => state?.get(key))

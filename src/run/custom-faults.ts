@@ -1,4 +1,4 @@
-/** Gives the faults of users access to a cluster. */
+/** Adapts the faults that users write, so that they are injected like the built-in faults. */
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { CustomFault, System } from "../../nemesis/index.js";
@@ -26,6 +26,7 @@ export function addCustomFaults(cluster: TestCluster, faults: readonly CustomFau
         evidence: hideSecrets(evidence ?? "") || `as reported by ${fault.name}`,
       };
 
+      // The fault counts as stuck until its `undo` has returned without an error.
       let failure: string | null = "its undo did not return";
       return {
         async undo() {

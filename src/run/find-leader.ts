@@ -23,7 +23,8 @@ export async function lookForLeader(run: ConnectedRun): Promise<string | null | 
   }
   if (prober === null || test.nodes.length < 2 || plan.needs.kinds.length === 0) return null;
 
-  // A node that alone accepts writes is the leader. With a hub, every node seems to accept them.
+  // A node that alone accepts writes is the leader. If all requests first go to one node (a
+  // hub), every node seems to accept writes, so trying them would show nothing.
   const writers =
     database.support.hub === undefined ? await prober.listWriters(test.nodes, "direct") : [];
   return writers.length === 1 ? writers[0]! : findByTraffic(run, prober);
@@ -54,8 +55,8 @@ export function forgetLeader(run: Run): void {
 const ELECTION_POLL_MS = 30;
 
 /**
- * Resolves when the nodes that are not away begin to talk to each other, or the run's signal is
- * aborted.
+ * Resolves when an election begins, or when the run's signal is aborted. The sign of an election is
+ * traffic between the nodes that remain while a fault keeps the nodes in `away` from the cluster.
  */
 export async function awaitElection(run: Run, away: readonly string[]): Promise<void> {
   const present = run.test.nodes.filter((node) => !away.includes(node));
@@ -83,8 +84,9 @@ const sumBytes = (links: readonly LinkCounters[], nodes: readonly string[]): num
 const TRAFFIC_WRITES = 12;
 
 /**
- * Finds the leader by the bytes that some writes cause on the links. Followers that pass writes on
- * accept them too, but they exchange messages only with the leader, and not with each other.
+ * Finds the leader by the bytes that some writes cause on the links. Followers that forward writes
+ * look like leaders to a client, but they exchange messages only with the leader, and not with each
+ * other. Resolves with undefined if a write fails.
  */
 async function findByTraffic(
   run: ConnectedRun,
@@ -103,12 +105,15 @@ async function findByTraffic(
   return findCentre(test.nodes, (...pair) => sumBytes(after, pair) - sumBytes(before, pair));
 }
 
-/** Followers still exchange some messages, for example to see that the others are alive. */
+/**
+ * The links of the leader must carry more than this many times the bytes of any other link. The
+ * other links are not silent, because followers check, for example, that their peers are alive.
+ */
 const TRAFFIC_RATIO = 4;
 
 /**
- * The node that exchanges far more bytes with each other node than any two of those do with each
- * other, or null if there is none.
+ * Returns the node whose quietest link carries far more bytes than any link between two other
+ * nodes, or null if there is no such node.
  */
 export function findCentre(
   nodes: readonly string[],

@@ -29,6 +29,9 @@ export interface InterpretOptions {
 /**
  * The client threads of a run, and the current process of each. They are kept between the phases of
  * a run.
+ *
+ * A process is the number under which the history shows a series of operations. A stand-in is an
+ * extra thread that sends the operations of a client while that client waits for a reply.
  */
 export class ClientThreads {
   readonly #open: OpenClient;
@@ -62,8 +65,8 @@ export class ClientThreads {
   }
 
   /**
-   * Replaces a process whose operation ended `info`: it may still be running, so the process cannot
-   * invoke another one.
+   * Closes the client of a thread and gives the thread a new process. An operation that ended
+   * `info` may still be running, so its process must not invoke another operation.
    */
   retire(thread: number): void {
     this.clients[thread]?.close();
@@ -141,12 +144,16 @@ class Interpreter {
     });
   }
 
+  /** Invokes every operation that is due, and sets a timer if the generator names a later time. */
   #invokeNext(): void {
     this.#cancel?.();
     this.#cancel = null;
 
-    const { threads, hasStandIns, openMax: given = Infinity } = this.#options;
-    const openMax = Math.min(given, hasStandIns === true ? this.#busy.length : threads.count);
+    const { threads, hasStandIns, openMax: requestedMax = Infinity } = this.#options;
+    const openMax = Math.min(
+      requestedMax,
+      hasStandIns === true ? this.#busy.length : threads.count,
+    );
     while (!this.#exhausted && this.#openCount < openMax) {
       const context = this.#context();
       const step = this.#generator.next(context);
@@ -223,11 +230,12 @@ class Interpreter {
     this.#cancel = this.#time.after(afterNs / 1e6, () => this.schedule());
   }
 
-  #settle(how: () => void): void {
+  /** Ends the interpreter once: `settlePromise` resolves or rejects the promise of `interpret`. */
+  #settle(settlePromise: () => void): void {
     if (this.#settled) return;
     this.#settled = true;
     this.#cancel?.();
     this.#options.signal.removeEventListener("abort", this.#onAbort);
-    how();
+    settlePromise();
   }
 }

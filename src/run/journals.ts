@@ -1,7 +1,10 @@
 /**
- * The undo journals of this user. `kvtest heal` kills processes and writes files according to them,
- * so they are kept in a directory that only this user can write to, and never in a run directory,
- * which may come from somebody else.
+ * Creates and lists undo journals: the files that say how to revert what a run has changed on this
+ * machine.
+ *
+ * `kvtest heal` kills processes and writes files according to the journals. So they are kept in a
+ * directory that only this user can write to, and never in a run directory, which may come from
+ * somebody else.
  */
 
 import { existsSync, lstatSync, mkdirSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -21,7 +24,9 @@ export const journalFolder = (): string => join(tmpdir(), `kvtest-nemesis-${find
  */
 function findUserId(): number {
   const map = existsSync("/proc/self/uid_map") ? readFileSync("/proc/self/uid_map", "utf8") : "";
-  return Number(/^\s*\d+\s+(\d+)\s+1\s*$/.exec(map)?.[1] ?? process.getuid?.() ?? 0);
+  // A namespace of a single user has one line: the id inside, the id outside, and the count 1.
+  const outerId = /^\s*\d+\s+(\d+)\s+1\s*$/.exec(map)?.[1];
+  return Number(outerId ?? process.getuid?.() ?? 0);
 }
 
 /**
@@ -40,7 +45,7 @@ function isOfRun(file: string, run: string): boolean {
   try {
     return readUndoJournal(file).run === run;
   } catch {
-    // Not a journal. `kvtest heal` without a run reports it.
+    // The file is not a journal. `kvtest heal` reports such files when it is given no run.
     return false;
   }
 }
@@ -76,12 +81,13 @@ export async function createJournal(run: string): Promise<JournalFile> {
       try {
         if (readUndoJournal(file).open.length === 0) rmSync(file);
       } catch {
-        // `kvtest heal` removes it. The run must not be lost for it.
+        // `kvtest heal` removes a leftover journal, so this error need not fail the run.
       }
     },
   };
 }
 
+/** Whether the folder belongs to this user, and neither its group nor others can write to it. */
 function isPrivate(folder: string): boolean {
   const status = lstatSync(folder);
   return (

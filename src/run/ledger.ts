@@ -2,8 +2,8 @@
  * Keeps account of what each key must hold, given the writes that were acknowledged and those whose
  * outcome is unknown.
  *
- * It works on the steps that a database executes, and not on the operations of a workload. So it is
- * the same for a register, a set, a list, a queue and a bank account.
+ * The ledger has one account for each key. It works on the steps that a database executes, and not
+ * on the operations of a workload, so it serves registers, sets, lists, queues and bank accounts.
  */
 
 import { isArray, type Json } from "../../checker/base/json.js";
@@ -14,7 +14,7 @@ import type { Workload } from "../workload/workload.js";
 
 /** The acknowledged writes of a key that its values do not show. */
 export interface Shortfall {
-  /** The least number that are lost. */
+  /** A lower bound on the number of lost writes. */
   readonly lost: number;
   /**
    * Whether the value is that of an earlier write. A database that orders writes in its own way may
@@ -39,7 +39,8 @@ interface Account {
 }
 
 /**
- * A register forgets overwritten writes when the number of its candidates is a multiple of this.
+ * A register forgets its overwritten writes whenever the number of writes that it remembers is a
+ * multiple of this, so that the list is not searched after every write.
  */
 const PRUNE_EVERY = 32;
 
@@ -155,10 +156,10 @@ class SumAccount implements Account {
 
   accept(values: readonly Json[]): void {
     const excess = this.#findExcess(values);
-    const open = this.#most - this.#least;
+    const uncertainty = this.#most - this.#least;
     // The additions with unknown outcomes may have happened already, or may still happen.
-    this.#least += excess - (excess < 0 ? open : 0);
-    this.#most += excess + (excess > 0 ? open : 0);
+    this.#least += excess - (excess < 0 ? uncertainty : 0);
+    this.#most += excess + (excess > 0 ? uncertainty : 0);
   }
 
   isPresent(): boolean {
@@ -184,6 +185,7 @@ const ACCOUNTS: { readonly [step: string]: new () => Account } = {
   add: SumAccount,
 };
 
+/** The accounts of all keys of a run. */
 export class Ledger {
   /** The keys that were found to lack an acknowledged write. */
   readonly damaged = new Set<string>();
@@ -227,6 +229,7 @@ export class Ledger {
     return this.#accounts.get(key)?.isPresent() ?? false;
   }
 
+  /** Translates an operation of the workload into the steps that the database executes. */
   #listSteps(invocation: OpEvent): readonly MicroOp[] {
     const { writesOf, mapping, operations } = this.#workload;
     const { f, key, value } = invocation;
@@ -238,6 +241,7 @@ export class Ledger {
     return f === "cas" && isArray(value) ? [["w", key, value[1] ?? null]] : [];
   }
 
+  /** Returns the account of the step's key, creating it if needed. Mixed writes give null. */
   #findAccount([f, key]: MicroOp): Account | null {
     const Kind = ACCOUNTS[f]!;
     const known = this.#accounts.get(key);

@@ -93,7 +93,7 @@ export function logEvent(event: HistoryEvent, log: Log): void {
 
 /** Logs the reason of each check that did not pass, and then the verdict. */
 export function logVerdict({ status, because, verdicts }: RunVerdict, log: Log): void {
-  for (const check of verdicts.filter((one) => one.status !== "valid")) {
+  for (const check of verdicts.filter((verdict) => verdict.status !== "valid")) {
     log(`the check "${check.checker}" is ${check.status}`, { because: check.because }, "warn");
   }
   log(`the verdict is ${status}`, { because }, status === "valid" ? "info" : "warn");

@@ -32,7 +32,8 @@ export class LogWatch {
 
   /**
    * Returns the failures that no earlier call has returned. The last call searches everything
-   * again, because a log that grew too long was shortened, and it accepts an unfinished line.
+   * again, because a log that grew too long may have been shortened. Only the last call accepts an
+   * unfinished line.
    */
   findNew({ isLast }: { readonly isLast: boolean }): readonly LoggedFailure[] {
     const known = this.#found.length;
@@ -53,11 +54,12 @@ export class LogWatch {
     if (!isForbidden && !reportsFailure(line)) return;
 
     const similar = this.#found.filter(
-      (one) => one.node === node && one.isForbidden === isForbidden,
+      (failure) => failure.node === node && failure.isForbidden === isForbidden,
     );
     if (similar.length >= LINES_MAX) return;
 
     const text = hideSecrets(line).trim().slice(0, LENGTH_MAX);
-    if (similar.every((one) => one.text !== text)) this.#found.push({ node, text, isForbidden });
+    const isNew = similar.every((failure) => failure.text !== text);
+    if (isNew) this.#found.push({ node, text, isForbidden });
   }
 }

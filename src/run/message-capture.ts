@@ -3,8 +3,8 @@
  * history and the operations to which they belong.
  *
  * The links keep only the latest messages, and could drop those around an early violation before
- * the run ends. So they are also fetched when the first violation is found. The final
- * counterexample may be another one, but is usually close.
+ * the run ends. So the messages are also fetched when the first violation is found. The final
+ * counterexample may show another violation, but usually one that is close in time.
  */
 
 import type { Links } from "../../nemesis/index.js";
@@ -57,9 +57,9 @@ export class MessageCapture {
 }
 
 /**
- * Returns a function that finds the operation of each message, in the order of sending: requests
- * name it, and a reply has the same connection and id as its request. Both fields come first in a
- * message, so that a truncated one has them too.
+ * Returns a function that finds the operation of each message, and must get the messages in the
+ * order of sending. A request names its operation, and a reply has the same connection and id as
+ * its request. The id and the operation come first in a message, so truncation does not lose them.
  */
 const matchOperations = (): ((message: LinkMessage) => number | null) => {
   const requests = new Map<string, number>();

@@ -2,9 +2,10 @@
  * Sends operations at a fixed rate, whether or not earlier ones were answered: an open loop.
  *
  * Operations are due at even intervals, each for a client that is drawn at random. While a client
- * waits for a reply, its stand-ins send its next operations. A client belongs to one node and has
- * few stand-ins, so a node that is stuck gets a limited number of requests and holds back no
- * others. An operation that nobody can send is counted, like a dropped iteration in k6.
+ * waits for a reply, extra threads (its stand-ins) send its next operations. A client belongs to
+ * one node and has few stand-ins, so a node that is stuck gets a limited number of requests and
+ * holds back no other node. An operation that no thread can send in time expires and is counted as
+ * unsent, like a dropped iteration in k6.
  */
 
 import { countBelow } from "../../checker/base/lists.js";
@@ -65,12 +66,15 @@ type OpStep = Extract<GeneratorStep, { kind: "op" }>;
  * caller must invoke every operation that it returns.
  */
 export class Pacer implements Generator {
-  /** Set while the run waits for a number of writes. It reaches the workload only at full speed. */
+  /** Set while the run waits for a number of writes. The workload sees it only at full speed. */
   wantsWrites = false;
   readonly #options: PacerOptions;
   /** Operations per second of all clients; null: as many as possible. */
   #rate: number | null = null;
-  /** Whether the rate is a demand on the database. Only then are stand-ins used. */
+  /**
+   * Whether the database is expected to keep up with the rate. Only then are stand-ins used and
+   * unsent operations counted.
+   */
   #countsUnsent = false;
   /** How long an operation waits for its client before it expires. */
   #waitNs = 0;
@@ -151,8 +155,9 @@ export class Pacer implements Generator {
   }
 
   /**
-   * Continues at another rate. What was due until `nowNs`, a time of the history, counts although
-   * no client asked for it. `countsUnsent` says whether the new rate is a demand on the database.
+   * Continues at another rate from `nowNs`, a time of the history. Operations that have expired
+   * under the old rate are counted first. `countsUnsent` says whether the database is expected to
+   * keep up with the new rate.
    */
   setRate(rate: number | null, nowNs: number, countsUnsent: boolean): void {
     if (this.#countsUnsent && this.#rate !== null && this.#startNs !== null && !this.#isDone) {
@@ -171,7 +176,7 @@ export class Pacer implements Generator {
     this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * this.#waiting.length) / (rate ?? Infinity));
   }
 
-  /** Sends nothing between these times of the history, of which the first is now. */
+  /** Sends nothing from `nowNs` until `untilNs`. Both are times of the history. */
   rest(nowNs: number, untilNs: number): void {
     this.setRate(this.#rate, nowNs, this.#countsUnsent);
     this.#restsUntilNs = untilNs;
@@ -186,6 +191,7 @@ export class Pacer implements Generator {
     return { ...step, next: this };
   }
 
+  /** The time at which the operation with the number `n` is due. */
   #dueNs(n: number): number {
     return this.#startNs! + Math.round(((n - this.#firstDue) * 1e9) / this.#rate!);
   }
@@ -226,7 +232,7 @@ export class Pacer implements Generator {
   #send(context: GeneratorContext): OpStep | null {
     for (const [client, waiting] of this.#waiting.entries()) {
       while (waiting.length > 0) {
-        const process = this.#listProcesses(client).find((one) => !this.#open.has(one));
+        const process = this.#listProcesses(client).find((id) => !this.#open.has(id));
         if (process === undefined) break;
 
         // A generator may use only some of the clients.
@@ -244,8 +250,8 @@ export class Pacer implements Generator {
   }
 
   /**
-   * Lists the process of a client and those of its stand-ins. While the rate is no demand, as
-   * during a recovery, stand-ins are not used.
+   * Lists the process of a client and those of its stand-ins. Stand-ins are not used while the
+   * database need not keep up with the rate, as during a recovery.
    */
   #listProcesses(client: number): readonly number[] {
     const { processes, count } = this.#options.threads;
@@ -262,14 +268,14 @@ export class Pacer implements Generator {
   }
 
   /**
-   * Whether an operation is dropped although a stand-in is free. If a silent node took all
-   * stand-ins at once, none would notice its return before the timeout. So the second half of them
-   * is spread over that time.
+   * Whether an operation is dropped although a stand-in is free. If all stand-ins sent to a silent
+   * node at once, none would notice the node's return before the timeout. So the requests of the
+   * second half of the stand-ins are spread over the length of the timeout.
    */
   #mustHoldBack(client: number, kind: OperationKind, nowNs: number): boolean {
     const open = this.#listOpen(client);
     const half = this.#listProcesses(client).length / 2;
-    const ofKind = open.filter((one) => one.kind === kind);
+    const ofKind = open.filter((sent) => sent.kind === kind);
     const middle = ofKind[Math.floor(ofKind.length / 2)];
     if (open.length < half || middle === undefined) return false;
 
@@ -279,7 +285,8 @@ export class Pacer implements Generator {
   }
 
   /**
-   * Closes idle stand-ins. A server with a thread for each connection may need those to recover.
+   * Closes the connections of idle stand-ins. A server that has a thread for each connection may
+   * need those threads to recover.
    */
   #disconnectStandIns(): void {
     const { threads } = this.#options;
@@ -298,10 +305,11 @@ export class Pacer implements Generator {
     return step.kind === "op" && step.op.time <= context.time ? step : null;
   }
 
+  /** Counts an unsent operation against the operation that most likely was in its way. */
   #countUnsent(kind: OperationKind, client: number): void {
     const open = this.#listOpen(client);
     const blocker =
-      open.findLast((one) => one.kind === kind) ??
+      open.findLast((sent) => sent.kind === kind) ??
       open.at(-1) ??
       this.#latest[client] ??
       this.#latest.find(Boolean);

@@ -1,4 +1,4 @@
-/** Writes and reads single keys outside of the history, to find out what a node does. */
+/** Sends probes: writes and reads of single keys outside of the history, which test a node. */
 
 import type { OpEvent } from "../../checker/history/event.js";
 import type { Client, Completion } from "../core/client.js";
@@ -31,11 +31,11 @@ export class Prober {
   readonly kinds: readonly ProbeKind[];
   readonly #clients: ClusterClients;
   readonly #probe: Probe;
-  /** A process number identifies a session. Those of probes are negative, and never used twice. */
+  /** A process number identifies a session. Probes use negative numbers, each only once. */
   #process = 0;
 
-  constructor(clients: ClusterClients, probe: Probe, further: readonly ProbeKind[]) {
-    this.kinds = ["write", "read", ...further];
+  constructor(clients: ClusterClients, probe: Probe, furtherKinds: readonly ProbeKind[]) {
+    this.kinds = ["write", "read", ...furtherKinds];
     this.#clients = clients;
     this.#probe = probe;
   }
@@ -80,8 +80,8 @@ export class Prober {
   }
 
   /**
-   * Sends one request to each node. Requests at the same time can make each other fail, so those
-   * that do are repeated alone.
+   * Sends one request to each node. Concurrent requests can make each other fail, so a request
+   * that fails without a timeout is repeated alone.
    */
   async sendToEach(
     kind: ProbeKind,
@@ -104,13 +104,14 @@ export class Prober {
     return nodes.filter((_, i) => answers[i]!.type === "ok");
   }
 
+  /** The key that probes through this node use by default. */
   keyOf(node: string): string {
     return `${PROBE_PREFIX}W${this.#clients.homes.indexOf(node) + 1}`;
   }
 
   /**
-   * Whether an operation of the workload reads one key in the same way as a probe, so that it need
-   * not be read again.
+   * Whether an operation of the workload reads one key in the same way as a probe, so that the key
+   * need not be read again.
    */
   isKeyRead({ f, key }: Pick<OpEvent, "f" | "key">): boolean {
     return (

@@ -1,4 +1,7 @@
-/** Reads back what the trials wrote: through the clients of the workload, and from each replica. */
+/**
+ * The read-back: after a trial, kvtest reads what was written, through the clients of the workload
+ * and from each replica, so that the history shows any loss.
+ */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { FailedService } from "../../checker/run/run-record.js";
@@ -47,12 +50,12 @@ export async function readBack(run: Run): Promise<boolean> {
   // If this trial has destroyed old data, all of it is read now. The rest of the damage would
   // otherwise be counted for the later trials that come across it.
   const hasDestroyedOldData = intact.some((key) => damaged.has(key));
-  const rest = hasDestroyedOldData
+  const remainingKeys = hasDestroyedOldData
     ? older.filter((key) => !sample.includes(key) && !damaged.has(key))
     : [];
-  if (isRead && rest.length > 0) {
+  if (isRead && remainingKeys.length > 0) {
     const replicas = await chooseReplicas(run, false);
-    ({ isRead, isSettled } = await readKeys(run, replicas, dropUnreadable(run, rest)));
+    ({ isRead, isSettled } = await readKeys(run, replicas, dropUnreadable(run, remainingKeys)));
   }
 
   tracker.recentKeys.clear();
@@ -90,7 +93,8 @@ export async function readBackAll(run: Run): Promise<void> {
 }
 
 /**
- * If a node fails to read a key that does not exist, only those keys are read that certainly do.
+ * Some databases answer the read of an absent key with an error. For such a database, this keeps
+ * only the keys that certainly exist.
  */
 const dropUnreadable = ({ baseline, tracker }: Run, keys: readonly string[]): readonly string[] =>
   baseline.failAbsent.length === 0 ? keys : keys.filter((key) => tracker.ledger.isPresent(key));
@@ -162,7 +166,10 @@ async function runReads(
   }
 }
 
-/** Which of the failures that ended a read-back show that a node no longer serves as it did. */
+/**
+ * Finds the failures of a read-back that show a lost service: a kind of operation that a node once
+ * served and now does not.
+ */
 async function findLostServices(
   run: Run,
   failures: readonly OpEvent[],
@@ -184,7 +191,8 @@ async function findLostServices(
     }
 
     // The request may be one that the database could never answer, such as for a very large set.
-    // So it counts only if a probe fails too, or if there are none and its kind has worked.
+    // So the failure counts only if a probe fails too. Where probes cannot be used, it counts if
+    // this kind of operation has worked before.
     const canProbe =
       prober !== null && baseline.services.length > 0 && baseline.failAbsent.length === 0;
     const homes = node === null || kind === "write" ? clients.homes : [node];
@@ -196,7 +204,10 @@ async function findLostServices(
   return [...lost.values()];
 }
 
-/** A process number also names its thread, so the first one is a multiple of their count. */
+/**
+ * Returns the first of a block of unused process numbers. A process number modulo the number of
+ * threads is its thread, so the block begins at a multiple of that number.
+ */
 function findUnusedProcess({ history, threads: { processes } }: Run): number {
   const highest = Math.max(history.lastProcess, ...processes);
   return Math.ceil((highest + 1) / processes.length) * processes.length;
@@ -276,7 +287,8 @@ async function runWhileProgressing(
     }
 
     hasProgressed ||= type === "ok";
-    // Minutes of waiting are for a kind of operation that has worked, and is not being refused.
+    // Only a kind of operation that has worked, and is not being refused, is worth the long wait
+    // after which the database is accused of not recovering.
     const hasNeverWorked = tracker.inTrials.findFailure({ node: null, kind: f }) !== null;
     mayAccuse = !hasNeverWorked && !isMismatchError(event.error);
     onCompletion(event);

@@ -1,4 +1,10 @@
-/** Waits after a trial until the database serves again what it served before the first fault. */
+/**
+ * Waits after a trial until the database serves again what it served before the first fault.
+ *
+ * A service is one kind of operation at one node, or at any node if its node is null. A service is
+ * lost if the database once gave it and now fails it. A probe is a request that kvtest sends
+ * itself, outside of the workload.
+ */
 
 import { isMismatchError, isRefusal } from "../../checker/history/outcome.js";
 import type { FailedService, Service } from "../../checker/run/run-record.js";
@@ -32,8 +38,8 @@ const BACK_OFF_MS = 1000;
 const ANY_WRITE: Service = { node: null, kind: ANY_UPDATE };
 
 /**
- * Clients mostly use new keys, so only the probes of the baseline show that old ones can still be
- * changed. These are the probes that have no answer yet, each with its last failure.
+ * Clients mostly use new keys, so only the probes of the baseline show that old keys can still be
+ * changed. This map has the services whose probe has not succeeded yet, each with its last failure.
  */
 type Unanswered = Map<Service, FailedService | null>;
 
@@ -48,7 +54,7 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
   const unanswered: Unanswered = new Map();
   const stopAnnouncing = announceWait(run, () => {
     const failures = [...listLost(run, awaited), ...unanswered.values()];
-    const failed = failures.find((one) => one !== null);
+    const failed = failures.find((failure) => failure !== null);
     return failed === undefined ? "the cluster is not ready" : describeFailure(failed);
   });
   let stopBackingOff = backOff(run);
@@ -68,7 +74,8 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     const startMs = time.nowMs();
     if (!(await awaitClientsServed(run, awaited, clientsEnded))) return false;
 
-    // Rare kinds of operations need the full rate to show.
+    // The rate starts high again, because rare kinds of operations would hardly occur at a low
+    // rate.
     stopBackingOff();
     stopBackingOff = backOff(run);
     awaited = listServices(run);
@@ -121,7 +128,8 @@ async function awaitClientsServed(
     describe: () => countMissing(services.length, listUnserved(run, services)),
     patienceMs: () => chooseRecoveryPatience(run, listLost(run, services).length > 0),
     look: () =>
-      clientsEnded.aborted || services.every((one) => run.tracker.sinceReverted.serves(one)),
+      clientsEnded.aborted ||
+      services.every((service) => run.tracker.sinceReverted.serves(service)),
   });
   if (isDone) return true;
 
@@ -145,7 +153,7 @@ function listServices({ tracker, baseline, serving }: Run): Service[] {
 
 const PROBE_INTERVAL_MS = 100;
 
-/** Waits until a client or a probe has got each service. Resolves with those that are lost. */
+/** Waits until a client or a probe has got each service. Resolves with the lost services. */
 async function awaitEachKind(
   run: Run,
   services: readonly Service[],
@@ -208,8 +216,8 @@ async function awaitEachKind(
   );
   if (isDone) return [];
 
-  // A node that refuses every probe answers wrongly, and not late. If the history has a violation
-  // already, minutes of waiting add nothing.
+  // A node that refuses every probe is not slow: its answers are wrong. If the history has a
+  // violation already, minutes of waiting add nothing.
   const errors = listFailing().map(({ error }) => error);
   if (errors.length > 0 && errors.every(isMismatchError) && run.hasViolation?.() === true) {
     return [];
@@ -219,11 +227,11 @@ async function awaitEachKind(
   return listFailing();
 }
 
-/** Asks for a service that is still in doubt, if a probe got it in the baseline. */
+/** Sends a probe for a service that is not back yet, if such probes worked in the baseline. */
 async function sendProbe(run: Run, service: Service, unanswered: Unanswered): Promise<void> {
   const { prober, clients, tracker, history, baseline, signal } = run;
-  const kind = prober?.kinds.find((one) => one === service.kind);
-  if (kind === undefined || !baseline.services.some((one) => one.kind === kind)) return;
+  const kind = prober?.kinds.find((probeKind) => probeKind === service.kind);
+  if (kind === undefined || !baseline.services.some((served) => served.kind === kind)) return;
 
   for (const home of service.node === null ? clients.homes : [service.node]) {
     const isServed = tracker.sinceReverted.serves(service) && !unanswered.has(service);
@@ -295,8 +303,8 @@ async function hasOtherWriter({ prober, clients, test, observer }: Run): Promise
 const ERROR_LENGTH_MAX = 120;
 
 /**
- * Records the services that did not come back. It does not if the run has failed already, because
- * that explains them.
+ * Records the services that did not come back. Nothing is recorded if the run has failed already,
+ * because the earlier failure explains their loss.
  */
 export function recordLost(run: Run, lost: readonly FailedService[], waitedMs: number): void {
   if (lost.length === 0 || run.tracker.hasFailed || run.signal.aborted) return;

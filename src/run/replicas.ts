@@ -1,5 +1,6 @@
 /**
- * Reads the state of each replica: with a dump if the database has one, and otherwise key by key.
+ * Reads the state of each replica: with a dump (one request for the whole state of a node) if the
+ * database has one, and otherwise key by key.
  */
 
 import { isArray, type Json, type JsonObject } from "../../checker/base/json.js";
@@ -15,7 +16,7 @@ import type { TxnMapping } from "../workload/workload.js";
 import { PROBE_PREFIX, type ProbeClient } from "./prober.js";
 import type { Run } from "./run-context.js";
 
-/** The nodes whose states one read-back compares. */
+/** The nodes whose states are compared in one read-back, the reading that follows a trial. */
 export interface Replicas extends Pick<ReplicaWait, "source" | "skipped" | "addsClaim"> {
   readonly readers: readonly StateReader[];
   /** Whether this is the last read-back of the run, which compares the whole state. */
@@ -48,7 +49,7 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
     baseline.services.some(({ kind }) => kind === "read");
   if (!canDump && !canRead) return null;
 
-  // Nodes that clients do not use must converge too, if the test says so and one of them answers.
+  // Nodes that clients do not use must converge too, if the test says so and any of them answers.
   const readable = test.nodes.filter((node) => homes.includes(node) || !unreadable.includes(node));
   const others =
     test.convergesIfReadable === true ? readable.filter((node) => !homes.includes(node)) : [];
@@ -95,6 +96,7 @@ export const CLIENTS_PER_NODE = 4;
 /** Without a dump, the read of each key is tried this many times. */
 const ATTEMPTS = 3;
 
+/** Reads the state of one node again and again, and remembers the keys that it has read. */
 class StateReader {
   readonly node: string;
   /** The latest state of the node, or null if the latest attempt to read it failed. */
@@ -124,9 +126,9 @@ class StateReader {
   }
 
   /**
-   * Reads what it does not know of `keys` and `probes`, and records the state of `keys` as a dump
-   * by `process`. With `isWhole`, the other keys of a dump count too. Resolves with whether the
-   * state differs from the one before.
+   * Reads those of `keys` and `probes` whose values are not known yet, and records the state of
+   * `keys` in the history as a dump by `process`. With `isWhole`, the other keys of a dump count
+   * too. Resolves with whether the state has changed since the previous call.
    */
   async read(
     keys: readonly string[],
@@ -192,7 +194,7 @@ class StateReader {
         if (answer.type === "ok") {
           this.remember(key, answer);
         } else {
-          // A node that fails for absent keys does so for a probe that has not reached it.
+          // A node that fails for absent keys also fails for a probe that has not reached it yet.
           const isAbsentProbe =
             key.startsWith(PROBE_PREFIX) && baseline.failAbsent.includes(answer.node);
           if (!isAbsentProbe) error ??= answer.error ?? "";

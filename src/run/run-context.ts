@@ -1,6 +1,7 @@
 /**
- * What the parts of a run share, and how it is set up once the cluster has started and its baseline
- * is known.
+ * The state that the parts of a run share. It grows in three stages: `RunInput` has a started
+ * cluster, `ConnectedRun` adds the clients, and `Run` adds the baseline (what the cluster does
+ * without faults) and the load.
  */
 
 import { errorMessage } from "../../checker/base/text.js";
@@ -96,6 +97,7 @@ export interface Run extends ConnectedRun {
   readonly startNs: number;
 }
 
+/** Creates the client threads and the prober of a run. Nothing is sent yet. */
 export function prepareRun(input: RunInput): ConnectedRun {
   const { test, cluster, clients, workload, plan } = input;
   const { homes } = clients;
@@ -130,7 +132,7 @@ export function prepareRun(input: RunInput): ConnectedRun {
 
 /** Each open request has a connection. PostgreSQL accepts 100, and one node may get them all. */
 const CONNECTIONS_MAX = 80;
-/** So many requests in each timeout notice the end of an outage soon enough. */
+/** With this many requests within one timeout, a client soon notices the end of an outage. */
 const OPEN_PER_CLIENT = 8;
 
 /** How many requests of one client may wait for their replies. */
@@ -162,7 +164,7 @@ function listConditionalKinds({ test: { workload }, database }: RunInput): reado
 }
 
 /**
- * Connecting can take long, so it happens before the first fault.
+ * Connects every client. Connecting can take long, so it happens before the first fault.
  * @throws NodeStartError if no client can connect
  */
 export async function connectClients({ threads }: ConnectedRun): Promise<void> {
@@ -220,8 +222,8 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
   });
 
   const endTrials = AbortSignal.any([connected.endTrials, enough.signal]);
-  // By Little's law, so many requests wait for half of the timeout if the database serves them one
-  // after the other.
+  // If the database serves one request after the other, then by Little's law each of
+  // `requestsAtOnce` open requests waits for half of the timeout.
   const servedPerTimeout = ((baseline.rate ?? Infinity) * test.timeoutMs) / 1000;
   const requestsAtOnce = Math.max(1, Math.floor(servedPerTimeout / 2));
 

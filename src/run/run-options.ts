@@ -36,8 +36,8 @@ export interface RunOptions {
    */
   readonly messages?: MessageRetention;
   /**
-   * The keeper has the cluster of the run before, and keeps it if this run finds nothing. Default:
-   * the run has a cluster of its own.
+   * Provides the cluster of the previous run, and keeps the cluster for the next run if this run
+   * finds nothing. Default: the run has a cluster of its own.
    */
   readonly keeper?: ClusterKeeper;
   /** For the log: the commands that have prepared the run, such as ssh or podman. Default: none. */

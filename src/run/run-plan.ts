@@ -2,8 +2,9 @@
  * The run loop. It follows the method of any experiment: measure a control, change one thing, and
  * measure again.
  *
- * It only acts and records. Every verdict is drawn from the history afterwards, by the rules in
- * `checker/run/README.md`.
+ * The control is the baseline: the cluster without faults. Each trial then injects some faults and
+ * reverts them, and a read-back reads what was written. The loop only acts and records. Every
+ * verdict is drawn from the history afterwards, by the rules in `checker/run/README.md`.
  */
 
 import { setMaxListeners } from "node:events";
@@ -17,8 +18,8 @@ import { runTrial } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
 
 /**
- * Measures the baseline, runs the trials of the plan, and reads everything back. The history has
- * their events afterwards.
+ * Measures the baseline, runs the trials of the plan, and reads everything back. All events are
+ * recorded in `input.history`.
  */
 export async function runPlan(input: RunInput, measure = measureBaseline): Promise<void> {
   const connected = prepareRun(input);

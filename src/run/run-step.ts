@@ -17,11 +17,12 @@ import type { Run } from "./run-context.js";
 /** Reverts the faults of a step, and resolves when that is done. */
 type Revert = () => Promise<unknown>;
 
+/** Runs the steps of one trial in order, and collects their results. */
 export class StepRunner {
   readonly results: StepResult[] = [];
   readonly #run: Run;
   readonly #endEarly: AbortSignal;
-  /** The steps share it, so that a link or node that two of them hit stays hit in between. */
+  /** All steps share one injector, so a link or node that two steps hit stays hit in between. */
   readonly #injector: Injector;
   #revertLatest: Revert | null = null;
   #latest: Progress | null = null;
@@ -92,9 +93,11 @@ export class StepRunner {
     const isTimeOver = await sleep(startMs + forMs, progress.hasHappened.signal);
     logEnd(isTimeOver);
     if (!isTimeOver) await sleep(Math.min(startMs + forMs, time.nowMs() + (step.thenMs ?? 0)));
-    // A fault that was to end by now is late, because it waited for a write or the machine is busy.
-    // It gets its whole time.
-    if (isTimeOver && faults.every(isBoundedBy(forMs))) {
+
+    // A fault that was to end by now may be late, because it waited for a write or the machine is
+    // busy. The step waits for such a fault, so that the fault lasts as long as was planned.
+    const mayHaveLateFault = isTimeOver && faults.every(isBoundedBy(forMs));
+    if (mayHaveLateFault) {
       await Promise.race([injection, sleep(time.nowMs() + forMs, reverting.signal)]);
     }
 
@@ -116,7 +119,10 @@ export class StepRunner {
   }
 }
 
-/** Follows a step towards the event that it waits for, and records which nodes it keeps away. */
+/**
+ * Follows a step towards the event that it waits for, and records which nodes it keeps away. A node
+ * is away while it is killed, paused, or cut off from the majority.
+ */
 class Progress {
   /** Aborted when the first fault is in effect. */
   readonly hasBegun = new AbortController();
@@ -138,7 +144,7 @@ class Progress {
   #missingWrites = 0;
   /** When the last fault took effect: an event index, and a time. */
   #since = { index: Infinity, ms: 0 };
-  /** The time from then until the first write that counts. */
+  /** The time from `#since` until the first write that `countWrite` accepts. */
   #waitedMs: number | null = null;
 
   constructor(run: Run, { until, faults }: Step, lostLeader: string | null) {
@@ -195,7 +201,10 @@ class Progress {
     void election.then(() => this.hasHappened.abort());
   }
 
-  /** Only a write that the absent nodes have missed shows that the others go on. */
+  /**
+   * Counts an acknowledged write if the absent nodes have missed it. Only such a write shows that
+   * the other nodes go on without them.
+   */
   countWrite(invoked: number, node: string): void {
     const counts = invoked >= this.#since.index && this.#heldFaults > 0 && !this.#away.has(node);
     if (!counts) return;
@@ -237,6 +246,7 @@ class Progress {
     };
   }
 
+  /** Records the failover if the step has measured one, and returns the result of the step. */
   finish(isTimeOver: boolean): Omit<StepResult, "effective"> {
     const failoverMs = this.#waitedMs;
     const isLeaderReplaced = failoverMs !== null && this.#away.has(this.#leader ?? "");
@@ -260,18 +270,18 @@ class Progress {
  */
 function describeAbsence(
   { id, f, value }: ScheduleEvent,
-  all: readonly string[],
+  allNodes: readonly string[],
   leader: string | null,
 ): Omit<Absence, "from" | "ms"> | null {
   // Other faults that stop nodes may start them again while they last.
   const isDown = f === "kill";
   if ("flap" in value || !(isDown || f === "pause" || f === "partition")) return null;
 
-  // A partition records the grudge that it has applied.
+  // A partition records the grudge that it has applied: for each node, the peers it cannot hear.
   const nodes =
     f === "partition"
-      ? listCutOff(value["grudge"] as Grudge, all, leader)
-      : all.filter((node) => [value["nodes"]].flat().includes(node));
+      ? listCutOff(value["grudge"] as Grudge, allNodes, leader)
+      : allNodes.filter((node) => [value["nodes"]].flat().includes(node));
   if (nodes.length === 0) return null;
 
   const stopped = isDown ? "down" : "paused";
@@ -310,7 +320,7 @@ function adjustClients(run: Run, step: Step): () => void {
       const heldMs = until === undefined ? startMs + forMs - time.nowMs() : thenMs;
       return Math.max(0, heldMs) + test.timeoutMs;
     }
-    // The writes that end the step need their usual time, so every other client keeps it.
+    // The writes that end the step need their usual time, so every second client keeps it.
     const isNeeded = Boolean(until) && client % 2 === 1;
     // If a single node misses replies, the clients of the others must see what its writes did.
     const isWitness = deaf.length === 1 && homeOfThread(clients.homes, client) !== deaf[0];
@@ -342,9 +352,9 @@ function listDeafNodes(fault: Fault | undefined): readonly string[] {
 }
 
 /**
- * How quick a write must be to trigger a fault. One that took as long as a slow disk may have
- * reached it, and a crash is meant for one that cannot have. A correct database has no such write,
- * so a fault that waits without a limit takes any.
+ * The latency, in ms, below which an acknowledged write triggers a fault. With a slow disk, a crash
+ * is meant to follow a write that was acknowledged too quickly to have reached the disk. A correct
+ * database has no such write, so a fault that waits without a time limit accepts any write.
  */
 function limitTriggerLatency(faults: Step["faults"]): number {
   if (faults.some(({ after, withinMs }) => after === "write" && withinMs === undefined)) {
@@ -358,8 +368,8 @@ function limitTriggerLatency(faults: Step["faults"]): number {
 }
 
 /**
- * Whether a fault is planned to end within this time. One that waits for an event without a limit
- * is not.
+ * Whether a fault is planned to end within this time. A fault that waits for an event without a
+ * time limit has no planned end.
  */
 const isBoundedBy =
   (stepMs: number) =>

@@ -1,6 +1,6 @@
 /**
- * Follows the events of a run, for the decisions of the run loop. The verdict uses the history
- * instead.
+ * Follows the events of a run, for the decisions of the run loop. The verdict does not use this
+ * state: it is drawn from the history. A service is one kind of operation at one node.
  */
 
 import {
@@ -60,6 +60,7 @@ class ServiceLog {
   }
 }
 
+/** What has happened in a run so far. `add` must get every event of the history. */
 export class RunTracker {
   /** All keys that were used, in the order of first use. */
   readonly keys = new Set<string>();

@@ -1,6 +1,9 @@
 /**
  * Runs one trial: gives its roles to nodes, warms up, runs its steps while the clients work, and
  * waits for the recovery.
+ *
+ * A trial may name its targets by role, such as "leader", because the node that has a role is known
+ * only when the trial begins.
  */
 
 import { formatDuration } from "../../checker/base/text.js";
@@ -55,8 +58,7 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
 
   // A fault can only lose data that exists, so by default one write comes before it.
   const { warmUpWrites = run.rate === 0 ? 0 : 1 } = trial;
-  // The keys of earlier trials count for up to half of those that a trial is to fill the database
-  // with.
+  // If the trial fills the database, the keys of earlier trials replace up to half of its writes.
   const earlierKeys =
     trial.load === "fill" ? Math.min(tracker.keys.size, Math.floor(warmUpWrites / 2)) : 0;
   const warmWrites = tracker.succeeded.writes + warmUpWrites - earlierKeys;
@@ -111,18 +113,20 @@ const RECOVERY_WRITES = 3;
 async function runSteps(
   run: Run,
   trial: Trial,
-  first: Names,
+  initialNames: Names,
   endEarly: AbortSignal,
 ): Promise<readonly StepResult[]> {
   const { tracker, pacer, history } = run;
   const runner = new StepRunner(run, endEarly);
-  let names = first;
+  let names = initialNames;
   try {
     for (const [i, step] of trial.steps.entries()) {
       if (i > 0 && step.isAfterRecovery) {
         await runner.revert();
         // If the other nodes did not go on, each further outage would take its whole time too.
-        const hasStalled = runner.results.some((one) => one.failoverMs === null && one.isOverdue);
+        const hasStalled = runner.results.some(
+          ({ failoverMs, isOverdue }) => failoverMs === null && isOverdue,
+        );
         const writes = tracker.succeeded.writes + RECOVERY_WRITES;
         if (hasStalled || tracker.hasFailed || !(await awaitWrites(run, writes, endEarly))) break;
         ({ names } = await assignRoles({ ...run, signal: endEarly }, trial));
@@ -135,9 +139,9 @@ async function runSteps(
 
       // `restrictFault` leaves the word "leader" alone where it stands for whichever node leads
       // when the fault begins.
-      const faults = step.faults.map((one) => ({
-        ...one,
-        fault: (names && restrictFault(one.fault, names)) ?? one.fault,
+      const faults = step.faults.map((planned) => ({
+        ...planned,
+        fault: (names && restrictFault(planned.fault, names)) ?? planned.fault,
       }));
       await runner.run({ ...step, faults });
     }
@@ -187,10 +191,10 @@ async function assignRoles(
 ): Promise<{ names: Names } & Pick<TrialStart, "cast">> {
   if (trial.hasRoles !== true) return { names: null };
   const { nodes } = run.test;
-  let found = null as string | null;
+  let foundLeader = null as string | null;
   const hasLeader = async (): Promise<boolean> => {
-    found = await findLeader(run);
-    return found !== null;
+    foundLeader = await findLeader(run);
+    return foundLeader !== null;
   };
 
   const patienceMs =
@@ -202,13 +206,13 @@ async function assignRoles(
     look: hasLeader,
     pauseMs: () => LEADER_POLL_MS,
   });
-  noteLeader(run, found);
+  noteLeader(run, foundLeader);
 
-  const leader = found ?? run.baseline.leader ?? nodes[0]!;
+  const leader = foundLeader ?? run.baseline.leader ?? nodes[0]!;
   const inOrder = [leader, ...nodes.filter((node) => node !== leader)];
   const names = new Map(listRoles(nodes.length).map((role, i) => [role, inOrder[i]!]));
   const node = names.get(trial.subject ?? "");
-  const isConfirmed = found !== null;
+  const isConfirmed = foundLeader !== null;
   return {
     names,
     cast:
@@ -216,16 +220,17 @@ async function assignRoles(
   };
 }
 
+/** The longest wait for further writes, once the first write of the run has been acknowledged. */
 const WARM_UP_MAX_MS = 30_000;
 
 /**
- * Waits until so many writes of the run have been acknowledged. A slow database gets its faults
- * after fewer.
+ * Waits until `count` writes of the run have been acknowledged, and resolves with whether they
+ * were. The wait is limited, so a slow database gets its faults after fewer writes.
  */
 async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): Promise<boolean> {
   const signal = AbortSignal.any([run.signal, run.endTrials, clientsEnded]);
-  // The first write may take as long as a recovery. The others are not worth more time because an
-  // earlier fault was long.
+  // The first write may take as long as a recovery. The wait for later writes is capped, so that
+  // it does not grow with the length of earlier faults.
   const choosePatience = (): number =>
     Math.min(
       chooseRecoveryPatience(run),

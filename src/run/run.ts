@@ -52,7 +52,7 @@ export async function run(
 ): Promise<Omit<RunResult, "warnings">> {
   const { test, database } = runnable;
   const info = test.database;
-  // Its seed repeats a simulation exactly, so it needs no log, and saves the time to load pino.
+  // A simulation can be repeated exactly from its seed, so it keeps no log and need not load pino.
   const logging = test.simulated === true ? null : await import("../directory/run-log.js");
 
   const startedAt = new Date();
@@ -104,6 +104,7 @@ interface CreatedRun {
   readonly log?: Log;
 }
 
+/** Starts or takes over the cluster, records and judges the history, and cleans up. */
 async function runInDirectory(
   { dir, config, keyPrefix, log }: CreatedRun,
   runnable: Runnable,
@@ -242,9 +243,10 @@ async function record(
     },
   });
 
-  // A check holds up the clients and so adds to their latency. Only --fail-fast is worth that
-  // during a trial. Its checks follow a timer, because the history hardly grows while the run waits
-  // for a broken database. In a simulation, neither checks nor waits take any time.
+  // A check holds up the clients and so adds to their latency. So the history is checked during a
+  // trial only with --fail-fast. These checks follow a timer, because the history hardly grows
+  // while the run waits for a broken database. In a simulation, neither checks nor waits take any
+  // time.
   const checkSoon = (): void => {
     const beganMs = time.nowMs();
     check(config.simulated === true ? GROWTH.inSimulations : 1, false);

@@ -1,4 +1,9 @@
-/** The one way in which a run waits for the database, and how long it does so. */
+/**
+ * The one way in which a run waits for the database, and how long it does so.
+ *
+ * A wait polls: each poll is a look. Its patience is how long it goes on without progress. To
+ * accuse the database is to report that it did not recover, which needs the longest patience.
+ */
 
 import type { Service } from "../../checker/run/run-record.js";
 import { describeFailure } from "../../checker/run/services.js";
@@ -15,6 +20,8 @@ import type { Run } from "./run-context.js";
  */
 type Sighting = boolean | "progress";
 
+const DEFAULT_PAUSE_MS = 20;
+
 export interface Waited {
   readonly isDone: boolean;
   /** The time since the last progress, or since the beginning if there was none. */
@@ -25,7 +32,7 @@ interface Wait extends LoggedWait {
   /** How long the wait may go on without progress. It is asked again after each look. */
   readonly patienceMs: () => number;
   readonly look: () => Sighting | Promise<Sighting>;
-  /** The time between two looks. Default: 20 ms. */
+  /** The time between two looks. Default: `DEFAULT_PAUSE_MS`. */
   readonly pauseMs?: () => number;
 }
 
@@ -39,7 +46,7 @@ export async function waitFor(
   wait: Wait,
 ): Promise<Waited> {
   const { time, signal } = run;
-  const { patienceMs, look, pauseMs = () => 20 } = wait;
+  const { patienceMs, look, pauseMs = () => DEFAULT_PAUSE_MS } = wait;
   const logEnd = logWait(run, wait);
   let ending: WaitEnding = "stopped";
 
@@ -114,8 +121,8 @@ export function findRecoveryLimit(run: Run, mayAccuse = true): number {
     mayAccuse ? SLOWEST_RECOVERY_MS : USUAL_RECOVERY_MS,
     10 * (baseline.failover?.ms ?? database.campaign.failoverMs ?? FAILOVER_MS),
   );
-  // The requests that timed out may wait in a queue. New ones take less than half of the rate
-  // meanwhile.
+  // The requests that timed out may wait in a queue. New requests use less than half of the
+  // database's rate meanwhile, so the queue takes at most twice as long as at the full rate.
   const backlogMs = (2 * 1000 * tracker.timeouts) / (baseline.rate ?? Infinity);
   return (
     test.recoveryTimeoutMs ??

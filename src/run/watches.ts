@@ -62,8 +62,8 @@ export function checkDisk(
 const TICK_MS = 100;
 
 /**
- * Records whenever a timer of kvtest is late by more than its own length. The machine then ran the
- * nodes no better.
+ * Records whenever a timer of kvtest is late by more than its own length. A machine that was too
+ * busy to run kvtest on time has held up the nodes too.
  */
 export function watchLateness({ time, history }: Run, stopped: AbortSignal): void {
   const watch = async (): Promise<void> => {
@@ -80,7 +80,7 @@ export function watchLateness({ time, history }: Run, stopped: AbortSignal): voi
 const LEADER_POLL_MS = 250;
 
 /**
- * Records each leader that the database reports. Those that come and go between two polls are
+ * Records each leader that the database reports. A leader that comes and goes between two polls is
  * missed.
  */
 export function watchLeader(run: Run, stopped: AbortSignal): void {
