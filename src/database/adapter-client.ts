@@ -1,6 +1,9 @@
 /**
  * Runs the operations of a test through the `DatabaseClient` of an external database, and maps its
  * errors to completions.
+ *
+ * An error is definite if the operation certainly had no effect. Such an operation completes as
+ * `fail`. After any other error, a write completes as `info`, because it may have taken effect.
  */
 
 import { isObject } from "../../checker/base/json.js";
@@ -52,7 +55,7 @@ export interface AdapterClientOptions {
   readonly encoding?: Encoding;
   /** Whether the test claims that every node knows the latest write. Default: no. */
   readonly isFresh?: boolean;
-  /** Whether the client has no code of other people. Default: no. */
+  /** Whether the client consists only of kvtest's own code. Default: no. */
   readonly isOwn?: boolean;
   /** Whether to make sure that writes wait for their replies. Default: no. */
   readonly checksWaiting?: boolean;
@@ -69,8 +72,9 @@ export interface AdapterClientOptions {
 }
 
 /**
- * The pause after a refusal. Nodes that are down or refuse operations answer at once, so without it
- * their clients would take most operations from the others. checker/run/samples.ts allows for it.
+ * The pause after a refusal. Nodes that are down or refuse operations answer at once, so without a
+ * pause their clients would take most operations from the clients of healthy nodes.
+ * checker/run/samples.ts allows for this pause.
  */
 const REFUSED_DELAY_MS = 200;
 const REFUSALS: ReadonlySet<ErrorName> = new Set(["not-leader", "unreachable", "reset", "error"]);
@@ -157,14 +161,14 @@ export class AdapterClient implements Client {
               (results) => mapping?.result(op.f, op.value, results) ?? null,
             );
 
-      const isWatched = !isRead && operation !== undefined && this.#countWrite(op.f);
+      const mustWait = !isRead && operation !== undefined && this.#countWrite(op.f);
       const result = await new Promise<Json | void>((resolve, reject) => {
         this.#fail = reject;
         cancelTimeout = this.#time.after(op.timeoutMs ?? timeoutMs, () => {
           reject(new TimedOut("no answer in time"));
           abort.abort();
         });
-        this.#run(onError, isWatched ? () => requireWaiting(op.f, send) : send).then(
+        this.#run(onError, mustWait ? () => requireWaiting(op.f, send) : send).then(
           resolve,
           reject,
         );
@@ -218,8 +222,11 @@ export class AdapterClient implements Client {
   }
 
   /**
-   * A new signal costs as much as a request to Redis. Our own clients remove their listeners, so
-   * they keep one until it is aborted. Any other client gets a new one if it asks for it.
+   * Creates the options of one operation, and the controller that aborts it at its timeout.
+   *
+   * Creating an AbortSignal costs as much as a request to Redis. Our own clients remove their
+   * listeners, so they reuse a signal until it is aborted. Any other client gets a new signal for
+   * each operation, through a getter, so that the signal is created only if the client reads it.
    */
   #createOptions(
     onExchange: OperationOptions["onExchange"],
@@ -248,7 +255,7 @@ export class AdapterClient implements Client {
 
   /**
    * Counts a write, and returns whether to check that it waits for its reply. The check is too slow
-   * for every call, and the first call may wait for a connection, so it is done for the second.
+   * for every call, and the first call may wait for a connection, so only the second is checked.
    * Libraries for locks and jobs are exempt, because they work in the background by design.
    */
   #countWrite(f: string): boolean {
@@ -276,6 +283,7 @@ export class AdapterClient implements Client {
     return perform(client, op, encoding, options);
   }
 
+  /** Creates the database client and begins to connect it. */
   #open(): OpenedClient {
     const onError = (error: unknown): void => {
       const message = errorMessage(error);
@@ -296,6 +304,7 @@ export class AdapterClient implements Client {
   }
 }
 
+/** The database did not answer in time, so the outcome of the operation is unknown. */
 export class TimedOut extends Error {}
 
 /**
@@ -318,6 +327,7 @@ export async function awaitConnected(connected: Promise<void>, time: Time): Prom
   }
 }
 
+/** Runs a transaction. The database sees keys with the prefix, and the history keys without it. */
 async function transact(
   client: DatabaseClient,
   steps: readonly MicroOp[],
@@ -344,9 +354,9 @@ async function transact(
     if (!Array.isArray(result)) {
       throw new Error(`invalid result of a step: ${JSON.stringify(result)}`);
     }
-    const [f, , ...rest] = result as readonly Json[];
-    if (f === "scan") return [f, steps[i]![1], removeKeyPrefix(rest[0], keyPrefix)];
-    return [f ?? null, steps[i]?.[1] ?? null, ...rest.map(requireJson)];
+    const [f, , ...values] = result as readonly Json[];
+    if (f === "scan") return [f, steps[i]![1], removeKeyPrefix(values[0], keyPrefix)];
+    return [f ?? null, steps[i]?.[1] ?? null, ...values.map(requireJson)];
   });
 }
 
@@ -375,8 +385,9 @@ export function requireJson(value: Json | undefined): Json {
 }
 
 /**
- * Performs an operation of a built-in workload. These are kept apart because a custom workload may
- * use the same names for other operations. The methods exist, or the test would have been refused.
+ * Performs an operation of a built-in workload. The operations on locks and logs are not in
+ * `perform`, because a custom workload may use their names for other operations. The methods of the
+ * client exist, or the test would have been refused.
  */
 async function performBuiltIn(
   client: DatabaseClient,
@@ -434,6 +445,7 @@ async function performBuiltIn(
   }
 }
 
+/** Performs an operation on a lock that the client's library renews by itself. */
 async function holdLock(
   locks: HeldLocks,
   client: DatabaseClient,
@@ -454,13 +466,13 @@ async function performJob(
   client: DatabaseClient,
   { f, value }: Invocation,
   queue: string,
-  given: OperationOptions & { readonly leaseMs: number },
+  jobOptions: OperationOptions & { readonly leaseMs: number },
 ): Promise<Json> {
   // The casts are safe, because the workload has generated the values.
-  if (f === "enqueue") return client.addJob!(queue, value as number, given).then(() => value);
+  if (f === "enqueue") return client.addJob!(queue, value as number, jobOptions).then(() => value);
 
   const { owner, job } = value as JobRequest;
-  const options = { ...given, owner: String(owner) };
+  const options = { ...jobOptions, owner: String(owner) };
   if (f !== "take") {
     const method = f === "renew" ? "renewJob" : "completeJob";
     return client[method]!(queue, job, options).then(() => value);
@@ -482,6 +494,7 @@ function requireEntries(entries: readonly LogEntry[]): readonly LogEntry[] {
   );
 }
 
+/** Performs an operation on single keys, a dump, or an operation of a custom workload. */
 async function perform(
   client: DatabaseClient,
   op: Invocation,
@@ -560,7 +573,7 @@ function toErrorName(error: unknown): ErrorName {
   if (error instanceof TimedOut) return "timeout";
 
   // Other errors are not definite, even a refused connection: the client may have sent part of the
-  // operation over another one.
+  // operation over another connection.
   const code = error instanceof Error && "code" in error ? error.code : null;
   return code === "ECONNRESET" || code === "EPIPE" || code === "ECONNREFUSED" ? "reset" : "error";
 }

@@ -1,4 +1,4 @@
-/** Sends the request, or runs the command, that follows every start of a node. */
+/** Runs the step `afterStart` of a definition: a request or command after each start of a node. */
 
 import { type IncomingMessage, request } from "node:http";
 import { resolve } from "node:path";
@@ -143,6 +143,6 @@ async function send(
       .end(body);
   });
   const { statusCode = 0 } = reply;
-  const said = await text(reply);
-  return statusCode < 300 ? null : `${method} ${path}: ${statusCode} ${said}`;
+  const replyBody = await text(reply);
+  return statusCode < 300 ? null : `${method} ${path}: ${statusCode} ${replyBody}`;
 }

@@ -26,7 +26,7 @@ const STATE_TIMEOUT_MS = 500;
 const COMMAND_TIMEOUT_MS = 60_000;
 const POLL_INTERVAL_MS = 100;
 
-/** The action that reverts another one. */
+/** For each action that injects a fault, the action that reverts the fault. */
 const REVERTING: { readonly [action in NodeAction]?: NodeAction } = {
   kill: "start",
   pause: "resume",
@@ -112,13 +112,14 @@ export class AttachedCluster implements TestCluster {
       : answersTrue(() => formed(this.nodes), READY_TIMEOUT_MS);
   }
 
+  /** Makes a node a target of faults, with an action for each command that the user has given. */
   #createTarget({ name, host, port }: NamedAddress): Target {
     const { attach: { commands = {} } = {}, ready = "tcp" } = this.#database;
     const commandFor = (action: NodeAction): string | null =>
       commands[action] === undefined
         ? null
         : fillTemplate(commands[action], { name, host, port: String(port) });
-    let last: NodeAction = "start";
+    let lastAction: NodeAction = "start";
 
     const actions = (["kill", "start", "pause", "resume"] as const).flatMap((action) => {
       const command = commandFor(action);
@@ -134,7 +135,7 @@ export class AttachedCluster implements TestCluster {
         }
 
         await runCommand(`the command to ${action} ${name}`, command);
-        last = action;
+        lastAction = action;
         if (revertingAction !== undefined) return;
 
         // This action has reverted a fault, so nothing is left to revert at the end.
@@ -151,13 +152,13 @@ export class AttachedCluster implements TestCluster {
     return {
       name,
       ...Object.fromEntries(actions),
-      // The processes cannot be seen, but a node that is down or paused does not answer. Neither
-      // may a node without a leader: while no fault is injected into it, it is running as long as
-      // it accepts connections.
+      // kvtest cannot see the processes, so it asks the node: a killed or paused node fails the
+      // ready check. A healthy node without a leader may fail that check too, so a node without a
+      // fault counts as running as long as it accepts connections.
       state: async () => {
-        const check = last === "kill" || last === "pause" ? ready : "tcp";
+        const check = lastAction === "kill" || lastAction === "pause" ? ready : "tcp";
         if (await isReady(check, { host, port }, STATE_TIMEOUT_MS)) return "running";
-        return last === "pause" ? "stopped" : "gone";
+        return lastAction === "pause" ? "stopped" : "gone";
       },
     };
   }
@@ -171,12 +172,12 @@ export class AttachedCluster implements TestCluster {
   }
 
   #nodeNamed(node: string): NamedAddress {
-    const found = this.nodes.find(({ name }) => name === node);
-    if (found === undefined) throw new Error(`no node ${node}`);
-    return found;
+    const address = this.nodes.find(({ name }) => name === node);
+    if (address === undefined) throw new Error(`no node ${node}`);
+    return address;
   }
 
-  /** The cluster belongs to the user: only faults are reverted. */
+  /** Reverts the faults in effect. The nodes are not killed, because they belong to the user. */
   killNow(): void {
     for (const command of this.#reverting.values()) command.runNow();
     this.#reverting.clear();
@@ -223,7 +224,8 @@ function parseEndpoint(text: string): { readonly host: string; readonly port: nu
 }
 
 /**
- * The command may have a password in any place, so the error and the log name it only as `what`.
+ * Runs a shell command of the user, and throws if it fails. The command may contain a password, so
+ * the error and the log show only its description, `what`.
  */
 async function runCommand(what: string, command: string): Promise<void> {
   const child = runWithin(COMMAND_TIMEOUT_MS, ["sh", "-c", command]);

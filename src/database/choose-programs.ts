@@ -1,6 +1,6 @@
 /**
- * Which programs a test uses: those on PATH, in another directory (`--db-bin`), or of a container
- * image (`--db-image`).
+ * Chooses which programs of a database a test uses: those on PATH, in another directory
+ * (`--db-bin`), or of a container image (`--db-image`).
  */
 
 import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
@@ -35,7 +35,7 @@ export interface ChosenPrograms {
   readonly notes?: readonly string[];
 }
 
-/** Distributions install some servers where ordinary users do not look. */
+/** Distributions install some servers in sbin, which is often not on the PATH of a user. */
 const PATH = [
   ...new Set([...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"]),
 ].join(delimiter);
@@ -126,6 +126,7 @@ function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinit
   }
 }
 
+/** Changes a definition so that each node runs in the file system of the image. */
 function startFromImage(definition: DatabaseDefinition, image: ContainerImage): DatabaseDefinition {
   const { name, start, programs } = definition;
   const commands =
@@ -175,12 +176,12 @@ export function listProgramFiles(
 ): readonly string[] {
   const launch = typeof start === "function" ? askForCommand(start) : start;
   const commands = [launch, typeof client === "object" ? client : null, ...programs].flatMap(
-    (one) => one ?? [],
+    (source) => source ?? [],
   );
   const from = resolve(cwd, launch?.cwd ?? ".");
-  const named = commands.flatMap((one) => {
-    const command = one.command ?? "";
-    const args = ("args" in one && one.args) || [];
+  const named = commands.flatMap((source) => {
+    const command = source.command ?? "";
+    const args = ("args" in source && source.args) || [];
     const program = bin === undefined ? findProgram(command) : resolve(bin, command);
     return [...[command, ...args].map((word) => resolve(from, word)), program ?? ""];
   });

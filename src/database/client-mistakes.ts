@@ -15,7 +15,7 @@ export class ClientMistake extends UsageError {
 }
 
 /**
- * Checks the result of an operation of a custom workload. A write need not have one.
+ * Checks the result of an operation of a custom workload. A write need not have a result.
  * @throws ClientMistake
  */
 export function checkResult(f: string, result: unknown, isRead: boolean): void {
@@ -25,16 +25,16 @@ export function checkResult(f: string, result: unknown, isRead: boolean): void {
     );
   }
 
-  const found = findNonJson(result);
-  if (found === null) return;
+  const nonJson = findNonJson(result);
+  if (nonJson === null) return;
   const hint =
-    found === "a Promise" ? "an await is missing" : "expected a value that JSON can hold";
-  throw new ClientMistake(`${f} returned ${found} in its result (${hint})`);
+    nonJson === "a Promise" ? "an await is missing" : "expected a value that JSON can hold";
+  throw new ClientMistake(`${f} returned ${nonJson} in its result (${hint})`);
 }
 
 /**
- * Names the first part of a value that the history would record as something else, as it would a
- * Map as {}.
+ * Names the first part of a value that the history would record as something else, such as a Map,
+ * which would become {}. Returns null if JSON can hold the whole value.
  */
 function findNonJson(value: unknown): string | null {
   if (typeof value === "number") return Number.isFinite(value) ? null : String(value);
@@ -43,7 +43,7 @@ function findNonJson(value: unknown): string | null {
   const kind = Object.prototype.toString.call(value).slice("[object ".length, -1);
   if (kind !== "Object" && kind !== "Array") return `a ${kind}`;
   const findings = Object.values(value).map(findNonJson);
-  return findings.find((found) => found !== null) ?? null;
+  return findings.find((finding) => finding !== null) ?? null;
 }
 
 /**

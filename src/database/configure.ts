@@ -31,7 +31,7 @@ import { addressesNode } from "./routing.js";
 export interface DefinitionSource {
   readonly definition: DatabaseDefinition | DatabasePreset;
   readonly isBuiltIn: boolean;
-  /** Where its nodes and client programs start, unless it says otherwise. */
+  /** The working directory of nodes and client programs, unless the definition names another. */
   readonly cwd: string;
   /**
    * Finds the file and line of a field, such as "db.yaml:4". Absent if the definition has no file.
@@ -46,7 +46,7 @@ export interface ChosenDatabase extends Omit<DefinitionSource, "definition"> {
   readonly settings: { readonly [name: string]: string };
   /** The settings that become variables although the definition does not mention them. */
   readonly undeclared: readonly string[];
-  /** Whether its image is that of a user's definition, and not one that `--db-image` asks for. */
+  /** Whether the image, if any, is named by a user's definition and not by `--db-image`. */
   readonly hasOwnImage: boolean;
 }
 
@@ -58,15 +58,15 @@ const RECORDED_LENGTH_MAX = 100;
 /** Applies settings and placement to a definition. Returns null if it has added to `problems`. */
 export function applySettings(
   { definition: written, ...source }: DefinitionSource,
-  given: Given,
+  givenSettings: Given,
   { bin, image, endpoints, nodeCommands: commands }: Placement,
   problems: string[],
 ): ChosenDatabase | null {
-  const before = problems.length;
+  const earlierProblems = problems.length;
   const isPreset = typeof written === "function";
   const values = isPreset
-    ? readSettings(written.options, given, problems, { owner: "this database" })
-    : given;
+    ? readSettings(written.options, givenSettings, problems, { owner: "this database" })
+    : givenSettings;
   const texts = Object.fromEntries(
     Object.entries(values).flatMap(([name, value]) =>
       value === undefined ? [] : [[name, formatValue(value)]],
@@ -79,7 +79,7 @@ export function applySettings(
       );
     }
   }
-  if (problems.length > before) return null;
+  if (problems.length > earlierProblems) return null;
 
   showValues(Object.values(texts));
   const parsed = parseDefinition({
@@ -100,9 +100,9 @@ export function applySettings(
   const { definition } = expanded.value;
   // What comes from a Compose file or a setting must be as valid as what was written.
   const { notes: _, ...translated } = definition;
-  const again = parseDefinition(translated);
-  if (!again.ok) {
-    problems.push(...again.problems);
+  const revalidated = parseDefinition(translated);
+  if (!revalidated.ok) {
+    problems.push(...revalidated.problems);
     return null;
   }
 
@@ -180,13 +180,13 @@ export function placeNodes(
     );
   }
 
-  const usual = parseValue(
+  const usualCount = parseValue(
     `run.nodes of ${name}`,
     run["nodes"],
     integer({ min: 1, max: NODES_MAX }),
     problems,
   );
-  const nodes = named ?? placement.nodes ?? nameNodes(usual ?? DEFAULT_NODES);
+  const nodes = named ?? placement.nodes ?? nameNodes(usualCount ?? DEFAULT_NODES);
   problems.push(...findNodeProblems(definition, nodes));
 
   const needsThisMachine =
@@ -200,8 +200,8 @@ export function placeNodes(
   );
 
   for (const field of ["clientNodes", "writeNodes"] as const) {
-    const some = definition[field] ?? [];
-    const unknown = some === "leader" ? [] : some.filter((node) => !nodes.includes(node));
+    const listed = definition[field] ?? [];
+    const unknown = listed === "leader" ? [] : listed.filter((node) => !nodes.includes(node));
     refuse(
       unknown.length > 0,
       invalidValue(field, unknown.join(","), `expected some of ${nodes.join(", ")}`),
@@ -228,6 +228,7 @@ export function placeNodes(
   return { nodes, network };
 }
 
+/** Says which operations and faults a test of this definition can use. */
 export function describeDefinitionSupport(
   definition: DatabaseDefinition,
   { nodes, network = "namespaces" }: Pick<ConfiguredDatabase, "nodes" | "network">,
@@ -268,7 +269,10 @@ export function describeDefinitionSupport(
   };
 }
 
-/** No library can be loaded into the programs of an image or a container. */
+/**
+ * Whether the programs come from an image or a container. kvtest cannot load a library into such
+ * programs, which rules out some faults.
+ */
 const hasOwnFiles = (definition: DatabaseDefinition): boolean =>
   (definition.image !== undefined && definition.bin === undefined) || hasContainers(definition);
 
@@ -277,6 +281,7 @@ function describeHardware(definition: DatabaseDefinition): ExternalHardware {
   return hasOwnFiles(definition) ? {} : { clock };
 }
 
+/** Returns the promises of a definition. What it does not state defaults to the strongest. */
 export function describePromises(
   definition: DatabaseDefinition,
   nodes: readonly string[],

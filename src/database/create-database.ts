@@ -1,6 +1,10 @@
 /**
- * The `Database` of a definition: one that kvtest knows, or a user's. kvtest starts it, or attaches
- * to a running cluster.
+ * Turns a definition, built in or written by a user, into a `Database`. kvtest starts its nodes, or
+ * attaches to a running cluster.
+ *
+ * Before a run, the preflight sends a few requests to check the definition. It also tries the
+ * shapes: kinds of unusual keys and values, such as very long keys. A shape is harmful if the
+ * cluster stops working after it.
  */
 
 import { rmSync } from "node:fs";
@@ -138,10 +142,10 @@ function configure(
 
       // Another test may have changed PATH since the last call.
       programs = null;
-      const found = await findPrograms(say).catch((error: unknown) => {
+      const chosenPrograms = await findPrograms(say).catch((error: unknown) => {
         throw error instanceof ProgramError ? refuse([error.message]) : error;
       });
-      for (const note of found.notes ?? []) say(note);
+      for (const note of chosenPrograms.notes ?? []) say(note);
 
       const missing = listMissing({
         programs: placed.network === "hosts" ? [] : written.programs,
@@ -152,11 +156,13 @@ function configure(
       });
       if (missing.length > 0) throw refuse(missing);
 
-      const { version: command } = found.definition;
+      const { version: command } = chosenPrograms.definition;
       const version =
-        command === undefined ? null : await readVersion(command, found.image ?? undefined);
+        command === undefined
+          ? null
+          : await readVersion(command, chosenPrograms.image ?? undefined);
       return {
-        info: { version, ...(found.image && { imageId: found.image.id }) },
+        info: { version, ...(chosenPrograms.image && { imageId: chosenPrograms.image.id }) },
         env: exportChoices(),
       };
     },
@@ -170,6 +176,7 @@ function configure(
   };
 }
 
+/** Starts the nodes of the definition, or attaches to them if they run already. */
 function openCluster(
   { definition, cwd }: ChosenDatabase,
   context: StartContext,
@@ -239,8 +246,8 @@ async function startUnharmed(
     const exits = [...(earlier.exits ?? []), ...(started.exits ?? [])];
     if (harm === null) return { ...started, exits, reconnect };
 
-    // Harm that no shape explains, or that follows ever more of them, has another cause. The run
-    // judges what is left of the cluster.
+    // Harm that no shape explains, or that recurs with shape after shape, has another cause. The
+    // run then judges what is left of the cluster.
     const hasOtherCause =
       (harm.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
     const isFinal =
@@ -252,8 +259,11 @@ async function startUnharmed(
 
     await cluster.stop();
     rmSync(join(context.dir, "data"), { recursive: true, force: true });
-    const found = harm.shape === null ? [] : [{ what: harm.shape, why: harm.why }];
-    earlier = { harmful: [...earlier.harmful, ...found], exits: harm.shape === null ? exits : [] };
+    const newlyHarmful = harm.shape === null ? [] : [{ what: harm.shape, why: harm.why }];
+    earlier = {
+      harmful: [...earlier.harmful, ...newlyHarmful],
+      exits: harm.shape === null ? exits : [],
+    };
   }
 }
 
@@ -341,7 +351,8 @@ export async function connectClients(
 const UNREAD_NODES: Remark = { what: "reads at each node", why: "the client chooses its node" };
 
 /**
- * What a `client` can carry is not known, so it gets only the shapes that its definition asks for.
+ * Whether the preflight tries all shapes by default. kvtest cannot know which keys and values a
+ * `client` can carry, so a `client` gets only the shapes that its definition asks for.
  */
 const triesShapes = ({ client, preflight = true }: DatabaseDefinition): boolean =>
   client === undefined && preflight;
@@ -376,7 +387,7 @@ function describeData(
   const excluded =
     wanted.length === 0
       ? ["unusual keys and values"]
-      : SHAPE_NAMES.filter((one) => !wanted.includes(one));
+      : SHAPE_NAMES.filter((name) => !wanted.includes(name));
 
   const operationsLeftOut: Remark[] = [];
   if (!deleteRate) {
@@ -433,6 +444,7 @@ function listPromises({
   return registers === "linearizable" ? guaranteeAll(reason) : { durable: reason };
 }
 
+/** Says how to open a client of each node. Requests are not routed to a leader here. */
 function describeClients(
   { test, needs, observer, onExchange }: StartContext,
   cluster: ReachableCluster,

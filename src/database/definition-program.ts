@@ -33,7 +33,7 @@ import { compileProbes } from "./templates/probe.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;
-/** The limit for a change of members. It is shorter than the nemesis waits for an injection. */
+/** The limit for a change of members. It ends before the nemesis gives up on the injection. */
 const CHANGE_TIMEOUT_MS = 20_000;
 const CHANGE_INTERVAL_MS = 100;
 
@@ -61,6 +61,7 @@ interface ExternalProgramOptions {
   readonly addresses: () => readonly (Address & { readonly name: string })[];
 }
 
+/** Adapts a definition to `NodeProgram`, through which a cluster starts and inspects its nodes. */
 export function createExternalProgram({
   database,
   nodes,
@@ -78,7 +79,7 @@ export function createExternalProgram({
   const { leader, formed, prepare, maintain, membership } = database;
   const boundary = clientFiles?.boundary;
   const config = compileProbes(database.hardware);
-  // Images are untrusted.
+  // The programs of an image are not trusted, so they do not run as root.
   const withoutRoot =
     database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
 
@@ -99,6 +100,7 @@ export function createExternalProgram({
     ...node,
     ports: namedPorts.get(node.name),
   });
+  // A node learns its named ports, its data directory and, if it joins again, its current peers.
   const complete = (spec: NodeSpec): NodeSpec =>
     join({
       ...addPorts(spec),
@@ -190,7 +192,7 @@ export function createExternalProgram({
     maintain:
       maintain &&
       (async (name) => {
-        const node = addresses().find((one) => one.name === name);
+        const node = addresses().find((address) => address.name === name);
         return node === undefined ? null : runForeignCode(ignoreLaterErrors, () => maintain(node));
       }),
     prepare: prepare && (() => runForeignCode(ignoreLaterErrors, () => prepare(addresses()))),
@@ -234,12 +236,12 @@ function changeMembers(
   name: string,
   isMember: boolean,
 ): Promise<readonly string[]> {
-  const node = nodes.find((one) => one.name === name);
+  const node = nodes.find((address) => address.name === name);
   if (node === undefined) throw new Error(`no node ${name}`);
   return retry(`${name} could not ${isMember ? "join" : "leave"}`, async () => {
     const members = await membership.list(nodes);
     if (members.includes(name) === isMember) return members;
-    const current = nodes.filter((one) => members.includes(one.name));
+    const current = nodes.filter((address) => members.includes(address.name));
     await (isMember ? membership.add(node, current) : membership.remove(node, current));
     return null;
   });
@@ -259,8 +261,8 @@ async function retry<T>(what: string, request: () => Promise<T | null>): Promise
 }
 
 /**
- * Ignores what a function of a definition throws later, in a callback. That only means that the
- * function does not answer, and its callers have timeouts.
+ * Ignores what a function of a definition throws later, in a callback. Such an error only means
+ * that the function does not answer, and its callers have timeouts for that.
  */
 export const ignoreLaterErrors = (): void => undefined;
 

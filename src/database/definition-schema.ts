@@ -97,12 +97,13 @@ const replyRules = {
     .exactOptional(),
 };
 
-const requestsOf = <Request extends z.ZodType>(one: Request) => ({
-  read: one,
-  write: one,
-  delete: one.exactOptional(),
-  cas: one.exactOptional(),
-  dump: one.exactOptional(),
+/** The requests of one protocol. Only `read` and `write` are required. */
+const requestsOf = <Request extends z.ZodType>(template: Request) => ({
+  read: template,
+  write: template,
+  delete: template.exactOptional(),
+  cas: template.exactOptional(),
+  dump: template.exactOptional(),
 });
 
 const line = z.string('expected a text in quotes, such as "GET {key}"').min(1);
@@ -268,7 +269,8 @@ const container = z.strictObject({
 } satisfies FieldsOf<Container>);
 
 const node = z.preprocess(
-  (given) => given ?? {},
+  // In YAML, a node that is listed without any fields is null.
+  (fields) => fields ?? {},
   z.strictObject({
     ...commonToNodes,
     role: z.enum(NODE_ROLES).exactOptional(),
@@ -462,8 +464,8 @@ export const databaseDefinition = z
     },
   )
   .refine(
-    (given) =>
-      (["client", ...PROTOCOL_NAMES] as const).filter((name) => given[name] !== undefined)
+    (definition) =>
+      (["client", ...PROTOCOL_NAMES] as const).filter((name) => definition[name] !== undefined)
         .length === 1,
     {
       error: `expected either client (a function or a program) or requests as data: one of ${PROTOCOL_NAMES.join(", ")}`,

@@ -286,8 +286,11 @@ export function createDatabaseClient(
   { endpoints, cwd, boundary, findEndpoint, processes }: ClientContext,
 ): DatabaseClient {
   const { name, client, url } = definition;
-  const nodes = url === undefined ? endpoints : endpoints.map((one) => ({ ...one, url: url(one) }));
-  const at = nodes.find((one) => one.name === node)!;
+  const nodes =
+    url === undefined
+      ? endpoints
+      : endpoints.map((endpoint) => ({ ...endpoint, url: url(endpoint) }));
+  const at = nodes.find((endpoint) => endpoint.name === node)!;
 
   const templates = findTemplates(definition);
   if (templates !== null) {
@@ -305,7 +308,7 @@ export function createDatabaseClient(
 }
 
 /**
- * Whether the client is ours alone, without a function of the definition, a program or a library.
+ * Whether the client consists only of kvtest's own code: request templates that need no library.
  */
 export const hasOwnClient = (definition: DatabaseDefinition): boolean =>
   findTemplates(definition)?.protocol.packages.length === 0;

@@ -1,4 +1,9 @@
-/** Translates between the keys and values of a history and those that an external database gets. */
+/**
+ * Translates between the keys and values of a history and those that an external database gets.
+ *
+ * A history has short keys and small numbers. To test unusual data, a key may have a shape, which
+ * either adds a text (its pad) to the name of the key, or replaces its numbers by unusual values.
+ */
 
 import type { Json } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
@@ -20,7 +25,10 @@ export function previewValue(value: Json): string {
   return `${text.slice(0, SHOWN_LENGTH / 4)}… (${length})`;
 }
 
-/** Limits the memory for the values of a key that is written throughout a long run. */
+/**
+ * Only about this many numbers of a key are replaced by unusual values. Each sent value is
+ * remembered, so the limit bounds the memory of a key that is written throughout a long run.
+ */
 const SHAPED_MAX = 1000;
 
 /** Stands in for 0. No built-in workload writes this number, and it fits in 32 bits. */
@@ -68,6 +76,7 @@ export class Encoding {
     return this.#padded.get(name) ?? name.slice(this.prefix.length);
   }
 
+  /** Returns the value that the database gets for the number `n` of the history. */
   encodeValue(key: string, n: Json): Json {
     const shaped = this.#find(key);
     if (shaped === null || shaped.shape.pads !== undefined || typeof n !== "number") {
@@ -76,19 +85,23 @@ export class Encoding {
 
     const { shape, sent } = shaped;
     const [first = n] = sent.values();
-    // Some values stay small, so that a long one is also replaced by a short one. If 0 is taken,
-    // the first number is free.
+    // Every fourth value stays a small number, so that long values are also overwritten by short
+    // ones. The key's first number is sent as `shape.first`. If that is a number such as 0, the two
+    // numbers swap places, so that different values stay different.
     const isSmall = shape.value === undefined || n % 4 === 3 || n > first + SHAPED_MAX;
-    let other: Json;
-    if (isSmall) other = n === shape.first ? first : n;
-    else other = shape.value(n);
+    let usualValue: Json;
+    if (isSmall) usualValue = n === shape.first ? first : n;
+    else usualValue = shape.value(n);
 
-    const value = this.#avoidZero(n === first ? (shape.first ?? other) : other);
+    const value = this.#avoidZero(n === first ? (shape.first ?? usualValue) : usualValue);
     sent.set(formatText(value), n);
     return value;
   }
 
-  /** A value that was not sent becomes a text, which no write of the history explains. */
+  /**
+   * Reverses `encodeValue`. A value that was never sent becomes a descriptive text, so that the
+   * checker finds no write that explains it.
+   */
   decodeValue(key: string, value: Json): Json {
     const shaped = this.#find(key);
     if (shaped === null || shaped.shape.pads !== undefined || value === null) {
@@ -97,13 +110,17 @@ export class Encoding {
     return shaped.sent.get(formatText(value)) ?? `changed to ${previewValue(value)}`;
   }
 
-  /** Swaps 0, which is the only shape that is also a plain number. This is its own inverse. */
+  /**
+   * Swaps 0 and `INSTEAD_OF_ZERO` if the shape "zero" is left out, because a workload would
+   * otherwise send 0 as an ordinary number. The swap is its own inverse.
+   */
   #avoidZero(value: Json): Json {
     if (this.#shapes.length === 0 || this.#shapes.includes("zero")) return value;
     if (value === 0) return INSTEAD_OF_ZERO;
     return value === INSTEAD_OF_ZERO ? 0 : value;
   }
 
+  /** The shape of a key and the values sent for it, or null if the key has no shape. */
   #find(key: string): ShapedKey | null {
     if (this.#shapes.length === 0) return null;
     if (!this.#keys.has(key)) {

@@ -30,7 +30,7 @@ export class HeldLocks {
 
   /**
    * Resolves with the fencing token when the library begins the work.
-   * @throws DefiniteError if it ends without doing so
+   * @throws DefiniteError if `withLock` ends without having begun the work
    */
   async acquire(client: DatabaseClient, name: string, options: LeaseOptions) {
     const id = `${name} ${options.owner}`;
@@ -80,7 +80,7 @@ class Hold {
   readonly client: DatabaseClient;
   readonly #leaseMs: number;
   readonly #time: Time;
-  /** Null until the work begins. */
+  /** The library's signal that the lock is lost. It is null until the work begins. */
   #lost: LossSignal | null = null;
   /** Why the holder no longer relies on the lock, although it was not notified. */
   #doubt: string | null = null;
@@ -163,14 +163,14 @@ class Hold {
 
   #tick(): void {
     this.#measureStall();
-    // After the last trial nobody releases the lock, so an unused one ends after a lease.
+    // After the last trial nobody releases the lock, so an unused hold ends after one lease.
     if (this.#tickMs - this.#checkedMs > this.#leaseMs) this.end();
     else this.#cancelTick = this.#time.after(this.#leaseMs / TICKS, () => this.#tick());
   }
 
   /**
-   * The library shares the event loop of kvtest. While that stands still, it can neither renew the
-   * lock nor notify its holder.
+   * Gives the lock up if the event loop of kvtest has stalled. The library shares that loop, so
+   * during a stall it can neither renew the lock nor notify the holder.
    */
   #measureStall(): void {
     const gapMs = this.#time.nowMs() - this.#tickMs;

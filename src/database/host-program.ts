@@ -18,6 +18,7 @@ export interface HostProgramOptions {
   readonly files?: readonly string[];
 }
 
+/** Adapts a program so that its files are copied to the host of each node, where it starts. */
 export const createHostProgram = (
   program: NodeProgram,
   { hosts, cwd, files: needed = [] }: HostProgramOptions,
@@ -25,7 +26,7 @@ export const createHostProgram = (
   ...program,
   launch: (spec, ready) => {
     const { result, files } = collectFiles(spec.dataDir, () => program.launch(spec, ready));
-    // A directory that the definition chose is one on the host.
+    // If the definition names a working directory of its own, that is a path on the host.
     const directory =
       result.cwd === cwd ? join(hosts[spec.index]!.dir, WORKING_DIRECTORY) : result.cwd;
     return { ...result, cwd: directory, files };

@@ -52,13 +52,13 @@ export interface ExpandedDefinition {
  */
 export function expandDefinition(
   written: DatabaseDefinition,
-  given: Variables,
+  givenSettings: Variables,
   cwd: string,
 ): ParseResult<ExpandedDefinition> {
-  const { settings: declared = {}, compose, ...rest } = written;
+  const { settings: declared = {}, compose, ...otherFields } = written;
   const settings = {
     ...Object.fromEntries(Object.entries(declared).map(([name, value]) => [name, String(value)])),
-    ...given,
+    ...givenSettings,
   };
 
   declareSecrets(written.secrets ?? []);
@@ -69,7 +69,7 @@ export function expandDefinition(
 
   // Fill the placeholders of settings, and note which settings that uses.
   const used = new Set<string>();
-  const filled = mapTexts(rest, (text) =>
+  const filled = mapTexts(otherFields, (text) =>
     text.replace(/(?<![\\$])\{([\w-]+)\}/g, (whole, name: string) => {
       if (!Object.hasOwn(settings, name) || RESERVED.includes(name)) return whole;
       used.add(name);
@@ -92,7 +92,7 @@ export function expandDefinition(
 
   // The settings that fill no placeholder become environment variables.
   const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
-  const open = Object.entries(settings).filter(
+  const unused = Object.entries(settings).filter(
     ([name]) => !used.has(name) && !Object.hasOwn(variables, name),
   );
   const known = [
@@ -100,7 +100,7 @@ export function expandDefinition(
   ];
   const expected =
     known.length === 0 ? "this database has no settings" : `expected one of ${known.join(", ")}`;
-  const undeclared = open.flatMap(([name]) => (known.includes(name) ? [] : name));
+  const undeclared = unused.flatMap(([name]) => (known.includes(name) ? [] : name));
   const problems = undeclared
     .filter((name) => definition.attach !== undefined || !/^[A-Z][A-Z\d_]*$/.test(name))
     .map((name) =>
@@ -125,7 +125,7 @@ export function expandDefinition(
     const { start } = part;
     const own = typeof start === "object" ? (start.env ?? {}) : {};
     const env = Object.fromEntries(
-      open.filter(([name]) => (inEnv.includes(name) ? name in own : isCommon)),
+      unused.filter(([name]) => (inEnv.includes(name) ? name in own : isCommon)),
     );
     if (Object.keys(env).length === 0) return part;
     if (typeof start !== "function") {
@@ -198,10 +198,10 @@ function listFields(
 ): readonly (readonly [name: string, value: string])[] {
   const { http, ready } = definition;
   const requests = findTemplates(definition)?.requests;
-  const all = OPERATIONS.flatMap((f): readonly Partial<HttpRequest>[] =>
+  const templates = OPERATIONS.flatMap((f): readonly Partial<HttpRequest>[] =>
     requests?.[f] === undefined ? [] : [requests[f]],
   );
-  const sent = all.flatMap((request) =>
+  const sent = templates.flatMap((request) =>
     Object.values(request).filter((part) => typeof part === "string"),
   );
   const texts = [http?.greet, typeof ready === "object" ? ready.http : "", ...sent];
@@ -210,7 +210,11 @@ function listFields(
     ([, inJson, text, inForm, encoded]) => [inJson ?? inForm!, text ?? encoded!] as const,
   );
   const decoded = fields.map(([name, value]) => [name, querystring.unescape(value)] as const);
-  return [...all.flatMap(({ headers = {} }) => Object.entries(headers)), ...fields, ...decoded];
+  return [
+    ...templates.flatMap(({ headers = {} }) => Object.entries(headers)),
+    ...fields,
+    ...decoded,
+  ];
 }
 
 /** Matches "name": "value" in JSON, or name=value in a query or a form. */
@@ -235,6 +239,7 @@ function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
 /** Placeholders that kvtest fills itself. */
 export const RESERVED = "name index number host port data peers nodes key value from to".split(" ");
 
+/** Copies nested data, and applies `change` to every string in it. */
 function mapTexts<T>(data: T, change: (text: string) => string): T {
   const map = (value: unknown): unknown => {
     if (typeof value === "string") return change(value);
@@ -246,7 +251,7 @@ function mapTexts<T>(data: T, change: (text: string) => string): T {
   return map(data) as T;
 }
 
-/** Services get longer by default, because many interpreters start at once. */
+/** Compose services get more time to become ready, because many interpreters start at once. */
 const SERVICE_READY_MS = 45_000;
 
 /** Turns the services of a Compose file into nodes. The definition's own `nodes` correct them. */
@@ -272,11 +277,11 @@ function addServices(
     const {
       nodes: services,
       sharesLoopback,
-      ...rest
+      ...translation
     } = translateCompose(resolve(cwd, file), { settings, corrections, programs });
     const names = Object.keys(services);
     const isService = (name: string): boolean =>
-      names.some((one) => one === name || services[one]!.hostNames?.[0] === name);
+      names.some((service) => service === name || services[service]!.hostNames?.[0] === name);
     const unknown = Object.keys(corrections).filter((name) => !isService(name));
     if (unknown.length > 0) {
       return refuse(
@@ -295,7 +300,7 @@ function addServices(
       ...definition,
       nodes: Object.fromEntries(nodes),
     };
-    return { ok: true, value: { definition: withNodes, ...rest } } as const;
+    return { ok: true, value: { definition: withNodes, ...translation } } as const;
   } catch (error) {
     return refuse(
       errorMessage(error)
@@ -333,15 +338,16 @@ export function findNodeProblems(
   if (typeof definition.leader === "string") requireNode("leader", definition.leader);
 
   const ports = Object.fromEntries((definition.ports ?? []).map((name) => [name, 1]));
-  const all = names.map((name) => ({ name, host: name, port: 1, ports }));
+  const allNodes = names.map((name) => ({ name, host: name, port: 1, ports }));
   const listEarlier = (name: string): readonly string[] => {
     const { after = [], soonAfter = [] } = resolveNode(definition, name);
     return [...after, ...soonAfter];
   };
-  for (const [index, node] of all.entries()) {
+  for (const [index, node] of allNodes.entries()) {
     const { start, container, afterStart } = resolveNode(definition, node.name);
     for (const other of listEarlier(node.name)) requireNode(`nodes.${node.name}.after`, other);
 
+    // A loop over a Set also visits what is added meanwhile, so this finds indirect waits too.
     const earlier = new Set(listEarlier(node.name));
     for (const other of earlier) for (const next of listEarlier(other)) earlier.add(next);
     if (earlier.has(node.name)) {
@@ -350,9 +356,11 @@ export function findNodeProblems(
       );
     }
 
-    const spec = { ...node, index, dataDir: "", peers: all.filter((other) => other !== node) };
+    const spec = { ...node, index, dataDir: "", peers: allNodes.filter((other) => other !== node) };
     const reportUnknown = (field: string, placeholder: string, known: readonly string[]): void => {
-      const general = known.filter((name) => !names.some((one) => name.startsWith(`${one}.`)));
+      const general = known.filter(
+        (name) => !names.some((nodeName) => name.startsWith(`${nodeName}.`)),
+      );
       const ofOtherNode = known.filter((name) => name === `${names[0]}.host`);
       const examples = [...general, ...ofOtherNode].map((name) => `{${name}}`);
       problems.add(

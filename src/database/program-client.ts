@@ -74,8 +74,8 @@ export interface ClientProgram {
 }
 
 /**
- * The programs of one client, which a fault can pause. One that replaces a paused program starts
- * when the pause ends.
+ * The programs of one client, which a fault can pause. A program that replaces a paused program
+ * starts only when the pause ends.
  */
 export class ClientProcesses {
   readonly target: Target;
@@ -84,10 +84,10 @@ export class ClientProcesses {
 
   constructor(name: string) {
     const { pause, state, processes } = createProcessTarget(name, async () => {
-      const all = await listProcesses();
+      const allProcesses = await listProcesses();
       const own = new Set([...this.running].flatMap(({ pid }) => pid ?? []));
-      addDescendants(own, all);
-      return all.filter(({ pid }) => own.has(pid));
+      addDescendants(own, allProcesses);
+      return allProcesses.filter(({ pid }) => own.has(pid));
     });
 
     let stopped: readonly ProcessId[] = [];
@@ -190,6 +190,7 @@ export function createProgramClient(
   return Object.fromEntries(Object.entries(client).filter(([name]) => offered.includes(name)));
 }
 
+/** The process of a client program. It has at most one request open at a time. */
 class RunningProgram {
   readonly #child: Subprocess;
   #pending: {
@@ -205,9 +206,9 @@ class RunningProgram {
     at: Address,
     { nodes = [at], processes, boundary }: ProgramContext,
   ) {
-    const all = nodes.map(({ host, port }) => `${host}:${port}`).join();
+    const addresses = nodes.map(({ host, port }) => `${host}:${port}`).join();
     const fill = (word: string): string =>
-      fillTemplate(word, { host: at.host, port: String(at.port), nodes: all });
+      fillTemplate(word, { host: at.host, port: String(at.port), nodes: addresses });
     const filled = { command: fill(command), args: args.map(fill), env, cwd };
     const { file, words, options } = wrapCommand(filled, boundary);
 
@@ -253,9 +254,13 @@ class RunningProgram {
   }
 }
 
+/** When a program ends, its error quotes this many of the last characters of its stderr. */
 const ERROR_OUTPUT_MAX = 500;
 
-/** @throws for results that are not `ok` */
+/**
+ * Returns the value in a line that the program has written.
+ * @throws DefiniteError for the result `fail`, and Error for `info` or an invalid line
+ */
 function parseResult(line: string): Json {
   const invalid = new Error(
     `invalid result of the client program: ${line.slice(0, 200)} (expected type ok, fail or info)`,

@@ -8,7 +8,7 @@ import type { DatabaseDefinition } from "./definition.js";
 
 export type ReachableCluster = TestCluster & {
   endpointOf(node: string, client?: string): Endpoint;
-  /** The boundary of client programs. Without one they have the files of kvtest. */
+  /** Limits the files that client programs can use. Without it they see all that kvtest sees. */
   readonly boundary?: SharedBoundary;
   /**
    * Says how the boundary or a full disk may have caused a failure with this message. Returns null
@@ -17,7 +17,7 @@ export type ReachableCluster = TestCluster & {
   explainFiles?(message: string): string | null;
 };
 
-/** Where a client reaches each node. Give `client` for one that has links of its own. */
+/** Where a client reaches each node. `client` names a client that has links of its own. */
 export const listEndpoints = (cluster: ReachableCluster, client?: string): readonly Endpoint[] =>
   cluster.nodes.map(({ name }) => cluster.endpointOf(name, client));
 
@@ -31,10 +31,10 @@ export function findEndpoint(
   const port = Number(url.port || 80);
   const named = findNodeAt(definition, url.hostname, port);
   const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(url.hostname);
-  const found = cluster.nodes.filter(({ name }) => {
+  const matches = cluster.nodes.filter(({ name }) => {
     if (named !== null) return name === named;
     const own = cluster.directAddressOf?.(name);
     return url.hostname === name || (own?.port === port && (isLocal || own.host === url.hostname));
   });
-  return found.length === 1 ? cluster.endpointOf(found[0]!.name, client) : null;
+  return matches.length === 1 ? cluster.endpointOf(matches[0]!.name, client) : null;
 }

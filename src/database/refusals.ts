@@ -1,6 +1,9 @@
 /**
  * Learns which replies to request templates say something about a key. Many stores answer 409 both
  * for "the value is another one" and for "try again", and only the first may be checked.
+ *
+ * A refusal is the reply to a compare-and-set that does not match, or to the delete of an absent
+ * key. Its form is a regular expression that fits the reply for any key, value and version.
  */
 
 import { countEach } from "../../checker/base/lists.js";
@@ -32,15 +35,15 @@ const EXPECTED = 964_237;
 const REPLACEMENT = 953_137;
 
 /**
- * A reply is the true refusal once it has come this much more often than all others. A store that
- * is busy at every fifth request misleads this once in a thousand times.
+ * A reply counts as the true refusal once it leads all other replies together by this many. If a
+ * store is busy at every fifth request, the wrong reply wins once in a thousand times.
  */
 const LEAD = 5;
 const ATTEMPTS_MAX = 30;
 
 /**
- * Returns clients whose error "mismatch" can be relied on, and what the history must say about
- * that. A client in code needs no learning, because it chooses that error itself.
+ * Returns clients whose error "mismatch" can be relied on, and remarks on the refusals that stay
+ * unchecked. A client in code needs no learning, because it chooses that error itself.
  */
 export async function confirmRefusals(
   clients: ClusterClients,
@@ -111,7 +114,7 @@ export async function learnRefusals(
   const unlearned = new Set(clients.homes);
   let isDeleteTruthful = false;
 
-  // Each node is asked, because one that passes requests on may wrap the reply of the leader in
+  // Each node is asked, because a node that forwards requests may wrap the reply of the leader in
   // words of its own.
   for (const [i, home] of clients.homes.entries()) {
     if (kinds.length === 0 || signal?.aborted === true) break;
@@ -172,12 +175,16 @@ async function findUsualForm(
 
     seen.push(form);
     const count = countEach(seen).get(form)!;
-    if (count - (seen.length - count) >= LEAD) return form;
+    const otherReplies = seen.length - count;
+    if (count - otherReplies >= LEAD) return form;
   }
   return null;
 }
 
-/** The parts of a reply, each with the pattern that stands for it. The first that fits counts. */
+/**
+ * The parts of a reply, each with the pattern that stands for it in a form. A part whose pattern is
+ * null must appear literally. The first part that fits counts.
+ */
 const PARTS: readonly (readonly [part: string, pattern: string | null])[] = [
   [String.raw`\w*${KEY}\w+`, String.raw`${OWN_PREFIX}.*`],
   // Every value of a workload has a digit, or is one of these words, or is empty.

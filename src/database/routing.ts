@@ -1,4 +1,9 @@
-/** Sends reads and writes to the nodes that accept them. */
+/**
+ * Sends reads and writes to the nodes that accept them.
+ *
+ * The home of a client is the node to which it is assigned. kvtest finds the nodes that accept
+ * requests with probes: reads and writes of its own keys, outside of the history.
+ */
 
 import { listKinds } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
@@ -95,7 +100,8 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
 }
 
 /**
- * Whether kvtest decides which node gets this kind of request. If not, it claims nothing about one.
+ * Whether kvtest decides which node gets this kind of request. If the client decides, kvtest
+ * claims nothing about single nodes.
  */
 export function addressesNode(
   { clientChoosesNode, shell, client }: DatabaseDefinition,
@@ -105,7 +111,7 @@ export function addressesNode(
 
   const program =
     typeof client === "object" ? [client.command, ...(client.args ?? [])].join(" ") : undefined;
-  const request = OPERATIONS.find((one) => one === f);
+  const request = OPERATIONS.find((name) => name === f);
   const command = program ?? (request && shell?.[request]?.run);
   return command === undefined || /\{(?:host|port)\}/.test(command);
 }
@@ -158,7 +164,7 @@ function createLeaderCheck(
   { definition, writers, findLeader, warn }: RoutingOptions,
   write: (node: string) => Promise<Completion>,
 ): (node: string) => Promise<boolean> {
-  // Followers that pass writes on accept them too.
+  // Followers that forward writes accept them too, so a write cannot tell them from the leader.
   const allAccept = nodes.length > 1 && writers.length === nodes.length;
   if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept)) {
     return async (node) => (await findLeader().catch(() => null)) === node;
@@ -218,16 +224,18 @@ type Route = (home: string) => string;
 
 /** Clients whose home is not among the nodes are spread over them. */
 const routeAmong =
-  (nodes: readonly string[], all: readonly string[]): Route =>
+  (nodes: readonly string[], allNodes: readonly string[]): Route =>
   (home) =>
-    nodes.length === 0 || nodes.includes(home) ? home : nodes[all.indexOf(home) % nodes.length]!;
+    nodes.length === 0 || nodes.includes(home)
+      ? home
+      : nodes[allNodes.indexOf(home) % nodes.length]!;
 
 const PROBE_INTERVAL_MS = 500;
 
 /**
- * Follows the nodes that accept the probe, an operation outside of the history. Failed writes of
- * the workload would be indefinite and weaken the check. Every node is asked, so that two leaders
- * both get clients.
+ * Returns a route to the nodes that accept the probe. The workload's own writes are not used for
+ * this search, because those that fail would be indefinite and weaken the check. Every node is
+ * probed, so that two leaders both get clients.
  *
  * `first` names the nodes that accept the probe at the start.
  */
@@ -242,14 +250,16 @@ function routeByProbes(
     state.accepts = await probe(state.node);
     state.dueMs = time.nowMs() + PROBE_INTERVAL_MS;
   };
-  let known = first;
+
+  // While no node accepts the probe, clients stay with the nodes that accepted it last.
+  let lastAccepting = first;
   return (home) => {
     for (const state of states.filter(({ dueMs }) => dueMs <= time.nowMs())) {
       void update(state);
     }
     const accepting = states.flatMap(({ node, accepts }) => (accepts ? node : []));
-    if (accepting.length > 0) known = accepting;
-    return routeAmong(known, nodes)(home);
+    if (accepting.length > 0) lastAccepting = accepting;
+    return routeAmong(lastAccepting, nodes)(home);
   };
 }
 

@@ -28,11 +28,11 @@ interface ExternalClusterOptions extends ClusterOptions {
 
 /** Resolves when all nodes are ready. If one fails, stops all of them and throws. */
 export async function startExternalCluster(
-  given: ExternalClusterOptions,
+  requested: ExternalClusterOptions,
 ): Promise<Cluster & ReachableCluster> {
   const options = {
-    ...given,
-    nodes: [...given.nodes, ...listByRole(given.database, "helper", "task")],
+    ...requested,
+    nodes: [...requested.nodes, ...listByRole(requested.database, "helper", "task")],
   };
 
   let cluster: Cluster | null = null;
@@ -88,7 +88,7 @@ export async function startExternalCluster(
     return Object.assign(started, { explainFiles });
   } catch (error) {
     if (error instanceof NodeStartError) {
-      // A node that has ended says why. One that hangs may be waiting for anything.
+      // A node that has exited names its problem. A node that hangs may be waiting for a server.
       const mayLackServer =
         error instanceof SlowStart ||
         /connect|unreachable|resolve|EAI_|ENOTFOUND/i.test(error.message);
@@ -104,7 +104,7 @@ export async function startExternalCluster(
 
 const NETWORK_HINT =
   "every node has a private network; --network links is for nodes that need that of this machine";
-/** So much of the end of each log is searched for the cause of a failure. */
+/** This many bytes at the end of each log are searched for the cause of a failure. */
 const EXPLAINED_BYTES = 16_384;
 
 /**
@@ -118,7 +118,7 @@ export async function openFiles(
 ): Promise<NodeFiles | undefined> {
   const { client, shell, afterStart, nodes = {}, hide, writable, shared, attach } = database;
   const steps = [afterStart, ...Object.values(nodes).map((node) => node.afterStart)];
-  const commands = [shell, client, ...steps].filter((one) => typeof one === "object");
+  const commands = [shell, client, ...steps].filter((part) => typeof part === "object");
   if (!hasLocalNodes && commands.length === 0) return undefined;
   return NodeFiles.open({
     ...options,

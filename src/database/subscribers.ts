@@ -34,6 +34,7 @@ export function addSubscribers(
   const requestOf = ({ value }: Invocation) => value as WatchRequest;
   const subscriberOf = (op: Invocation): Subscriber => {
     const { subscriber: id } = requestOf(op);
+    // If every node must serve clients, each node keeps one subscriber. The others move around.
     const stays = id < homes.length && serving === "each";
     const nodes = stays ? [homes[id]!] : homes.map((_, i) => homes[(id + i) % homes.length]!);
     if (!subscribers.has(id)) subscribers.set(id, new Subscriber(nodes, options));
@@ -72,6 +73,7 @@ interface Stream {
 /** The pause after a failed connection, because a node that is down refuses at once. */
 const RETRY_DELAY_MS = 50;
 
+/** Keeps one stream of changes open, and resumes it from the latest token after a disconnect. */
 class Subscriber {
   readonly #nodes: readonly string[];
   readonly #options: SubscriberOptions;
@@ -92,8 +94,8 @@ class Subscriber {
   }
 
   /**
-   * Returns what has arrived. A reconnect drops that instead, so that the database must send it
-   * again.
+   * Returns the changes that have arrived since the last call. A request to reconnect drops these
+   * changes instead, so that the database must send them again.
    */
   async collect(request: WatchRequest): Promise<Completion> {
     if (request.reconnect === true) this.disconnect();

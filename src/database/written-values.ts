@@ -6,12 +6,14 @@
 import { isArray, isObject, type Json, parseJson } from "../../checker/base/json.js";
 import type { DatabaseClient } from "./database-client.js";
 
+/** Parses a string that holds JSON. Any other value is returned as it is. */
 export const decodeText = (value: Json): Json =>
   // The cast is safe, because `JSON.parse` gives only JSON values.
   typeof value === "string" ? ((parseJson(value) as Json | undefined) ?? value) : value;
 
-const ALL = new WeakMap<object, WrittenValues>();
+const VALUES_BY_OWNER = new WeakMap<object, WrittenValues>();
 
+/** Remembers what was written to each key, so that the text "5" can be told from the number 5. */
 export class WrittenValues {
   /** The length of the longest value, as JSON. */
   lengthMax = 0;
@@ -26,8 +28,8 @@ export class WrittenValues {
    * The values that all clients of a definition share, because each reads what the others wrote.
    */
   static of(owner: object): WrittenValues {
-    if (!ALL.has(owner)) ALL.set(owner, new WrittenValues());
-    return ALL.get(owner)!;
+    if (!VALUES_BY_OWNER.has(owner)) VALUES_BY_OWNER.set(owner, new WrittenValues());
+    return VALUES_BY_OWNER.get(owner)!;
   }
 
   add(key: string, value: Json = null): void {
@@ -62,7 +64,7 @@ export function decodeValues<Client extends DatabaseClient>(
   const restoreAll = (state: Json): Json =>
     isObject(state)
       ? Object.fromEntries(
-          Object.entries(state).map(([key, one]) => [key, values.restore(key, one)]),
+          Object.entries(state).map(([key, value]) => [key, values.restore(key, value)]),
         )
       : state;
   const mapList = <Item>(list: readonly Item[], change: (item: Item, i: number) => Item) =>
@@ -84,7 +86,7 @@ export function decodeValues<Client extends DatabaseClient>(
       for (const [f, key, value] of steps) if (f !== "scan") values.add(key, value);
       return mapList(await client.transact!(steps, options), (result, i) => {
         if (!isArray(result) || result.length !== 3) return result;
-        const restore = (one: Json) => values.restore(String(steps[i]?.[1]), one);
+        const restore = (value: Json) => values.restore(String(steps[i]?.[1]), value);
         const found = result[2]!;
         let restored: Json;
         if (result[0] === "scan") restored = restoreAll(found);
@@ -106,9 +108,9 @@ export function decodeValues<Client extends DatabaseClient>(
       for await (const batch of client.watch!(prefix, options)) {
         yield {
           ...batch,
-          changes: mapList(batch?.changes, (one) => ({
-            ...one,
-            value: values.restore(one.key, one.value),
+          changes: mapList(batch?.changes, (change) => ({
+            ...change,
+            value: values.restore(change.key, change.value),
           })),
         };
       }

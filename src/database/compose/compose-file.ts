@@ -1,6 +1,6 @@
 /**
- * Reads a Compose file: replaces its variables, and brings each key that has several forms into
- * one.
+ * Reads a Compose file: replaces its variables, and converts each key that Compose allows in
+ * several forms to a single form.
  */
 
 import { existsSync } from "node:fs";
@@ -41,15 +41,21 @@ const EXTENDS_DEPTH_MAX = 10;
  */
 export function readComposeFile(file: string, settings: Variables): ComposeFile {
   const folder = dirname(resolve(file));
-  const given = { ...readEnvFile(resolve(folder, ".env"), false), ...process.env, ...settings };
+  const available = {
+    ...readEnvFile(resolve(folder, ".env"), false),
+    ...process.env,
+    ...settings,
+  };
 
   const values = new Map<string, Set<string>>();
   const addValue = (name: string, value: string) => values.get(name)?.add(value);
   const notes = new Set<string>();
   const lookUp = (name: string, hasDefault = true): string | undefined => {
     if (!values.has(name)) values.set(name, new Set());
-    if (given[name] === undefined && !hasDefault) notes.add(`${name} is not set, so it is empty`);
-    return given[name];
+    if (available[name] === undefined && !hasDefault) {
+      notes.add(`${name} is not set, so it is empty`);
+    }
+    return available[name];
   };
   const expand = (_: string, value: unknown): unknown =>
     typeof value === "string" ? expandVariables(value, lookUp, addValue) : value;
@@ -104,7 +110,7 @@ export function readComposeFile(file: string, settings: Variables): ComposeFile 
   if (problems.length > 0) throw new Error(problems.join("\n"));
 
   const variables = Object.fromEntries(
-    [...values].map(([name, all]) => [name, all.size === 1 ? [...all][0]! : ""]),
+    [...values].map(([name, seen]) => [name, seen.size === 1 ? [...seen][0]! : ""]),
   );
   return { services: Object.fromEntries(services), variables, notes: [...notes] };
 }
@@ -161,7 +167,7 @@ function readEnvFile(file: string, isRequired: boolean): Variables {
   return expanded;
 }
 
-/** `lookUp` gives the value of a variable that a service names without one. */
+/** The schema of a service. `lookUp` gives the variables that a service names without a value. */
 function createServiceSchema(folder: string, lookUp: LookUp) {
   const locate = (path: string): string => resolve(folder, path.replace(/^~(?=\/|$)/, homedir()));
   const text = z.string();
@@ -172,11 +178,11 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
   const variables = z
     .preprocess(toPairs, z.record(text, text.nullable()).nullish())
     .transform((pairs): Variables => {
-      const all = Object.entries(pairs ?? {}).map(
+      const resolved = Object.entries(pairs ?? {}).map(
         ([name, value]) => [name, value ?? lookUp(name)] as const,
       );
       return Object.fromEntries(
-        all.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
+        resolved.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
       );
     });
   const toObject = (key: string) => (value: unknown) =>
@@ -246,16 +252,19 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
       ports: z
         .array(port)
         .default([])
-        .transform((all) => all.filter(({ protocol }) => protocol === "tcp")),
+        .transform((ports) => ports.filter(({ protocol }) => protocol === "tcp")),
       expose: texts.default([]),
       volumes: z.array(volume).default([]),
       depends_on: z
         .preprocess(toKeys, z.record(text, z.object({ condition: text.optional() }).nullable()))
         .default({})
         .transform(
-          (all): Variables =>
+          (dependencies): Variables =>
             Object.fromEntries(
-              Object.entries(all).map(([name, one]) => [name, one?.condition ?? "service_started"]),
+              Object.entries(dependencies).map(([name, dependency]) => [
+                name,
+                dependency?.condition ?? "service_started",
+              ]),
             ),
         ),
       healthcheck: z.object({ test: words.optional(), disable: text.optional() }).optional(),
@@ -266,10 +275,10 @@ function createServiceSchema(folder: string, lookUp: LookUp) {
       networks: z
         .preprocess(toKeys, z.record(text, network))
         .default({})
-        .transform((all) => ({
-          names: Object.keys(all).toSorted(),
-          aliases: Object.values(all).flatMap((one) => one?.aliases ?? []),
-          addresses: Object.values(all).flatMap((one) => one?.ipv4_address ?? []),
+        .transform((networks) => ({
+          names: Object.keys(networks).toSorted(),
+          aliases: Object.values(networks).flatMap((joined) => joined?.aliases ?? []),
+          addresses: Object.values(networks).flatMap((joined) => joined?.ipv4_address ?? []),
         })),
       profiles: texts.optional(),
       scale: instances.optional(),

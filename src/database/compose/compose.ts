@@ -1,4 +1,9 @@
-/** Translates a Compose file (Compose Specification, "Services") into the definitions of nodes. */
+/**
+ * Translates a Compose file (Compose Specification, "Services") into the definitions of nodes.
+ *
+ * Each service gets a role. A replica is tested, a router takes the requests of clients, a helper
+ * runs without clients and faults, a task runs once before the test, and "none" is not started.
+ */
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
@@ -33,7 +38,7 @@ export interface ComposeService {
   readonly role: NodeRole;
   /** The port for clients, or null if it is unknown. */
   readonly port: number | null;
-  /** The ports of localhost that Compose would lead to it. */
+  /** The ports of localhost that Compose would forward to the service. */
   readonly published: readonly number[];
 }
 
@@ -130,7 +135,7 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
       service.container_name,
       service.hostname,
       ...service.networks.aliases,
-    ].flatMap((one) => one ?? []);
+    ].flatMap((hostName) => hostName ?? []);
     requireValidNames([...listInstances(name), ...hostNames]);
 
     const health = readHealthCheck(service, stage);
@@ -194,9 +199,9 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
 type NamedNode = readonly [string, NodeDefinition];
 type NamedService = readonly [string, Service];
 
-/** The names become paths in the run directory, and lines of /etc/hosts. */
+/** Throws for an unsafe name. The names become paths in the run directory and /etc/hosts lines. */
 function requireValidNames(names: readonly string[]): void {
-  const invalid = names.find((one) => !NODE_NAME.test(one) || one === CLIENTS);
+  const invalid = names.find((name) => !NODE_NAME.test(name) || name === CLIENTS);
   if (invalid === undefined) return;
   throw new Error(
     `invalid name of a service or host: ${JSON.stringify(invalid)} (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "${CLIENTS}")`,
@@ -212,9 +217,9 @@ function translateStart(service: Service, toTemplate: (text: string) => string):
   };
 
   // With an empty entrypoint, the first word of the command is the program.
-  const all = [...(entrypoint ?? []), ...(words ?? [])];
-  const program = entrypoint === undefined ? undefined : all[0];
-  const args = entrypoint === undefined ? all : all.slice(1);
+  const commandLine = [...(entrypoint ?? []), ...(words ?? [])];
+  const program = entrypoint === undefined ? undefined : commandLine[0];
+  const args = entrypoint === undefined ? commandLine : commandLine.slice(1);
   return {
     ...(program && { command: toTemplate(program) }),
     ...((program ?? words) !== undefined && { args: args.map(toTemplate) }),
@@ -232,6 +237,7 @@ interface VolumeContext {
   readonly note: (text: string) => void;
 }
 
+/** Maps each path in the container to its source on this machine, or to null if it starts empty. */
 function translateVolumes(
   service: Service,
   { stage, started, note }: VolumeContext,
@@ -264,11 +270,14 @@ function findOwnImage(
   beside: Build,
 ): string | null {
   const file = locateDockerfile(beside);
-  const all = Object.entries(services);
-  if (!existsSync(file) || all.some(([, { build }]) => build && locateDockerfile(build) === file)) {
+  const entries = Object.entries(services);
+  if (
+    !existsSync(file) ||
+    entries.some(([, { build }]) => build && locateDockerfile(build) === file)
+  ) {
     return null;
   }
-  const images = all.flatMap(([name, { image, build }]) =>
+  const images = entries.flatMap(([name, { image, build }]) =>
     roles.get(name) === "replica" && !build ? (image ?? []) : [],
   );
 
@@ -290,7 +299,9 @@ const ROLE_NOTES = {
   none: 'left out (to start it, write "role: replica" or "helper" in nodes)',
 } as const;
 
+/** A pattern that finds any of these alternatives as a whole word in the name of a service. */
 const wordIn = (words: string): RegExp => new RegExp(`(?:^|[^a-z])(?:${words})(?:[^a-z]|$)`, "i");
+/** Services that test or watch the store, and are not part of it. */
 const OBSERVER = wordIn(
   "test(?:s|er|ing)?|bench(?:mark)?|(?:load|perf)(?:test|gen)\\w*|perf(?:ormance)?|analy\\w+|client|cli|locust|k6|" +
     "prometheus|grafana|jaeger|zipkin|loki|cadvisor|exporter|dashboard|frontend|ui",
@@ -307,14 +318,14 @@ function guessRoles(
   { services }: ComposeFile,
   corrections: ComposeOptions["corrections"],
 ): Map<string, NodeRole> {
-  const all = Object.entries(services);
+  const entries = Object.entries(services);
   const findConditions = (name: string): readonly string[] =>
-    all.flatMap(([other, { depends_on }]) =>
+    entries.flatMap(([other, { depends_on }]) =>
       OBSERVER.test(other) ? [] : (depends_on[name] ?? []),
     );
   // Numbered services are alike, whatever they are called.
   const stem = (name: string): string => name.replace(/\d+$/, "");
-  const isAlone = (name: string): boolean => all.some(([other]) => stem(other) !== stem(name));
+  const isAlone = (name: string): boolean => entries.some(([other]) => stem(other) !== stem(name));
 
   const guess = (name: string, { profiles = [], ports }: Service): NodeRole => {
     const conditions = findConditions(name);
@@ -326,14 +337,14 @@ function guessRoles(
     return ROUTER.test(name) ? "router" : "replica";
   };
   const roles = new Map(
-    all.map(([name, service]) => [name, corrections?.[name]?.role ?? guess(name, service)]),
+    entries.map(([name, service]) => [name, corrections?.[name]?.role ?? guess(name, service)]),
   );
 
   // Next to replicas that are built from source, a service with another image is a helper.
-  const built = all.filter(
+  const built = entries.filter(
     ([name, { build }]) => roles.get(name) === "replica" && build !== undefined,
   );
-  for (const [name, { build, image }] of all) {
+  for (const [name, { build, image }] of entries) {
     const isForeign =
       build === undefined && built.length > 0 && !built.some(([, other]) => other.image === image);
     if (isForeign && roles.get(name) === "replica" && corrections?.[name]?.role === undefined) {
@@ -411,7 +422,7 @@ function guessPort(
   return [...hints, ...readTcpPorts(service.expose), ...mentioned, ...(stage?.exposed ?? [])][0];
 }
 
-/** A node without any hint listens where another one with the same program does. */
+/** Gives a replica without a known port the port of another node with the same image or build. */
 function inheritPorts(nodes: readonly NamedNode[]): readonly NamedNode[] {
   const identify = ({ container }: NodeDefinition): string =>
     JSON.stringify(container?.build ?? container?.image);
@@ -427,8 +438,8 @@ const PROGRAM_FILE =
   /\.(?:py|[cm]?[jt]s|go|rs|rb|java|jar|sh|conf|cfg|ini|toml|ya?ml|sql|pem|crt)$|^(?:Dockerfile|config\.)/;
 
 /**
- * Whether a volume starts empty. A folder that the service may write to does, whatever it is
- * called, unless the program or its configuration is there.
+ * Whether a volume starts empty. A folder that the service may write to starts empty, whatever it
+ * is called, unless it holds the program or its configuration.
  */
 function startsEmpty(
   { source, target, isReadOnly }: Service["volumes"][number],

@@ -10,6 +10,7 @@ export type KnownDatabase<Shape extends Options = Options> = DatabasePreset<Shap
   readonly results: readonly KnownResult[];
 };
 
+/** Makes the preset of a built-in database from its settings, definition and known results. */
 export const defineKnownDatabase = <Shape extends Options>(
   name: string,
   known: Pick<KnownDatabase, "results"> & {
@@ -29,8 +30,8 @@ export const defineKnownDatabase = <Shape extends Options>(
 export const RUN_DEFAULTS = { rate: 200, workload: "unique-register" } as const;
 
 /**
- * The numbers of nodes in a campaign. A single node shows what replicas would hide, such as a write
- * that is lost in a crash.
+ * The numbers of nodes from which a campaign draws. A single node shows what replicas would hide,
+ * such as a write that is lost in a crash.
  */
 export const MOSTLY_THREE = [3, 1, 3, 3, 3, 3];
 
@@ -55,7 +56,8 @@ export class Password {
   }
 
   /**
-   * Undefined if kvtest has not started the servers. Clients then log in as the environment says.
+   * The password for clients. It is undefined if kvtest has not started the servers, and clients
+   * then log in as the environment says.
    */
   forClient(): string | undefined {
     return this.#value ?? undefined;

@@ -1,4 +1,4 @@
-/** etcd, over its JSON gateway. */
+/** Starts etcd clusters, and talks to them over etcd's JSON gateway. */
 
 import { type IncomingMessage, request as startRequest } from "node:http";
 import { json, text as readText } from "node:stream/consumers";
@@ -16,8 +16,9 @@ import { MOSTLY_THREE, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 
 const PEER_PORT = 2380;
 /**
- * etcd keeps 5000 entries from before its latest snapshot. Some hundred more may be on their way to
- * a node when it is cut off.
+ * A node that has missed this many entries can catch up only from a snapshot. etcd keeps 5000
+ * entries from before its latest snapshot, and some hundred more may be on their way to a node when
+ * it is cut off.
  */
 const KEPT_ENTRIES = 5500;
 const STATUS_TIMEOUT_MS = 500;
@@ -61,7 +62,7 @@ export const etcd = defineKnownDatabase("etcd", {
     name: "etcd",
     programs: [{ command: "etcd", package: "etcd" }],
     version: ["etcd", "--version"],
-    // Members know each other by one address, so links cannot stand between them.
+    // Members know each other by one address, so kvtest cannot put a proxy on each link.
     network: "namespaces",
     closed: { ports: [PEER_PORT] },
     start: ({ name, host, port, dataDir, peers, isJoining = false }) => {
@@ -91,7 +92,7 @@ export const etcd = defineKnownDatabase("etcd", {
     shapes: { except: [] },
     campaign: {
       failoverMs: 1.5 * Number(electionTimeout),
-      // By default, it takes its first snapshot later than a trial can wait.
+      // By default, etcd takes its first snapshot later than a trial can wait.
       ...(Number(snapshotCount) < KEPT_ENTRIES && {
         writesUntilSnapshot: KEPT_ENTRIES + Number(snapshotCount),
       }),
@@ -158,6 +159,7 @@ async function askLeader(
   );
 }
 
+/** Finds the leader. If two nodes claim to lead, the node with the later term wins. */
 async function findLeader(nodes: readonly NamedAddress[]): Promise<NamedAddress | null> {
   const leading = await Promise.all(nodes.map((node) => readLeadingTerm(node)));
   const latest = Math.max(...leading);
@@ -194,7 +196,7 @@ interface Status {
   readonly raftTerm: string;
 }
 
-/** Keys and values are in base64. Numbers are strings. */
+/** A key as the gateway returns it. Keys and values are in base64, and numbers are strings. */
 interface Entry {
   readonly key: string;
   readonly value: string;
@@ -262,7 +264,7 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
         step[0] === "scan" ? { key: encode(step[1]), range_end: encode(step[2]) } : [],
       );
       const wanted = [...[...keys].map((key) => ({ key: encode(key) })), ...ranges];
-      const reads = wanted.map((one) => ({ request_range: { ...one, serializable } }));
+      const reads = wanted.map((keyRange) => ({ request_range: { ...keyRange, serializable } }));
       const { header, responses = [] } = await txn({ success: reads }, signal).catch(
         (error: unknown) => {
           throw new DefiniteError("unreachable", `nothing was written: ${String(error)}`);
@@ -271,7 +273,7 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
 
       const entries = new Map(
         responses
-          .flatMap((one) => one.response_range?.kvs ?? [])
+          .flatMap((response) => response.response_range?.kvs ?? [])
           .map((entry) => [decode(entry.key), entry]),
       );
       const { results, writes } = applySteps(
@@ -288,8 +290,8 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
           mod_revision: entries.get(key)?.mod_revision ?? "0",
         })),
         // This finds inserts only: a comparison of a range does not see deleted keys.
-        ...ranges.map((one) => ({
-          ...one,
+        ...ranges.map((keyRange) => ({
+          ...keyRange,
           target: "MOD",
           result: "LESS",
           mod_revision: Number(header.revision) + 1,
@@ -307,9 +309,9 @@ function createClient(url: string, serializable: boolean): DatabaseClient {
       return results;
     },
     dump: async ({ signal, prefix }) => {
-      const all = { ...rangeOf(prefix), serializable: true };
+      const localRead = { ...rangeOf(prefix), serializable: true };
       return Object.fromEntries(
-        (await range(all, signal)).map((entry) => [decode(entry.key), valueOf(entry)]),
+        (await range(localRead, signal)).map((entry) => [decode(entry.key), valueOf(entry)]),
       );
     },
     // A lock is a key with a lease, as in TryLock of etcd's own client. The token is the revision
@@ -395,11 +397,13 @@ const postJson = async (url: string, body: object, signal: AbortSignal): Promise
   json(await post(url, body, signal));
 
 /**
+ * Sends a request to the gateway, and resolves with the response if its status is 200.
  * @throws DefiniteError if the node refuses the connection; after other errors the outcome is
  * unknown
  */
 async function post(url: string, body: object, signal: AbortSignal): Promise<IncomingMessage> {
-  // With `fetch`, the client needs more processor time than the cluster.
+  // This uses node:http, because with `fetch` the client needs more processor time than the
+  // cluster.
   const response = await new Promise<IncomingMessage>((resolve, reject) => {
     startRequest(url, { method: "POST", signal }, resolve)
       .on("error", (error: NodeJS.ErrnoException) => {

@@ -1,4 +1,4 @@
-/** MariaDB with Galera: every node takes writes. */
+/** Starts clusters of MariaDB with Galera, in which every node takes writes. */
 
 import type { NodeSpec } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
@@ -15,7 +15,7 @@ import {
 } from "./mysql-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
-/** The node that creates the cluster. All other starts join it. */
+/** The node that creates the cluster. Every other start of a node joins that cluster. */
 const FOUNDER = "n1";
 /** The ports for replication, incremental state transfer and full state transfer. */
 const GALERA_PORTS = [4567, 4568, 4444];
@@ -99,7 +99,7 @@ export const galera = defineKnownDatabase("galera", {
     },
     client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
     run: RUN_DEFAULTS,
-    // After all nodes were down, an operator must choose the one that starts first.
+    // After all nodes were down, an operator must choose the node that starts first.
     campaign: {
       failoverMs: 6000,
       set: { suspect_timeout: [2, 2, 2, 5] },
@@ -108,6 +108,7 @@ export const galera = defineKnownDatabase("galera", {
   }),
 });
 
+/** The script that starts a node. The founder also creates its data directory at first. */
 function startScript(
   { name, host, port, peers }: NodeSpec,
   server: { readonly [name: string]: string },

@@ -53,8 +53,8 @@ interface Entry {
 export const rangeOf = (prefix: string) => ({ $gte: prefix, $lt: `${prefix}\x7f` });
 
 /**
- * A direct connection. A driver that knows the whole replica set would leave a deposed primary at
- * once, and so miss what the clients on its side of a partition see.
+ * A direct connection to one member. A driver that knows the whole replica set would leave a
+ * deposed primary at once, and so miss what the clients on its side of a partition see.
  */
 export class MemberConnection {
   readonly client: MongoClient;
@@ -152,7 +152,10 @@ function createOperations(
   open: () => Promise<MemberConnection>,
   { readConcern, readsFromPrimary }: Concerns,
 ): DatabaseClient {
-  /** On a direct connection the driver lets secondaries answer, whatever the read preference. */
+  /**
+   * Opens the connection and checks the role of the member. The check is needed because on a direct
+   * connection the driver lets secondaries answer, whatever the read preference.
+   */
   const connectTo = async (needsPrimary: boolean): Promise<MemberConnection> => {
     const member = await open();
     if (member.type === "Unknown") {
@@ -283,12 +286,15 @@ async function* streamChanges(
 }
 
 /**
- * Without the counter, a deposed primary would acknowledge a write of the value that it has, as
- * there is nothing to replicate.
+ * The update that sets a value and counts the write. Without the counter, a deposed primary would
+ * acknowledge a write of the value that it already has, because there is nothing to replicate.
  */
 const setTo = (v: Json): UpdateFilter<Entry> => ({ $set: { v }, $inc: { n: 1 } });
 
-/** After a timeout the transaction ends at its next step, so that it does not block the keys. */
+/**
+ * The reads and writes of a transaction. After a timeout the transaction ends at its next step, so
+ * that it does not block the keys.
+ */
 function accessIn(session: ClientSession, { data }: MemberConnection, signal: AbortSignal) {
   const update = async (_id: string, change: Document): Promise<void> => {
     signal.throwIfAborted();

@@ -88,7 +88,7 @@ export const mongodb = defineKnownDatabase("mongodb", {
       programs: [{ command: "mongod", package: "mongodb" }],
       packages: ["mongodb"],
       version: ["mongod", "--version"],
-      // Members know each other by one address, so links cannot stand between them.
+      // Members know each other by one address, so kvtest cannot put a proxy on each link.
       network: "namespaces",
       closed: {},
       start: (node) => startMember(node, syncdelay),
@@ -138,7 +138,7 @@ function startMember({ host, port, dataDir }: NodeSpec, syncdelay: string): Laun
     diagnosticDataCollectionEnabled: false,
     // The transaction of a client that has gone blocks its keys, by default for a minute.
     transactionLifetimeLimitSeconds: 3,
-    // Otherwise a secondary keeps waiting for a primary that is cut off, and the new one has no
+    // Otherwise a secondary keeps waiting for a primary that is cut off, and the new primary has no
     // majority for its writes.
     oplogFetcherSteadyStateMaxFetcherRestarts: 0,
   };
@@ -189,7 +189,7 @@ const readRole = (at: Address): Promise<Role | null> =>
       client.db("admin").command({ isMaster: 1 }, { timeoutMS: ROLE_TIMEOUT_MS }) as Promise<Role>,
   ).catch(() => null);
 
-/** Finds the primary. If two members claim to be it, the one with the later term wins. */
+/** Finds the primary. If two members claim that role, the member with the later term wins. */
 async function findPrimary(nodes: readonly NamedAddress[]): Promise<NamedAddress | null> {
   const roles = await Promise.all(nodes.map(readRole));
   const terms = roles.map((role) =>
@@ -200,8 +200,8 @@ async function findPrimary(nodes: readonly NamedAddress[]): Promise<NamedAddress
 }
 
 /**
- * Initiates the set if no member has a configuration. Resolves with whether it has one primary, and
- * otherwise secondaries.
+ * Initiates the set if no member has a configuration. Resolves with whether one member is the
+ * primary and all others are secondaries.
  */
 async function formReplicaSet(
   nodes: readonly NamedAddress[],

@@ -17,9 +17,9 @@ import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 const PRIMARY = "n1";
 
 /**
- * At repeatable read, reads use a snapshot, but writes change the latest version of a row, which
- * the transaction then sees. That is not even monotonic atomic view (Kingsbury and Alvaro, "MySQL
- * 8.0.34", Jepsen 2023).
+ * The model that is expected at each isolation level. At repeatable read, reads use a snapshot, but
+ * writes change the latest version of a row, which the transaction then sees. That is not even
+ * monotonic atomic view (Kingsbury and Alvaro, "MySQL 8.0.34", Jepsen 2023).
  */
 const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
   serializable: "serializable",
@@ -91,7 +91,7 @@ export const mysql = defineKnownDatabase("mysql", {
       client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
       scans: true,
       run: RUN_DEFAULTS,
-      // There is no failover. A restart takes about as long.
+      // There is no failover, so `failoverMs` is about the time of a restart.
       campaign: {
         failoverMs: 2000,
         nodes: [2, 1, 2, 2],
@@ -187,7 +187,7 @@ function startScript(
     innodb_flush_method: "nosync",
   };
   return [
-    // Version 8.0.26 has renamed these, and 8.4 has removed the old names.
+    // Version 8.0.26 has renamed master and slave, and 8.4 has removed the old names.
     'case "$(mysqld --version)" in',
     '*" 8.0.1"[0-9]* | *" 8.0.2"[0-5]*) source=master replica=slave replication=master;;',
     '*) source=source replica=replica replication="replication source";;',

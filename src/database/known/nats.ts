@@ -1,4 +1,4 @@
-/** NATS JetStream, as a key-value store and as a log. Through the package `nats`. */
+/** Tests NATS JetStream as a key-value store and as a log, through the package `nats`. */
 
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
@@ -73,7 +73,7 @@ export const nats = defineKnownDatabase("nats", {
     promises: reads === "sync" ? {} : { registers: null },
     client: (at) => createClient(at, reads),
     run: RUN_DEFAULTS,
-    // It syncs only every two minutes, so it does not promise to survive a power failure.
+    // NATS syncs only every two minutes, so it does not promise to survive a power failure.
     campaign: { failoverMs: 5000, nodes: MOSTLY_THREE },
   }),
 });
@@ -164,7 +164,7 @@ async function isReplicated(nodes: readonly NamedAddress[], direct: boolean): Pr
   );
 }
 
-/** Deletes the bucket too, unless it has keys of another run. */
+/** Removes the keys of a run, and the bucket too unless it has keys of another run. */
 async function removeKeys(connection: NatsConnection, prefix: string): Promise<void> {
   const { streams } = await connection.jetstreamManager({ timeout: REQUEST_TIMEOUT_MS });
   const { subjects = {} } = (await streams.info(STREAM, { subjects_filter: ">" })).state;
@@ -254,7 +254,8 @@ function createClient(at: Address, reads: string): DatabaseClient {
     key: string,
   ): Promise<{ readonly value: Json; readonly revision: number }> => {
     const { bucket } = await connection.get();
-    // A leader that is cut off answers reads for up to 20 s, but cannot acknowledge a write.
+    // A leader that is cut off answers reads for up to 20 s, but cannot acknowledge a write. So a
+    // write before the read shows that the leader is current.
     if (reads === "sync") await bucket.put(`${key}-sync`, "null");
     const entry = await bucket.get(key);
     if (entry === null) return { value: null, revision: 0 };

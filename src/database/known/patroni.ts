@@ -73,7 +73,7 @@ export const patroni = defineKnownDatabase("patroni", {
         POSTGRES_DIALECT,
         () => openPostgresSession({ host, port }),
       ),
-    // A campaign waits for a failover for two thirds of this.
+    // A campaign waits for a failover for two thirds of the time limit.
     run: { ...RUN_DEFAULTS, timeLimit: "45s" },
     shapes: { except: ["very long keys"] },
     campaign: { failoverMs: 20_000, set: { synchronous_mode: [true, true, true, false] } },
@@ -128,12 +128,12 @@ function startNode(node: NodeSpec, settings: { readonly [name: string]: string }
 
   const options = Object.entries(etcd).map(([option, value]) => `--${option} ${value}`);
   const script = [
-    // The number in this file may belong to another process by now.
+    // The process id in this file may belong to another process by now.
     "rm -f pg/postmaster.pid",
     `etcd ${options.join(" ")} >etcd.log 2>&1 &`,
-    // There may be links to some of the programs of PostgreSQL in other directories.
+    // PATH may have links to only some programs of PostgreSQL, so their real directory is added.
     `PATH="$(dirname "$(realpath "${findProgram("postgres") ?? ""}")"):$PATH" patroni patroni.yml || status=$?`,
-    // Without Patroni the node is down.
+    // When Patroni has ended the node counts as down, so its etcd is ended too.
     "kill $!",
     "exit ${status:-0}",
   ].join("\n");

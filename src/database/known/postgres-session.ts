@@ -119,8 +119,11 @@ export const POSTGRES_DIALECT: SqlDialect = {
 
 /** Codes of errors after which the transaction has certainly not been committed. */
 const ERRORS: readonly (readonly [RegExp, DefiniteErrorName])[] = [
-  // Except 40003, "statement completion unknown".
+  // Class 40 is a rollback, except 40003, "statement completion unknown". Class 23 is a violated
+  // constraint.
   [/^(40(?!003)|23)/, "conflict"],
+  // The transaction is read-only, as on a replica.
   [/^25006$/, "not-leader"],
+  // The statement (class 42) or its data (class 22) is invalid.
   [/^(42|22)/, "bad-request"],
 ];

@@ -123,7 +123,7 @@ export const postgres = defineKnownDatabase("postgres", {
       run: RUN_DEFAULTS,
       shapes: { except: ["very long keys"] },
       campaign: {
-        // There is no failover. A restart takes about as long.
+        // There is no failover, so `failoverMs` is about the time of a restart.
         failoverMs: 1000,
         nodes: MOSTLY_THREE,
         set: { deadlock_timeout: ["10ms", "10ms", "10ms", "1s"] },
@@ -135,7 +135,7 @@ export const postgres = defineKnownDatabase("postgres", {
 
 type OpenSession = (at: Address) => Promise<SqlSession>;
 
-/** By default only connections from the same machine are accepted. */
+/** Lets clients and replicas connect from any address, and not only from the same machine. */
 const ACCEPT_ALL = "printf 'host %s all all scram-sha-256\\n' all replication >> new/pg_hba.conf";
 
 export const SERVER_OPTIONS = {
@@ -177,7 +177,7 @@ function startScript(
   const flags = Object.entries(options).map(([option, value]) => `-c ${option}='${value}'`);
   return [
     `if ! [ -d pg ]; then rm -rf new; ${create}; mv new pg; fi`,
-    // The number in this file may belong to another process by now.
+    // The process id in this file may belong to another process by now.
     "rm -f pg/postmaster.pid",
     // The server refuses options that it does not know.
     `known=$(${program("postgres")} --describe-config); newer=`,

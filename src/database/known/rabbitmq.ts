@@ -1,4 +1,4 @@
-/** RabbitMQ, tested with one queue. Through the package `amqplib`. */
+/** Tests RabbitMQ with one queue, through the package `amqplib`. */
 
 import { chmodSync, existsSync } from "node:fs";
 import { join } from "node:path";
@@ -96,7 +96,9 @@ function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: strin
     `listeners.tcp.1 = ${host}:${port}`,
     "loopback_users = none",
     "cluster_formation.peer_discovery_backend = classic_config",
-    ...hosts.map((one, i) => `cluster_formation.classic_config.nodes.${i + 1} = rabbit@${one}`),
+    ...hosts.map(
+      (member, i) => `cluster_formation.classic_config.nodes.${i + 1} = rabbit@${member}`,
+    ),
     `cluster_partition_handling = ${partitions}`,
     "vm_memory_high_watermark.absolute = 400MB",
     "disk_free_limit.absolute = 50MB",
@@ -125,15 +127,18 @@ function startServer({ host, port, dataDir, peers }: NodeSpec, partitions: strin
   };
 }
 
-/** Debian's script in /usr/sbin changes the user and loses the environment. */
+/**
+ * Finds the program of the server. Debian's script in /usr/sbin is avoided, because it changes the
+ * user and loses the environment.
+ */
 function findServer(): string {
-  const found = findProgram("rabbitmq-server");
+  const onPath = findProgram("rabbitmq-server");
   const real = "/usr/lib/rabbitmq/bin/rabbitmq-server";
-  const isDebianScript = found === "/usr/sbin/rabbitmq-server" && existsSync(real);
-  return found === null || isDebianScript ? real : found;
+  const isDebianScript = onPath === "/usr/sbin/rabbitmq-server" && existsSync(real);
+  return onPath === null || isDebianScript ? real : onPath;
 }
 
-/** @throws unless the request succeeds */
+/** Sends a request to the management API of a node. @throws unless the request succeeds */
 async function callApi(
   host: string,
   path: string,

@@ -73,7 +73,7 @@ const defineServer =
         failoverMs: 2000,
         nodes: MOSTLY_THREE,
         set: {
-          // With Sentinel it promises nothing under faults.
+          // With Sentinel, Redis promises nothing under faults.
           failover: ["none", "none", "none", "sentinel"],
           "auto-aof-rewrite-min-size": ["16kb", "64mb"],
           "repl-backlog-size": ["16kb", "1mb"],
@@ -144,7 +144,10 @@ type ServerSpec = NodeSpec & { readonly password: string };
 
 const PRIVATE = { mode: 0o600 };
 
-/** The configuration files are written once, because Sentinel changes them. */
+/**
+ * The command that starts a server, and its Sentinel if it has one. The configuration files are
+ * written only at the first start, because Sentinel changes them.
+ */
 function startServer(node: ServerSpec, settings: Settings, program: string): LaunchCommand {
   const { failover, appendfsync } = settings;
   const { name, host, port, dataDir, peers, password } = node;
@@ -319,12 +322,13 @@ async function removeKeys({ host, port }: Address, prefix: string): Promise<void
   }
 }
 
-/** Replaces the value if it is the expected one. */
+/** A Lua script that replaces the value if it is the expected one. */
 const CAS =
   "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end redis.call('SET', KEYS[1], ARGV[2]) return 1";
-/** Returns the fencing token, or 0 if the lock is held. */
+/** A Lua script that takes a lock. It returns the fencing token, or 0 if the lock is held. */
 const ACQUIRE =
   "if not redis.call('SET', KEYS[1], ARGV[1], 'NX', 'PX', ARGV[2]) then return 0 end return redis.call('INCR', KEYS[2])";
+/** A Lua script that frees a lock. It returns 0 if the caller is not the holder. */
 const RELEASE =
   "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
 const WAIT_TIMEOUT_MS = 500;
@@ -351,7 +355,7 @@ function createClient(
       throw new Error(`${String(confirmed)} of ${wait} replicas confirmed the write`);
     }
   };
-  /** EXEC fails if a watched key has changed since it was read. */
+  /** Runs an optimistic transaction: EXEC fails if a watched key has changed since it was read. */
   const runTransaction = async (
     session: RedisConnection,
     steps: readonly MicroOp[],

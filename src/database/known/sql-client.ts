@@ -37,7 +37,8 @@ export interface SqlDialect {
 }
 
 /**
- * `k` is the key. `v` is JSON, or for lists `,` before each element, so that the server can append.
+ * The table has the key in `k` and the value as JSON in `v`. A list is stored as its elements with
+ * a comma before each, so that the server can append by concatenation.
  */
 export const TABLE = "kvtest_data";
 export const CREATE_TABLE = `create table if not exists ${TABLE} (k varchar(100) primary key, v text)`;
@@ -113,8 +114,8 @@ export function createSqlClient(
   const current = async () => access(await connection.get());
 
   return {
-    // Logging in is costly. Within the timeout of an operation, clients that time out could keep
-    // each other from ever finishing it.
+    // Logging in is costly, so it happens before the first operation. If it had to fit into the
+    // timeout of an operation, clients that time out could keep each other from ever logging in.
     connect: () => connection.get().then(ignore, ignore),
     read: async (key) => (await current()).read(key),
     write: async (key, value) => (await current()).write(key, value),
@@ -158,8 +159,8 @@ export function createSqlClient(
     },
     dump: async ({ prefix }) => {
       const session = await openLocal();
-      const all = session.query(`select k, v from ${TABLE} where k like ?`, `${prefix}%`);
-      return toValues(await all.finally(() => session.close()));
+      const selected = session.query(`select k, v from ${TABLE} where k like ?`, `${prefix}%`);
+      return toValues(await selected.finally(() => session.close()));
     },
     close: () => connection.close(),
   };

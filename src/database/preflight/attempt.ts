@@ -1,4 +1,7 @@
-/** One request of the preflight, what came of it, and what can be asked about that. */
+/**
+ * The preflight tries a definition with a few requests before a run. An attempt is one such request
+ * with its outcome. This file defines attempts, and the predicates on them.
+ */
 
 import type { Json } from "../../../checker/base/json.js";
 import { DefiniteError } from "../definition.js";
@@ -19,7 +22,7 @@ export interface Entry {
   readonly value: Json;
 }
 
-/** A dump and a transaction only read the key of the entry. */
+/** An operation on the entry `of`, sent to `node`. A dump or transaction only reads its key. */
 export interface Request {
   readonly f: Operation | "transact";
   readonly of: Entry;
@@ -80,13 +83,17 @@ export const looksOk = ({ reply, of }: Attempt) => reply !== null && isOk({}, re
 export const locateValue = ({ reply, of }: Attempt) =>
   reply !== null && isSuccess(reply.status) ? findValue(reply, of.key, of.value) : null;
 
+/** Whether the reply contains the written value, whether or not the definition extracts it. */
 export const hasValue = (read: Attempt) => shows(read) || locateValue(read) !== null;
 
+/** Whether the reply contains the written value, but the definition does not extract it. */
 export const isMisread = (read: Attempt) => hasValue(read) && !shows(read);
 
 export const listNodes = (attempts: Attempts) => [...new Set(attempts.map(({ node }) => node))];
 
-/** Whether one of the others got the same reply, apart from its key, its value and its node. */
+/**
+ * Whether any of `others` got the same reply as `own`, apart from its key, its value and its node.
+ */
 export function hasSameReply(own: Attempt, others: Attempts): boolean {
   const generalize = ({ reply, of, node }: Attempt) =>
     [of.key, JSON.stringify(of.value), node].reduce(
@@ -97,9 +104,9 @@ export function hasSameReply(own: Attempt, others: Attempts): boolean {
 }
 
 /**
- * Finds the writers whose value no other node has, although some answer. A writer that gets no
- * values from the others either is left out, unless all are like that: it is cut off, which the
- * run must judge.
+ * Finds the writers whose value no other node has returned, although other nodes answer reads. A
+ * writer that neither sends nor receives values is not listed: it is cut off, which the run must
+ * judge. But if no value has reached any other node, all writers are listed.
  */
 export function findSilentWriters(reads: Attempts): readonly string[] {
   const remote = reads.filter((read) => read.node !== read.of.writer && hasSucceeded(read));

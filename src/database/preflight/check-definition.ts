@@ -1,4 +1,7 @@
-/** Runs the preflight on a cluster that has just started, and decides whether the run goes on. */
+/**
+ * Runs the preflight on a cluster that has just started, and decides whether the run goes on. The
+ * preflight sends a few requests (probes) to find mistakes in the definition of the database.
+ */
 
 import type { StartContext } from "../../core/database.js";
 import type { ChosenDatabase } from "../configure.js";

@@ -37,7 +37,10 @@ const OPERANDS: { readonly [f in Operation]: readonly string[] } = {
 /** The statuses with which stores answer when they give up waiting, for example for a quorum. */
 const SERVER_ERRORS: readonly ReplyPattern[] = [500, 502, 503, 504];
 
-/** The first mistake that shows without a request, or that would show only under faults. */
+/**
+ * Finds the first mistake that can be seen in the templates themselves, without a request. Some of
+ * these mistakes would otherwise show only under faults.
+ */
 export function findTemplateMistake({ name, protocol, requests }: Templates): Mistake | null {
   if (requests.read.absentOrFailed !== undefined && requests.delete !== undefined) {
     const problem = "with absentOrFailed, the read of a deleted key cannot be told from a failure";
@@ -66,7 +69,12 @@ function findRequestMistake(
   for (const [field, text] of texts) {
     const unknown = text
       .match(PLACEHOLDER)
-      ?.find((one) => !allowed.includes(isJsonTemplate(text) ? one : one.replace("Length}", "}")));
+      ?.find(
+        (placeholder) =>
+          !allowed.includes(
+            isJsonTemplate(text) ? placeholder : placeholder.replace("Length}", "}"),
+          ),
+      );
     if (unknown !== undefined) {
       return {
         field: [field],
@@ -76,7 +84,7 @@ function findRequestMistake(
   }
 
   const sent = [...texts.map(([, text]) => text), f === "read" ? value : ""].join();
-  const unsent = expected.find((one) => !sent.includes(one));
+  const unsent = expected.find((placeholder) => !sent.includes(placeholder));
   if (unsent !== undefined) {
     return {
       field: [unsent === "{key}" || body === undefined ? texts[0]![0] : "body"],
@@ -89,7 +97,7 @@ function findRequestMistake(
   }
 
   for (const field of ["notDone", "absent", "mismatch"] as const) {
-    const status = spec[field]?.find((one) => SERVER_ERRORS.includes(one));
+    const status = spec[field]?.find((pattern) => SERVER_ERRORS.includes(pattern));
     if (typeof status !== "number") continue;
     const why =
       f === "read"
@@ -111,17 +119,17 @@ export function listWriteVariants(
 ): readonly (readonly ["method" | "body", string])[] {
   const { method, body } = addDefaults("write", write);
   const methods = ([404, 405, 501].includes(status) ? ["PUT", "POST"] : []).filter(
-    (one) => one !== method.toUpperCase(),
+    (candidate) => candidate !== method.toUpperCase(),
   );
 
-  const requoted = body?.replace(/"\{value\}"|\{value\}/, (one) =>
-    one === "{value}" ? '"{value}"' : "{value}",
+  const requoted = body?.replace(/"\{value\}"|\{value\}/, (placeholder) =>
+    placeholder === "{value}" ? '"{value}"' : "{value}",
   );
   const wrapped = body === "{value}" ? ['{"value":"{value}"}', '{"value":{value}}'] : [];
   const bodies = [...wrapped, ...(requoted === undefined || requoted === body ? [] : [requoted])];
   return [
-    ...methods.map((one) => ["method", one] as const),
-    ...bodies.map((one) => ["body", one] as const),
+    ...methods.map((otherMethod) => ["method", otherMethod] as const),
+    ...bodies.map((otherBody) => ["body", otherBody] as const),
   ];
 }
 
@@ -136,7 +144,7 @@ function listMembers(json: Json, key: string, pointer = ""): readonly (readonly 
     name.replaceAll("~", "~0").replaceAll("/", "~1").replaceAll(key, "{key}");
   return [
     [pointer, json],
-    ...members.flatMap(([name, one]) => listMembers(one, key, `${pointer}/${escape(name)}`)),
+    ...members.flatMap(([name, member]) => listMembers(member, key, `${pointer}/${escape(name)}`)),
   ];
 }
 
@@ -150,12 +158,12 @@ const VALUE_TEXT_LENGTH_MAX = 200;
 export function findValue(reply: ParsedReply, key: string, value: Json): string | null {
   const { json, text, code } = reply;
   // A reply with all keys may have the same value under the key of an earlier preflight.
-  const isValue = (one: Json): boolean =>
-    sameJson(decodeText(one), value) || isEncodedValue(one, value);
-  const found = listMembers(json ?? null, key).find(
-    ([pointer, one]) => !pointer.includes(OWN_PREFIX) && isValue(one),
+  const isValue = (member: Json): boolean =>
+    sameJson(decodeText(member), value) || isEncodedValue(member, value);
+  const match = listMembers(json ?? null, key).find(
+    ([pointer, member]) => !pointer.includes(OWN_PREFIX) && isValue(member),
   );
-  if (found !== undefined) return found[0];
+  if (match !== undefined) return match[0];
 
   const parts = textOf(reply).replaceAll(key, "{key}").split(JSON.stringify(value));
   const isPlainText = parts.length === 2 && !isObject(json) && text.length < VALUE_TEXT_LENGTH_MAX;
@@ -169,7 +177,10 @@ export const isEncodedValue = (found: Json | undefined, value: Json): boolean =>
 
 const hideNumbers = (text: string): string => text.replaceAll(/\d+(?:\.\d+)*/g, "{number}");
 
+/** A longer text reply is not turned into a pattern. */
 const DESCRIBED_LENGTH = 120;
+/** A longer text is not proposed as the sign of a missing key. */
+const ABSENCE_LENGTH_MAX = 80;
 
 /**
  * Describes all that is constant in a reply, for protocols in which an error can look like any
@@ -183,10 +194,10 @@ export function describeReply(
 ): Exclude<ReplyPattern, number | string> | null {
   const { json, code = "" } = reply;
   if (code === "" && isObject(json)) {
-    const marks = listMembers(json, key).filter(([pointer, one]) =>
-      typeof one === "number"
+    const marks = listMembers(json, key).filter(([pointer, member]) =>
+      typeof member === "number"
         ? /(?:code|status|err|error)$/i.test(pointer)
-        : typeof one === "boolean" || (typeof one === "string" && !/\d/.test(one)),
+        : typeof member === "boolean" || (typeof member === "string" && !/\d/.test(member)),
     );
     if (marks.length === 0) return null;
     // The cast is safe, because the filter has left no objects.
@@ -194,7 +205,7 @@ export function describeReply(
   }
 
   const text = values.reduce(
-    (rest, value) => rest.replaceAll(String(value), "{value}"),
+    (partial, value) => partial.replaceAll(String(value), "{value}"),
     textOf(reply).replaceAll(key, "{key}"),
   );
   if (text.length > DESCRIBED_LENGTH) return null;
@@ -209,25 +220,26 @@ const EXISTS = /found|exist|present|hit/i;
 
 /** What is known about the read of a key that exists. */
 interface KnownRead {
-  /** The `value` of the read. */
+  /** Where a reply has the value: the field `value` of the read's template. */
   readonly place?: string;
+  /** The reply for the existing key. */
   readonly found: ParsedReply;
 }
 
 /**
- * Whether the reply for a missing key says so, or is a success with an empty value. Any other could
- * also be the reply for a failure.
+ * Whether the reply for a missing key says so, or is a success with an empty value. Any other reply
+ * could also be the reply for a failure.
  */
 export function saysAbsent(reply: ParsedReply, key: string, { place, found }: KnownRead): boolean {
   if (reply.status === 404 || NOT_FOUND.test(reply.text)) return true;
   if (!isOk({}, reply, key)) return false;
   const marks = isObject(reply.json) ? describeReply({ ...reply, code: "" }, key) : null;
   return Object.entries(marks ?? {}).every(
-    ([pointer, one]) =>
+    ([pointer, member]) =>
       pointer === place ||
-      one === "" ||
+      member === "" ||
       EXISTS.test(pointer) ||
-      matches([{ [pointer]: one }], found, key),
+      matches([{ [pointer]: member }], found, key),
   );
 }
 
@@ -277,25 +289,25 @@ export function describeAbsence(
   if (status >= 500) return null;
 
   const members = listMembers(json ?? null, key).slice(1);
-  const flag = members.find(([pointer, one]) => one === false && EXISTS.test(pointer));
+  const flag = members.find(([pointer, member]) => member === false && EXISTS.test(pointer));
   if (flag !== undefined) return { ...withStatus, [flag[0]]: false };
   if (isObject(json) && place?.startsWith("/") === true) {
     // A marker such as -1 can stand for a missing key, but 0 cannot: workloads write small numbers.
     const held = members.find(([pointer]) => pointer === place)?.[1] ?? null;
     if (typeof held === "number" && held >= 0) return null;
     if (held !== null) return typeof held === "object" ? null : { ...withStatus, [place]: held };
-    const echo = members.find(([, one]) => one === key);
+    const echo = members.find(([, member]) => member === key);
     // Many stores leave out an empty value too, but then the reply has the member that holds it.
     const parents = place.split("/").map((_, i, segments) => segments.slice(0, i).join("/"));
     const lacking = parents.find(
-      (one) => one !== "" && members.every(([pointer]) => pointer !== one),
+      (parent) => parent !== "" && members.every(([pointer]) => pointer !== parent),
     );
     return { ...withStatus, ...(echo && { [echo[0]]: "{key}" }), [lacking ?? place]: null };
   }
 
   const line = text.trim().replaceAll(key, "{key}");
   if (line === "") return status;
-  if (line.length > 80 || /^"?\d+"?$/.test(line)) return null;
+  if (line.length > ABSENCE_LENGTH_MAX || /^"?\d+"?$/.test(line)) return null;
   return isSuccess(status) ? line : { status, text: line };
 }
 
@@ -306,8 +318,8 @@ interface KeyedReply {
 }
 
 /**
- * Finds a pattern that matches this reply and none of the `others`. Returns null if one of them has
- * the same form, which means that it differs only in numbers, such as a version or the name n2.
+ * Finds a pattern that matches this reply and none of the `others`. Returns null if another reply
+ * has the same form: it differs only in numbers, such as a version or the name n2.
  * `values` are those that the requests had.
  */
 export function describeDifference(
@@ -335,11 +347,11 @@ export function describeDifference(
 
 /** The pointer to a member that has the name or the address of a node, or null. */
 export function findAddress({ reply, key }: KeyedReply, isNode: (url: URL) => boolean) {
-  const found = listMembers(reply.json ?? null, key).find(([pointer, one]) => {
-    const url = pointer !== "" && typeof one === "string" ? toUrl(one) : "";
+  const match = listMembers(reply.json ?? null, key).find(([pointer, member]) => {
+    const url = pointer !== "" && typeof member === "string" ? toUrl(member) : "";
     return URL.canParse(url) && isNode(new URL(url));
   });
-  return found?.[0] ?? null;
+  return match?.[0] ?? null;
 }
 
 /** The members that call a reply a success, such as { "/status": "ok" }, or null if it has none. */

@@ -1,6 +1,9 @@
 /**
  * Derives from the results of the preflight what is wrong with a definition, and how to correct it.
  *
+ * The preflight tries a definition before a run, with the probes of probes.ts. A writer is a node
+ * that has accepted a write, and a value shows when a read returns it.
+ *
  * A mistake is only what a change of the definition can explain. Slow, stale and failing nodes get
  * a warning, and are left to the run.
  */
@@ -88,7 +91,7 @@ const RULES: {
   casAtFollowers: checkHiddenRefusals,
   deletionAtFollowers: checkHiddenRefusals,
 
-  // The roles of the nodes are judged only now, because the earlier mistakes can falsify them.
+  // The roles of the nodes are judged only now, because an earlier mistake can distort them.
   otherReads: (_, survey) => [checkReaders(survey), ...checkReplication(survey)],
 
   // A shape that fails is a fact about the store, which goes into the history.
@@ -410,10 +413,10 @@ function checkValuePlace(reads: Attempts, survey: Survey): Finding {
  * HTTP, "ask the leader" may have the status of a success.
  */
 function requireListed(worked: Attempts, survey: Survey): Finding {
-  const unlisted = worked.filter((one) => {
-    const { ok } = survey.rules(one.f);
-    if (ok === undefined) return survey.lacksStatus(one);
-    return one.reply !== null && !matches(ok, one.reply, one.of.key);
+  const unlisted = worked.filter((attempt) => {
+    const { ok } = survey.rules(attempt.f);
+    if (ok === undefined) return survey.lacksStatus(attempt);
+    return attempt.reply !== null && !matches(ok, attempt.reply, attempt.of.key);
   });
   const [first] = unlisted;
   if (first === undefined) return null;
@@ -444,7 +447,7 @@ function checkAbsence(reads: Attempts, survey: Survey): Finding {
   const usesDefaults = templates !== null && (rules.absent ?? rules.absentOrFailed) === undefined;
   const isVague = ({ reply }: Attempt) =>
     usesDefaults && reply?.code !== undefined && (reply.code !== "" || isObject(reply.json));
-  const read = reads.find((one) => !isAbsent(one) || isVague(one));
+  const read = reads.find((attempt) => !isAbsent(attempt) || isVague(attempt));
   if (read === undefined) return checkAbsenceIsClear(reads, survey);
 
   const notReported = "a key that was never written was not reported as missing";
@@ -501,7 +504,10 @@ function checkAbsenceIsClear(reads: Attempts, survey: Survey): Finding {
   return error ? warn(advice, error) : null;
 }
 
-/** A request with a reply of its own and without an effect was probably refused. */
+/**
+ * Finds a refusal that passes for a success. A request was probably refused if it had no effect,
+ * and its reply differs from those of the requests that worked.
+ */
 function checkHiddenRefusals({ worked, idle }: IdleRequests, survey: Survey): Finding {
   const [refused] = idle;
   if (refused === undefined) return null;
@@ -515,7 +521,9 @@ function checkHiddenRefusals({ worked, idle }: IdleRequests, survey: Survey): Fi
   const ifAcknowledged = `if ${node} has acknowledged the ${f}, list both replies in ok, and runs judge the loss`;
   const withKey = ({ reply, of }: Attempt) => ({ reply: reply!, key: of.key });
   const ok = listDistinct(
-    worked.map((one) => describeDifference(withKey(one), idle.map(withKey), listValues(survey))),
+    worked.map((attempt) =>
+      describeDifference(withKey(attempt), idle.map(withKey), listValues(survey)),
+    ),
   );
 
   // Only the user knows what a number means, or a reply that calls itself a success.
@@ -527,7 +535,9 @@ function checkHiddenRefusals({ worked, idle }: IdleRequests, survey: Survey): Fi
   }
 
   const pointer = findAddress(withKey(refused), (url) =>
-    worked.some((one) => findEndpoint(survey.cluster, survey.definition, url)?.name === one.node),
+    worked.some(
+      (attempt) => findEndpoint(survey.cluster, survey.definition, url)?.name === attempt.node,
+    ),
   );
   const redirect =
     pointer === null

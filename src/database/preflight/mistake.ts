@@ -15,7 +15,7 @@ export interface Mistake {
   /** The value of the field that fits the replies, if it is known. "" means to remove the field. */
   readonly correction?: Json;
   readonly advice?: string;
-  /** What the machine has kept from the nodes, which may be the cause. */
+  /** A possible cause outside of the definition, such as a full disk or a file boundary. */
   readonly hint?: string | null;
 }
 

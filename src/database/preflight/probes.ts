@@ -1,6 +1,6 @@
 /**
  * The preflight: a list of probes that try the templates or the client of a definition before the
- * database is judged, because a mistake there looks like a lost write.
+ * database is judged, because a mistake in the definition would look like a lost write.
  *
  * A probe only sends requests, and returns what came back (`survey.ts`). What that means for the
  * definition is decided in `diagnose.ts`. `kvtest init`, `kvtest doctor` and the baseline of a run
@@ -96,7 +96,7 @@ const PROBES: readonly Probe[] = [
     send: (sender, { reads, definition }) =>
       sender.repeat(reads, {
         isDone: hasValue,
-        isEnough: (all) => findSilentWriters(all).length === 0,
+        isEnough: (latest) => findSilentWriters(latest).length === 0,
         graceMs: definition.clientNodes === "leader" ? 0 : GRACE_MS,
       }),
   },
@@ -198,7 +198,7 @@ const PROBES: readonly Probe[] = [
     },
   },
 
-  // Without a status, only another delete shows the reply to one that finds nothing.
+  // If replies have no status, a second delete shows the reply for a key that is already gone.
   {
     name: "secondDeletion",
     applies: (survey) =>
@@ -221,7 +221,8 @@ const PROBES: readonly Probe[] = [
   // All requests are sent with unusual keys and values.
   { name: "shapes", applies: ({ overwritten }) => overwritten !== null, send: tryShapes },
 
-  // A transaction reads a missing key. In the workloads of a definition, it may mean anything.
+  // A transaction reads a missing key. If the definition lists its own workloads, such a read may
+  // mean anything, so it is not sent.
   {
     name: "transactions",
     applies: ({ operations, definition }) =>
@@ -342,8 +343,9 @@ async function findAlternative(survey: Survey, failed: Attempts) {
 }
 
 /**
- * Waits for the effects of the requests that seem `idle`, and got another reply than those that
- * `worked`. With the same reply, the store has acknowledged a request, and the run judges that.
+ * Finds the requests that count as successes but have no effect. Of the candidates in `idle`, only
+ * those are awaited whose reply differs from the replies that `worked`. If the reply is the same,
+ * the store has acknowledged the request, and the run judges its loss.
  */
 async function findIdle(sender: Sender, survey: Survey, { worked, idle: doubted }: IdleRequests) {
   const { f, node } = worked[0]!;
@@ -352,20 +354,23 @@ async function findIdle(sender: Sender, survey: Survey, { worked, idle: doubted 
   const isChanged = (read: Attempt) => read.node === reader && hasSucceeded(read) && !shows(read);
   const hasEffect = f === "write" ? shows : isChanged;
 
-  const differing = doubted.filter((one) => hasSucceeded(one) && !hasSameReply(one, worked));
+  const differing = doubted.filter(
+    (attempt) => hasSucceeded(attempt) && !hasSameReply(attempt, worked),
+  );
   const listIdle = (reads: Attempts) =>
     differing.filter(({ of }) => !reads.some((read) => read.of === of && hasEffect(read)));
 
   const reads = await sender.repeat(askEverywhere(survey, differing), {
     isDone: hasEffect,
-    isEnough: (all) => listIdle(all).length === 0,
+    isEnough: (latest) => listIdle(latest).length === 0,
   });
   return { worked, idle: listIdle(reads) };
 }
 
 /**
- * If writes need `ok`, followers may refuse another kind of change with the status of a success
- * too. Runs send them some while the leader changes, unless the nodes for writes are fixed.
+ * Whether a compare-and-set or a delete must be tried at the followers too. If the template of
+ * writes needs `ok`, followers may also refuse other changes with the status of a success. A run
+ * sends such changes to followers while the leader changes, unless `writeNodes` is a fixed list.
  */
 const mustAskFollowers = (survey: Survey, change?: Attempt) =>
   change !== undefined &&

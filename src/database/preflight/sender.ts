@@ -1,4 +1,4 @@
-/** Sends the requests of the preflight's probes, and repeats them. */
+/** Sends and repeats the requests with which the preflight tries a definition before a run. */
 
 import { isArray, type Json, type JsonObject } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
@@ -20,20 +20,20 @@ import { type Attempt, type Attempts, type Request, shows } from "./attempt.js";
 import type { Mistake } from "./mistake.js";
 import type { Survey } from "./survey.js";
 
-/** How long to wait for the other nodes, after one has shown that the request is right. */
+/** How long to wait for the other nodes, after one node has shown that the request is right. */
 export const GRACE_MS = 2000;
-/** A slow store is left to the run, so a request may take much longer than it may there. */
+/** The run judges a slow store, so this limit is much longer than the timeout of a run. */
 const REQUEST_TIMEOUT_MS = 10_000;
 /** The pause between attempts grows by this factor, from the first to the longest. */
 const RETRY = { firstMs: 100, factor: 1.3, longestMs: 500 };
 
 interface RepeatLimits {
   readonly isDone: (attempt: Attempt) => boolean;
-  /** Whether the attempts suffice to start the grace period. Default: one of them is done. */
+  /** Whether the attempts suffice to start the grace period. Default: any attempt is done. */
   readonly isEnough?: (attempts: Attempts) => boolean;
-  /** Default: as long as an election may take. */
+  /** How long to repeat the requests. Default: as long as an election may take. */
   readonly waitMs?: number;
-  /** Default: none. */
+  /** The grace period: how long to go on after the attempts were enough. Default: 0. */
   readonly graceMs?: number;
 }
 
@@ -60,19 +60,19 @@ export class Sender {
 
   /**
    * Repeats each request until it is done. Gives up after `waitMs`, or `graceMs` after the latest
-   * attempts were enough. Resolves with the latest attempts. An earlier attempt may stand for its
-   * request, and is not sent again if it is done.
+   * attempts were enough. Resolves with the latest attempts. `requests` may hold earlier attempts,
+   * which are sent again only if they are not done.
    */
   async repeat(requests: readonly (Request | Attempt)[], limits: RepeatLimits): Promise<Attempts> {
     const { time } = this.#survey.cluster;
     const {
       isDone,
-      isEnough = (all) => all.some(isDone),
+      isEnough = (latest) => latest.some(isDone),
       waitMs = this.#survey.waitMs,
       graceMs = 0,
     } = limits;
-    const advance = async (one: Request | Attempt) =>
-      "reply" in one && isDone(one) ? one : this.send(one);
+    const advance = async (request: Request | Attempt) =>
+      "reply" in request && isDone(request) ? request : this.send(request);
 
     const deadlineMs = time.nowMs() + waitMs;
     let enoughMs: number | null = null;
@@ -98,7 +98,10 @@ export class Sender {
     const survey = this.#survey;
     const { node } = request;
     const exchanges: Exchange[] = [];
-    const { value, error } = await this.#perform(request, (one) => void exchanges.push(one));
+    const { value, error } = await this.#perform(
+      request,
+      (exchange) => void exchanges.push(exchange),
+    );
     survey.options.signal.throwIfAborted();
 
     const last = exchanges.at(-1);
@@ -114,7 +117,7 @@ export class Sender {
     const attempt = { ...request, value, error, reply, lastNode: last?.node ?? node, lines };
     survey.hasWorked ||= shows(attempt);
     // Once the requests have worked, an error that has a correction is only a failed operation. A
-    // large value can cause one.
+    // large value can cause such an error.
     if (error instanceof TemplateError && !(survey.hasWorked && error.correction !== undefined)) {
       const { message: problem, correction } = error;
       const field = [survey.templates!.name, ...error.field];
@@ -139,7 +142,7 @@ export class Sender {
     try {
       let startMs = 0;
       const value = await new Promise<Json | undefined>((resolve, reject) => {
-        // A client need not listen to its signal.
+        // A client may ignore its signal, so the promise is rejected here too.
         const giveUp = (): void => {
           stop.abort();
           setImmediate(reject);
@@ -205,7 +208,7 @@ function callMethod(client: DatabaseClient, request: Request, options: Operation
 /** Reports the call of a `client` as a request and a reply, so that the same rules apply to it. */
 const callAndRecord: typeof callMethod = async (client, request, options) => {
   const { f: method, node } = request;
-  const operands = listOperands(request).map((one) => JSON.stringify(one));
+  const operands = listOperands(request).map((operand) => JSON.stringify(operand));
   const sent = {
     node,
     request: { method, path: "", headers: {}, body: operands.join(" ") },

@@ -1,6 +1,6 @@
 /**
- * The results of the preflight's probes, and the facts that follow from them. Nothing here sends a
- * request or makes a sentence.
+ * The results of the preflight's probes, and the facts that follow from them. The preflight tries a
+ * definition before a run. probes.ts sends its requests, and diagnose.ts words its findings.
  */
 
 import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
@@ -168,6 +168,7 @@ export class Survey {
     return { writer, key: this.keyPrefix + index + suffix, value: VALUES.first + index };
   }
 
+  /** A key that no probe writes. */
   get missingEntry(): Entry {
     return { writer: "", key: `${this.keyPrefix}u`, value: VALUES.neverWritten };
   }
@@ -188,6 +189,7 @@ export class Survey {
     return this.results.readBack ?? this.results.firstWrites?.reads ?? [];
   }
 
+  /** The reads that returned the value that was written. */
   get shown() {
     return this.reads.filter(shows);
   }
@@ -197,6 +199,7 @@ export class Survey {
     return this.accepted.filter(({ of }) => this.shown.some((read) => read.of === of));
   }
 
+  /** The acknowledged writes whose value no read has returned. */
   get unseen() {
     return this.accepted.filter((write) => !this.kept.includes(write));
   }

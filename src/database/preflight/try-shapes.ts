@@ -1,6 +1,10 @@
 /**
  * A probe of the preflight that finds out which shapes of keys and values a store accepts, and
  * whether it keeps them.
+ *
+ * A shape is a kind of unusual key or value, such as a very long key. A shape of keys has pads:
+ * texts that are added to the name of a key. A shape harms a store if a node exits after it, or
+ * writes stop.
  */
 
 import type { Json } from "../../../checker/base/json.js";
@@ -57,7 +61,8 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
     const obstacle = findObstacle(shape, survey);
     if (obstacle !== null) return untested(obstacle);
 
-    // A store that converts every text or boolean does not have this type, which is no defect.
+    // A plain sample of the same type is tried first, as a control. A store that converts every
+    // text or boolean simply does not have this type, which is no defect.
     const type = typeof sampleOf(shape);
     const control: Shape =
       type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
@@ -72,10 +77,10 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
   const pending = names.values();
   let harm = null as TriedShapes["harm"];
   const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
-    const found = await findHarm(sender, survey);
-    if (found === null) return;
+    const damage = await findHarm(sender, survey);
+    if (damage === null) return;
     const why =
-      shape === null ? found : `after ${describeSample(SHAPES[shape])} was sent, ${found}`;
+      shape === null ? damage : `after ${describeSample(SHAPES[shape])} was sent, ${damage}`;
     harm ??= { shape, why };
   };
 
@@ -106,7 +111,7 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
 
 /**
  * Says how the store has been harmed, or resolves with null if it still works. A value may crash a
- * node, and one that a store refuses may stay in its log and block all that follows.
+ * node, and a value that a store refuses may stay in its log and block all that follows.
  */
 async function findHarm(sender: Sender, survey: Survey): Promise<string | null> {
   const { exits, clientNodes, options, cluster } = survey;
@@ -157,7 +162,7 @@ function findObstacle(shape: Shape, { templates, results }: Survey): string | nu
     // Outside of HTTP, `absent` describes the whole reply, which says no more than its empty value
     // unless `ok` excludes it.
     const rules = reply.code === undefined ? read : { ...read, absent: [] };
-    return readValue(rules, reply, of.key, (one) => one === text) === text;
+    return readValue(rules, reply, of.key, (candidate) => candidate === text) === text;
   });
   return looksMissing ? "the store returns the same for a key that does not exist" : null;
 }
@@ -203,7 +208,8 @@ async function tryShape(
     if (!showsAsText(read)) return explainRead(shape, read, templates);
   }
 
-  // A template may spell the key or value differently here. A refusal would then look like a lie.
+  // A template may spell the key or value differently here. In a run, the resulting refusal of a
+  // compare-and-set would be blamed on the store, so the other operations are tried too.
   const entry = entries[0]!;
   if (operations.includes("cas")) {
     const cas = await sender.send(ask("cas", entry));
@@ -247,11 +253,11 @@ function explainRead(
   templates: Templates | null,
 ): Problem {
   const sent = of.value;
-  const found =
+  const returned =
     value === undefined ? `the reply ${previewValue(reply!.text)}` : previewValue(value);
   const pad = shape.pads?.[0];
   const to = pad === undefined ? "" : ` to one of three similar keys with ${previewValue(pad)}`;
-  const why = `${previewValue(sent)} was written${to}, but ${node} returned ${value === null ? "nothing" : found}`;
+  const why = `${previewValue(sent)} was written${to}, but ${node} returned ${value === null ? "nothing" : returned}`;
 
   const places = new Set(templates && listPlaces(templates, "key"));
   let isUndecided: boolean;

@@ -41,6 +41,7 @@ export interface GrpcTemplate extends Requests<GrpcRequest> {
   readonly importPaths?: readonly string[];
 }
 
+/** Each client connects directly and by itself, and the library never repeats a request. */
 const CHANNEL = {
   "grpc.enable_retries": 0,
   "grpc.enable_http_proxy": 0,
@@ -90,7 +91,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
         const { Client: Channel, credentials, connectivityState } = await import("@grpc/grpc-js");
         signal.throwIfAborted();
         if (client?.getChannel().getConnectivityState(false) !== connectivityState.READY) {
-          // The channel is replaced, because a new one does not back off.
+          // The channel is replaced, because a new channel connects at once, without a back-off.
           client?.close();
           const options = { ...CHANNEL, "grpc.max_receive_message_length": bytesMax };
           client = new Channel(`${host}:${port}`, credentials.createInsecure(), options);
@@ -111,7 +112,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
   },
 };
 
-/** A channel is ready when the node itself has answered, so before that nothing was sent. */
+/** Waits until the node has accepted the channel. No request was sent if this throws. */
 async function awaitReady(client: Client): Promise<void> {
   const { IDLE, CONNECTING, READY } = (await import("@grpc/grpc-js")).connectivityState;
   const channel = client.getChannel();
@@ -178,6 +179,7 @@ async function call(
   return { status: 200, code: "", text, isJson: true };
 }
 
+/** The serializer for gRPC calls, whose messages are already encoded as bytes. */
 const keep = (bytes: Buffer): Buffer => bytes;
 const encode = (type: Type, fields: object): Buffer =>
   Buffer.from(type.encode(type.fromObject(fields)).finish());
@@ -190,7 +192,7 @@ function toMessage(type: Type, json: Json): object {
   const simplify = (name: string): string => name.replaceAll("_", "").toLowerCase();
   if (!isObject(json)) throw new DefiniteError("bad-request", `${type.name} is a message`);
   const entries = Object.entries(json).map(([name, value]) => {
-    const field = type.fieldsArray.find((one) => simplify(one.name) === simplify(name));
+    const field = type.fieldsArray.find((candidate) => simplify(candidate.name) === simplify(name));
     if (field === undefined) {
       throw new TemplateError(
         [],
@@ -198,11 +200,11 @@ function toMessage(type: Type, json: Json): object {
       );
     }
 
-    const convert = (one: Json): unknown => toField(field.resolve(), one);
+    const convert = (element: Json): unknown => toField(field.resolve(), element);
     if (field.map && isObject(value)) {
       return [
         field.name,
-        Object.fromEntries(Object.entries(value).map(([key, one]) => [key, convert(one)])),
+        Object.fromEntries(Object.entries(value).map(([key, element]) => [key, convert(element)])),
       ] as const;
     }
     return [
@@ -222,6 +224,7 @@ function toField({ name, type, resolvedType }: Field, value: Json): unknown {
   if (type === "bytes") return Buffer.from(text);
 
   const number = Number(text);
+  // The type holds integers exactly only up to this many bits.
   let bits = 53;
   if (type === "float") bits = 24;
   else if (type.endsWith("32")) bits = 31;
@@ -240,7 +243,9 @@ async function findMethod(root: Root, service: string, name: string): Promise<Me
   const unary = list(root).filter(
     ({ requestStream, responseStream }) => !requestStream && !responseStream,
   );
-  const names = unary.map((one) => `${one.parent!.fullName.slice(1)}/${one.name}`);
+  const names = unary.map(
+    (unaryMethod) => `${unaryMethod.parent!.fullName.slice(1)}/${unaryMethod.name}`,
+  );
   const method = unary[names.indexOf(`${service}/${name}`)];
   if (method === undefined) {
     throw new TemplateError(
@@ -316,9 +321,9 @@ async function reflect(client: Client, service: string): Promise<Root> {
 
   const files = new Map<string, Uint8Array>();
   const add = async (request: object): Promise<void> => {
-    const found = (await ask(request)).map((bytes) => [decodeFile(bytes), bytes] as const);
-    for (const [{ name }, bytes] of found) files.set(name, bytes);
-    for (const file of found.flatMap(([{ imports }]) => imports)) {
+    const received = (await ask(request)).map((bytes) => [decodeFile(bytes), bytes] as const);
+    for (const [{ name }, bytes] of received) files.set(name, bytes);
+    for (const file of received.flatMap(([{ imports }]) => imports)) {
       if (!files.has(file)) await add({ file });
     }
   };

@@ -49,8 +49,8 @@ const REDIRECTS = [301, 302, 307, 308];
 
 export const HTTP: Protocol<HttpTemplate> = {
   packages: [],
-  listParts(f, given) {
-    const spec = addDefaults(f, given);
+  listParts(f, template) {
+    const spec = addDefaults(f, template);
     const { body = "", headers = {} } = spec;
     const [path = "", query = ""] = spec.path.split(/\?(.*)/);
     const isForm = buildRequest(spec, {}).headers["content-type"]?.startsWith(FORM) === true;

@@ -1,4 +1,4 @@
-/** Reads a number from a node, such as its clock. */
+/** Reads a number from a node, such as its clock. A probe says how to get that number. */
 
 import type { Json } from "../../../checker/history/event.js";
 import type { HardwareAccess } from "../../cluster/launch.js";

@@ -39,7 +39,7 @@ export interface Templates {
 
 /** Returns null if the definition has a `client`. */
 export function findTemplates(definition: TemplateFields): Templates | null {
-  const name = PROTOCOL_NAMES.find((one) => definition[one] !== undefined);
+  const name = PROTOCOL_NAMES.find((field) => definition[field] !== undefined);
   if (name === undefined) return null;
   return { name, protocol: PROTOCOLS[name], requests: definition[name]! };
 }

@@ -51,9 +51,14 @@ export const lacksAddress = (requests: ShellTemplate): boolean =>
 
 /** @throws TemplateError for the address of an unknown node */
 function fillAddresses(line: string, at: Endpoint, nodes: readonly Endpoint[]): string {
-  const all = nodes.map(({ host, port }) => `${host}:${port}`);
+  const addresses = nodes.map(({ host, port }) => `${host}:${port}`);
   const values = new Map(
-    Object.entries({ host: at.host, port: at.port, nodes: all.join(), "nodes...": all.join(" ") }),
+    Object.entries({
+      host: at.host,
+      port: at.port,
+      nodes: addresses.join(),
+      "nodes...": addresses.join(" "),
+    }),
   );
   for (const { name, host, port } of nodes) {
     values.set(`${name}.host`, host).set(`${name}.port`, port);
@@ -62,7 +67,7 @@ function fillAddresses(line: string, at: Endpoint, nodes: readonly Endpoint[]): 
     if (values.has(name)) return String(values.get(name));
     throw new TemplateError(
       [],
-      `${whole} names no node (expected one of ${nodes.map((one) => one.name).join(", ")})`,
+      `${whole} names no node (expected one of ${nodes.map((node) => node.name).join(", ")})`,
     );
   });
 }
@@ -91,7 +96,9 @@ export const SHELL: Protocol<ShellTemplate> = {
   },
 };
 
-/** Allows only words, because the placeholder may be inside of any quotes, or none. */
+/**
+ * Allows only words, because no escaping suits every kind of shell quoting around a placeholder.
+ */
 function requireWord(text: string): string {
   if (!/^\w[\w.:-]*$/.test(text)) {
     throw new DefiniteError("bad-request", "a command can carry only words");
@@ -99,6 +106,7 @@ function requireWord(text: string): string {
   return text;
 }
 
+/** Runs a line in sh, and makes a reply of its output and exit code. */
 function runLine(
   line: string,
   { cwd, boundary }: ClientFiles,
@@ -130,15 +138,15 @@ function runLine(
       });
     }
     child.on("error", reject).on("close", (code, signal) => {
-      const all = stripVTControlCharacters(output.stdout + output.stderr).trim();
+      const printed = stripVTControlCharacters(output.stdout + output.stderr).trim();
       if (code === null) {
         reject(new Error(`the command ended (${signal})`));
       } else if (NOT_STARTED.includes(code)) {
-        reject(new TemplateError([], `the command cannot be started: ${all}`));
+        reject(new TemplateError([], `the command cannot be started: ${printed}`));
       } else if (code === 0) {
-        resolve(createTextReply(stripVTControlCharacters(output.stdout).trim() || all));
+        resolve(createTextReply(stripVTControlCharacters(output.stdout).trim() || printed));
       } else {
-        resolve(createErrorReply(`exit ${code}`, all));
+        resolve(createErrorReply(`exit ${code}`, printed));
       }
     });
   }).finally(() => {

@@ -71,6 +71,7 @@ function requireLine(text: string): string {
   return text;
 }
 
+/** Reads one reply from the socket, and then closes the socket. */
 function receive(socket: Duplex, replies: "line" | "packet", limits: Limits): Promise<Reply> {
   let timer: NodeJS.Timeout | undefined;
   const abort = (): void => void socket.destroy(new Error("timeout"));

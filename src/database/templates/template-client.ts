@@ -1,4 +1,7 @@
-/** The client of request templates, for every protocol. */
+/**
+ * The client of a definition that describes its requests as data (templates), for every protocol.
+ * It fills in the templates, follows redirects, and interprets replies by the definition's rules.
+ */
 
 import { randomInt } from "node:crypto";
 import { isObject, type Json } from "../../../checker/base/json.js";
@@ -39,8 +42,8 @@ export type FindEndpoint = (url: URL) => Endpoint | null;
 export class AbsentOrFailed extends Error {}
 
 /**
- * Whether the node has answered the read of an existing key as it might for a missing one. That is
- * no refusal.
+ * Whether the node has answered the read of an existing key as it might for a missing key. Such a
+ * node lacks the value, but has not refused the request.
  */
 export function lacksValue(error: unknown): boolean {
   const text = errorMessage(error);
@@ -49,6 +52,7 @@ export function lacksValue(error: unknown): boolean {
   return NOT_FOUND.test(text) && !(error instanceof DefiniteError);
 }
 
+/** The statuses of a refused compare-and-set, unless the template lists its own. */
 const MISMATCH = [409, 412] as const;
 const REDIRECTS_MAX = 5;
 const REPLY_BYTES_MAX = 2 ** 20;
@@ -94,8 +98,8 @@ export function createTemplateClient(
         return null;
       }
 
-      const given = readValue(read, reply, key, (text) => values.hasText(key, text));
-      const found = given === undefined ? requireValue(read, reply, key) : given;
+      const extracted = readValue(read, reply, key, (text) => values.hasText(key, text));
+      const found = extracted === undefined ? requireValue(read, reply, key) : extracted;
       if (found !== null) values.existing.add(key);
       return limit(found);
     },
@@ -220,8 +224,10 @@ class Connections {
   }
 
   /**
-   * A session goes on only after a success. Otherwise its number may never have arrived, and a
-   * store that allows no gaps would refuse all later ones.
+   * Fills in the template of an operation and sends the request.
+   *
+   * A session that numbers its requests goes on only after a success. Otherwise the sequence number
+   * may never have arrived, and a store that allows no gaps would refuse all later numbers.
    */
   async send(f: Operation, operands: Operands, options: OperationOptions): Promise<ParsedReply> {
     const spec = this.#templates.requests[f]!;
@@ -252,9 +258,9 @@ class Connections {
     let at = this.#home;
     let request = first;
     for (let redirects = 0; ; redirects++) {
-      const { location: given, ...raw } = await this.#sendTo(at, request, bytesMax, options);
+      const { location: sentLocation, ...raw } = await this.#sendTo(at, request, bytesMax, options);
       const reply = parseReply(raw);
-      const location = given ?? findRedirect(spec, reply, operands.key ?? "");
+      const location = sentLocation ?? findRedirect(spec, reply, operands.key ?? "");
       if (location === null) return reply;
 
       const base = `http://${at.host}:${at.port}`;
@@ -264,7 +270,7 @@ class Connections {
       else if (url.origin === new URL(base).origin) next = at;
       else next = this.#context.findEndpoint(url);
 
-      const isHttp = given !== undefined && reply.code === undefined;
+      const isHttp = sentLocation !== undefined && reply.code === undefined;
       if (url === null || next === null || redirects === REDIRECTS_MAX) {
         const why = isHttp
           ? `HTTP ${reply.status}, redirected to ${shorten(location, ERROR_LENGTH)}`
@@ -272,8 +278,8 @@ class Connections {
         throw new DefiniteError("not-leader", why);
       }
 
-      // Some stores name only the leader, or a path whose success would not be that of this
-      // request.
+      // A redirect to another node keeps the path of the request. Some stores name only the leader,
+      // or a path whose success would say nothing about this request.
       const path = isHttp && next.name === at.name ? url.pathname + url.search : request.path;
       options.onRedirect?.(next.name);
       at = next;

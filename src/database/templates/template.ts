@@ -1,6 +1,7 @@
 /**
- * Request templates: what all protocols share, which is how operands are filled in and what a reply
- * means.
+ * A request template is a request with placeholders, such as "GET {key}", and rules for its
+ * replies. This file has what all protocols share: how the placeholders are filled with operands,
+ * and what a reply means.
  */
 
 import { isArray, isObject, type Json, parseJson } from "../../../checker/base/json.js";
@@ -152,8 +153,8 @@ export type Operands = {
 } & { readonly [name in (typeof ID_NAMES)[number]]?: number };
 
 /**
- * Any request may carry these numbers, by which a store recognizes one that it has already executed
- * (Ongaro, "Consensus: Bridging Theory and Practice", section 6.3).
+ * Any request may carry these numbers, by which a store recognizes a request that it has already
+ * executed (Ongaro, "Consensus: Bridging Theory and Practice", section 6.3).
  */
 export const ID_NAMES = ["requestId", "clientId", "sequence"] as const;
 
@@ -208,9 +209,11 @@ const SAMPLE_OPERANDS: Required<Operands> = {
   sequence: 0,
 };
 
+/** Whether the text is valid JSON once its placeholders are filled. */
 export const isJsonTemplate = (body: string): boolean =>
   parseJson(fillJson(body, SAMPLE_OPERANDS)) !== undefined;
 
+/** Fills a JSON template. An operand inside quotes is escaped, and any other is written as JSON. */
 export function fillJson(body: string, operands: { readonly [name: string]: Json }): string {
   const encodeAll = (encode: (value: Json) => string) =>
     Object.fromEntries(Object.entries(operands).map(([name, value]) => [name, encode(value)]));
@@ -239,28 +242,29 @@ export const isSuccess = (status: number): boolean => status >= 200 && status < 
 
 /** Follows a JSON pointer (RFC 6901) with {key} in any segment. Undefined means no such member. */
 function followPointer(json: Json | undefined, pointer: string, key: string): Json | undefined {
-  let found = json;
+  let member = json;
   for (const segment of pointer.split("/").slice(1)) {
     const name = fillTemplate(segment.replaceAll("~1", "/").replaceAll("~0", "~"), { key });
-    if (isArray(found)) found = found[Number(name)];
-    else if (isObject(found) && Object.hasOwn(found, name)) found = found[name];
-    else found = undefined;
+    if (isArray(member)) member = member[Number(name)];
+    else if (isObject(member) && Object.hasOwn(member, name)) member = member[name];
+    else member = undefined;
   }
-  return found;
+  return member;
 }
 
+/** Whether the reply fits any of the patterns. `key` fills their {key}. */
 export function matches(
   patterns: readonly ReplyPattern[],
   reply: ParsedReply,
   key: string,
 ): boolean {
   return patterns.some((pattern) =>
-    Object.entries(expandPattern(pattern)).every(([field, given]) => {
-      const wanted = typeof given === "string" ? fillTemplate(given, { key }) : given;
+    Object.entries(expandPattern(pattern)).every(([field, expected]) => {
+      const wanted = typeof expected === "string" ? fillTemplate(expected, { key }) : expected;
       if (field === "status") {
         return (typeof wanted === "string" ? reply.code : reply.status) === wanted;
       }
-      if (field === "reply") return matchText(String(given), textOf(reply), key) !== null;
+      if (field === "reply") return matchText(String(expected), textOf(reply), key) !== null;
       if (field === "text") return reply.text.includes(String(wanted));
       return reply.json !== undefined && (followPointer(reply.json, field, key) ?? null) === wanted;
     }),
@@ -287,8 +291,8 @@ function matchText(pattern: string, text: string, key: string): string | null {
     /\{(?:key|number|value|leader)\}|[^\w\s]/g,
     (part) => parts[part] ?? escape(part),
   );
-  const found = new RegExp(`^${source}$`).exec(text);
-  return found && (found[1] ?? "");
+  const match = new RegExp(`^${source}$`).exec(text);
+  return match && (match[1] ?? "");
 }
 
 /** The name or address of a node in a reply, as a URL. */
@@ -340,6 +344,7 @@ const expandPattern = (pattern: ReplyPattern): Exclude<ReplyPattern, number | st
   return typeof pattern === "string" ? { text: pattern } : pattern;
 };
 
+/** Whether the reply counts as a success: by the list `ok`, or else if it reports no error. */
 export function isOk({ ok }: ReplyRules, reply: ParsedReply, key: string): boolean {
   if (!isSuccess(reply.status)) return false;
   return ok === undefined ? !reportsError(reply) : matches(ok, reply, key);
@@ -363,6 +368,7 @@ function reportsError({ json, text }: ParsedReply): boolean {
 
 const ABSENT: readonly ReplyPattern[] = [404, { "/found": false }, { "/exists": false }];
 
+/** Whether the reply says that the key does not exist. */
 export function isAbsent(spec: ReplyRules, reply: ParsedReply, key: string): boolean {
   const isError = !isSuccess(reply.status) && reply.status !== 404;
   // An error says nothing about the key, even if it has no value or `found: false`.
@@ -400,6 +406,10 @@ export function readReply(spec: ReplyRules, reply: ParsedReply, key: string): Re
   return { kind: "value", value: isEncoded ? (fromBase64(value) ?? value) : value };
 }
 
+/**
+ * Takes the value from its `place` in a reply: a JSON pointer, a text with {value}, or by default
+ * the whole body. Returns null for an empty reply, and undefined if nothing is at that place.
+ */
 export function extractValue(
   place: string | undefined,
   reply: ParsedReply,
@@ -414,6 +424,6 @@ export function extractValue(
   const isInObjectOfKeys =
     place.endsWith("/{key}") &&
     isObject(followPointer(json, place.slice(0, -"/{key}".length), key));
-  const found = followPointer(json, place, key);
-  return isInObjectOfKeys ? (found ?? null) : found;
+  const member = followPointer(json, place, key);
+  return isInObjectOfKeys ? (member ?? null) : member;
 }
