@@ -52,7 +52,10 @@ import { tryOut } from "./try-out.js";
 
 const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {peers}";
 
-/** Nodes that start after others show their ports only at the next attempt. */
+/**
+ * How often the draft may adopt the ports on which the nodes turn out to listen. One attempt is not
+ * enough, because nodes that start after others show their ports only at the next attempt.
+ */
 const ADOPTIONS_MAX = 3;
 
 const FAILOVER = orWord("never", duration({ min: 0.01, max: 600 }, "s"));
@@ -120,13 +123,13 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
     )
     .action(async (dir: string, flags: InitFlags) => {
       allowOnly(command, "db", ["workflow"]);
-      const there = SUITE_FILES.filter((file) => file !== SUITE)
+      const otherSuites = SUITE_FILES.filter((file) => file !== SUITE)
         .map((file) => join(dir, file))
         .filter(existsSync);
-      if (there.length > 0) {
+      if (otherSuites.length > 0) {
         throw new UsageError(
           "no file was written:",
-          there.map((file) => `${file}: already exists`),
+          otherSuites.map((file) => `${file}: already exists`),
         );
       }
 
@@ -173,17 +176,22 @@ function describeBuiltIn(name: string) {
  * Also returns the value of --failover.
  * @throws UsageError if the flags are incomplete or contradict each other
  */
-async function completeFlags(dir: string, given: InitFlags) {
+async function completeFlags(dir: string, givenFlags: InitFlags) {
   if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
     throw new UsageError("invalid options:", [
       invalidValue("dir", dir, "expected the folder of the store"),
     ]);
   }
 
-  const found = given.start === undefined ? findComposeFile(dir) : null;
-  const compose = given.compose ?? (found === null ? undefined : relative(dir, found));
+  const composeFile = givenFlags.start === undefined ? findComposeFile(dir) : null;
+  const compose =
+    givenFlags.compose ?? (composeFile === null ? undefined : relative(dir, composeFile));
   const canAsk = process.stdin.isTTY && process.stdout.isTTY && !HAS_PRIVATE_NETWORK;
-  const flags = { ...given, compose, ...(canAsk && (await askForMissing({ ...given, compose }))) };
+  const flags = {
+    ...givenFlags,
+    compose,
+    ...(canAsk && (await askForMissing({ ...givenFlags, compose }))),
+  };
 
   const problems = findFlagProblems(flags);
   const statedFailoverMs = parseValue("--failover", flags.failover, FAILOVER, problems);
@@ -215,8 +223,8 @@ function findFlagProblems(flags: InitFlags): string[] {
 }
 
 /** Starts the user's store, learns its requests and its failover time, and drafts a suite. */
-async function describeOwnStore(dir: string, given: InitFlags) {
-  const { flags, statedFailoverMs } = await completeFlags(dir, given);
+async function describeOwnStore(dir: string, givenFlags: InitFlags) {
+  const { flags, statedFailoverMs } = await completeFlags(dir, givenFlags);
   const pasted = readCommands({
     write: flags.write!,
     read: flags.read!,
@@ -371,7 +379,7 @@ function describeRequests(fields: TemplateFields): string {
 
 /**
  * Finds a request whose key or value cannot be recognised. Returns null if there is none.
- * @throws UsageError for any other mistake in them
+ * @throws UsageError for any other mistake in the requests
  */
 function findUnclear(flags: InitFlags): UnclearRequest | null {
   try {
@@ -384,8 +392,8 @@ function findUnclear(flags: InitFlags): UnclearRequest | null {
 }
 
 /**
- * The answers are added to the command line, because the command may start again in private
- * namespaces.
+ * Asks in the terminal for the missing flags. The answers are added to the command line, because
+ * the command may start again in private namespaces.
  */
 async function askForMissing(flags: InitFlags): Promise<Answers> {
   const { text, select, log } = await import("@clack/prompts");

@@ -41,17 +41,21 @@ export interface EnvironmentCheck {
   readonly status: "ok" | "missing" | "broken";
   /** What was measured, or the error. */
   readonly detail: string;
-  /** What does not work without it; null if it is available. */
+  /** What does not work without the feature; null if it is available. */
   readonly impact: string | null;
-  /** How to install it; null if it is available or cannot be installed. */
+  /** How to install the feature; null if it is available or cannot be installed. */
   readonly install: string | null;
 }
 
 type Found = Omit<EnvironmentCheck, "name" | "kind">;
 
+/** The number of ports that must be open at once. */
 const PORTS = 100;
+/** How long a program or a trial of a feature may take. */
 const TRY_MS = 10_000;
+/** The number of syncs whose duration is measured. */
 const FSYNCS = 20;
+/** A run of a minute can write 100 MB, so twice that must be free. */
 const FREE_GB_MIN = 0.2;
 
 /** Features that exist on Linux only, and what does not work without them. */
@@ -66,7 +70,10 @@ const LINUX_ONLY = {
     "RUN lines of a Dockerfile have no network, unless podman or Docker builds it",
 } as const;
 
-/** `db` is the built-in database that will be tested, or null for the reference store. */
+/**
+ * Checks every feature. `db` is the built-in database that will be tested, or null for the
+ * reference store.
+ */
 export async function checkEnvironment(db: string | null): Promise<readonly EnvironmentCheck[]> {
   const network = db === null ? undefined : DATABASES.get(db)?.().network;
   const isRoot = process.getuid?.() === 0;
@@ -122,16 +129,17 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     const impact =
       process.platform === "linux"
         ? undefined
-        : Object.entries(LINUX_ONLY).find(([one]) => one === name);
-    const found: Found =
+        : Object.entries(LINUX_ONLY).find(([feature]) => feature === name);
+    const finding: Found =
       impact === undefined
         ? await safely(check)
         : { status: "missing", detail: "requires Linux", impact: impact[1], install: null };
-    findings.push({ name, kind, ...found });
+    findings.push({ name, kind, ...finding });
   }
   return findings;
 }
 
+/** Runs a check, and reports an exception of the check as a broken feature. */
 async function safely(check: () => Promise<Found> | Found): Promise<Found> {
   try {
     return await check();
@@ -177,18 +185,18 @@ async function program(words: readonly string[], what: string, install: string):
 }
 
 /**
- * `noNamespaces` says why network namespaces, which most databases need, are unavailable. It is
- * null if they work.
+ * Checks that a built-in database can run here. `noNamespaces` says why network namespaces, which
+ * most databases need, are unavailable. It is null if they work.
  */
 async function checkDatabase(database: KnownDatabase, noNamespaces: string | null): Promise<Found> {
-  const found = await findPrograms(database);
+  const finding = await findPrograms(database);
   const { name, network } = database();
-  if (network !== "namespaces" || noNamespaces === null) return found;
+  if (network !== "namespaces" || noNamespaces === null) return finding;
   return {
-    status: found.status === "ok" ? "broken" : found.status,
-    detail: `${found.detail}; ${noNamespaces}`,
+    status: finding.status === "ok" ? "broken" : finding.status,
+    detail: `${finding.detail}; ${noNamespaces}`,
     impact: `no test of ${name}, except with --hosts or --endpoints`,
-    install: process.platform === "linux" ? found.install : null,
+    install: process.platform === "linux" ? finding.install : null,
   };
 }
 
@@ -196,12 +204,15 @@ async function findPrograms(database: KnownDatabase): Promise<Found> {
   const definition = database();
   const { programs = [], packages, version: [command = "", ...args] = [], name } = definition;
   const missingPrograms = findMissingPrograms(programs);
-  const missing = [...missingPrograms.map((one) => one.command), ...findMissingPackages(packages)];
+  const missing = [
+    ...missingPrograms.map((required) => required.command),
+    ...findMissingPackages(packages),
+  ];
 
   const wanted = missingPrograms.length === 0 ? programs : missingPrograms;
   const install = [
-    ...new Set(wanted.map((one) => installHere(one.package))),
-    ...findMissingPackages(packages).map((one) => `npm install ${one}`),
+    ...new Set(wanted.map((required) => installHere(required.package))),
+    ...findMissingPackages(packages).map((packageName) => `npm install ${packageName}`),
   ].join(" && ");
 
   if (missing.length === 0) {
@@ -246,7 +257,7 @@ const listening = (): Promise<Server> =>
 
 /**
  * Checks the free space and measures syncs. Every acknowledged write of the reference store waits
- * for one or two.
+ * for one or two syncs.
  */
 function disk(): Found {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-doctor-"));

@@ -48,7 +48,7 @@ async function checkHost(
   }
 }
 
-/** Makes a check of `test`, which resolves to what was found or throws. */
+/** Runs `test` and reports it as a check. `test` resolves with what it found, or throws. */
 async function attempt(
   name: string,
   kind: EnvironmentCheck["kind"],

@@ -21,7 +21,10 @@ import { hideSecretsInLogs } from "../../directory/node-logs.js";
 
 export interface TriedCluster {
   readonly cluster: ReachableCluster;
-  /** Each call uses new keys. @throws UsageError if a node exits */
+  /**
+   * Tries a definition on the cluster with a few requests. Each call uses new keys.
+   * @throws UsageError if a node exits
+   */
   readonly preflight: (definition: DatabaseDefinition) => Promise<PreflightResult>;
 }
 

@@ -90,11 +90,11 @@ function parseGrpcurl(f: Operation, line: string) {
     strict: false,
     allowPositionals: true,
   });
-  const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
+  const listValues = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
 
   const [address = "", symbol = ""] = positionals;
   const method = /^([\w.]+)[./](\w+)$/.exec(symbol)?.slice(1).join("/");
-  const body = all("d").at(-1) ?? "{}";
+  const body = listValues("d").at(-1) ?? "{}";
   if (method === undefined || values["plaintext"] === undefined || !isJsonTemplate(body)) {
     throw refuse(
       f,
@@ -102,12 +102,21 @@ function parseGrpcurl(f: Operation, line: string) {
       `expected a call without TLS and with JSON after -d, such as ${GRPCURL_EXAMPLE}`,
     );
   }
-  if (all("protoset").length > 0) {
+  if (listValues("protoset").length > 0) {
     throw refuse(f, line, "expected -proto or reflection instead of -protoset");
   }
 
-  const headers = Object.fromEntries([...all("H"), ...all("rpc-header")].map(parseHeader));
-  return { method, port: Number(/:(\d+)$/.exec(address)?.[1] ?? 0), path: "", headers, body, all };
+  const headers = Object.fromEntries(
+    [...listValues("H"), ...listValues("rpc-header")].map(parseHeader),
+  );
+  return {
+    method,
+    port: Number(/:(\d+)$/.exec(address)?.[1] ?? 0),
+    path: "",
+    headers,
+    body,
+    all: listValues,
+  };
 }
 
 function readGrpcurl(lines: Pasted<string>): PastedTemplates {
@@ -205,7 +214,8 @@ const LOCAL = String.raw`(?:localhost|127\.0\.0\.1|0\.0\.0\.0)`;
 const PORT = new RegExp(String.raw`(?<=${LOCAL}[: ]|[ =]:|(?:\s-p|port)[ =])\d{2,5}\b`, "gi");
 
 /**
- * One address is that of the node of each client. Several are those of all nodes, in their order.
+ * Replaces the local addresses in a command with placeholders. A single address stands for the node
+ * of each client. Several addresses stand for all nodes, in their order.
  */
 function markAddresses(line: string): string {
   const marked = line
@@ -248,7 +258,10 @@ function findWords(text: string, hasPhrases: boolean) {
 
 const PHRASE = /(?<=\s')\w[\w ]*(?=')/g;
 
-/** The key is the word that the write shares with the read, and the value is the word after it. */
+/**
+ * Replaces the example key and values in plain commands with placeholders. The key is the word that
+ * the write shares with the read, and the value is the word after the key.
+ */
 function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string> {
   // Quotes that only the read has enclose its whole request, as in echo 'GET foo' | client.
   const hasPhrases = (texts.read.match(PHRASE) ?? []).every((phrase) =>
@@ -267,22 +280,22 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
   const key = inWrite[at - 1];
   const value = inWrite[at];
 
-  return mapPasted(texts, (given, f) => {
-    let text = given;
+  return mapPasted(texts, (example, f) => {
+    let text = example;
     const mark = (
       name: string,
       choose: (words: ReturnType<typeof listWords>) => { word: string; index: number } | undefined,
     ): void => {
       if (text.includes(`{${name}}`)) return;
-      const found = choose(
+      const chosen = choose(
         listWords(text).filter(({ index }) => name === "key" || index > text.indexOf("{key}")),
       );
-      if (found === undefined) throw new UnclearRequest(f, lines[f]!, name);
+      if (chosen === undefined) throw new UnclearRequest(f, lines[f]!, name);
 
       // A number before the word that equals its length becomes a placeholder too.
-      const length = new RegExp(String.raw`\b${found.word.length}(?=[\s:]+$)`);
-      const before = text.slice(0, found.index).replace(length, `{${name}Length}`);
-      const after = text.slice(found.index + found.word.length);
+      const length = new RegExp(String.raw`\b${chosen.word.length}(?=[\s:]+$)`);
+      const before = text.slice(0, chosen.index).replace(length, `{${name}Length}`);
+      const after = text.slice(chosen.index + chosen.word.length);
       text = `${before}{${name}}${after}`;
     };
 

@@ -84,23 +84,23 @@ function parseCurl(f: Operation, line: string): CurlRequest {
     strict: false,
     allowPositionals: true,
   });
-  const all = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
+  const listValues = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
 
   const url = /^(?:http:\/\/)?[^/?:]+(?::(\d+|\{port\}))?([/?].*)?$/.exec(
-    [...all("url"), ...positionals][0] ?? "",
+    [...listValues("url"), ...positionals][0] ?? "",
   );
   if (!/^curl(?:\.exe)?$/.test(words[0] ?? "") || url === null) {
     throw refuse(f, line, `expected a request over plain HTTP, such as ${EXAMPLES[f]}`);
   }
 
-  const data = DATA.flatMap(all).join("&");
-  if (data.startsWith("@") || all("form").length > 0) {
+  const data = DATA.flatMap(listValues).join("&");
+  if (data.startsWith("@") || listValues("form").length > 0) {
     throw refuse(f, line, "expected the body as text after -d");
   }
 
   const headers = [
-    ...all("header").map(parseHeader),
-    ...all("user").map(
+    ...listValues("header").map(parseHeader),
+    ...listValues("user").map(
       (user) => ["Authorization", `Basic ${Buffer.from(user).toString("base64")}`] as const,
     ),
   ].filter(
@@ -110,7 +110,9 @@ function parseCurl(f: Operation, line: string): CurlRequest {
   const path = (url[2] ?? "/").replace(/^\?/, "/?");
   const isQuery = values["get"] === true && data !== "";
   return {
-    method: (all("request").at(-1) ?? (data === "" || isQuery ? "GET" : "POST")).toUpperCase(),
+    method: (
+      listValues("request").at(-1) ?? (data === "" || isQuery ? "GET" : "POST")
+    ).toUpperCase(),
     port: Number(url[1]) || 80,
     path: isQuery ? `${path}${path.includes("?") ? "&" : "?"}${data}` : path,
     headers: Object.fromEntries(headers),
@@ -141,10 +143,10 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
       isObject(json) &&
       (name === "" ||
         !VALUE_NAME.test(name) ||
-        Object.keys(json).some((one) => VALUE_NAME.test(one)));
+        Object.keys(json).some((member) => VALUE_NAME.test(member)));
     if (isContainer) {
       const members = Object.entries(json).map(
-        ([one, value]) => `${JSON.stringify(at("name", "", one))}:${mapJson(value, one)}`,
+        ([member, value]) => `${JSON.stringify(at("name", "", member))}:${mapJson(value, member)}`,
       );
       return `{${members.join()}}`;
     }
@@ -180,6 +182,7 @@ function listSlots(request: CurlRequest): readonly Slot[] {
   return slots;
 }
 
+/** Puts a placeholder into the slot that has this index in `listSlots`. */
 function fillSlot(request: CurlRequest, index: number, placeholder: string): CurlRequest {
   let next = 0;
   return mapSlots(request, () => (next++ === index ? placeholder : null));
@@ -208,13 +211,13 @@ export type Pasted<Request> = { readonly [f in "read" | "write"]: Request } & {
 };
 
 export const mapPasted = <From, To>(
-  all: Pasted<From>,
-  change: (one: From, f: Operation) => To,
+  pasted: Pasted<From>,
+  change: (request: From, f: Operation) => To,
 ): Pasted<To> => ({
-  read: change(all.read, "read"),
-  write: change(all.write, "write"),
-  ...(all.delete !== undefined && { delete: change(all.delete, "delete") }),
-  ...(all.cas !== undefined && { cas: change(all.cas, "cas") }),
+  read: change(pasted.read, "read"),
+  write: change(pasted.write, "write"),
+  ...(pasted.delete !== undefined && { delete: change(pasted.delete, "delete") }),
+  ...(pasted.cas !== undefined && { cas: change(pasted.cas, "cas") }),
 });
 
 /** Only the user can say where a request has its key, or one of its values. */
@@ -343,10 +346,11 @@ export function markRequests(
         to: [({ name }: Slot) => TO_NAME.test(name), ({ name }: Slot) => VALUE_NAME.test(name)],
       }),
     };
-    // All are found first, because a body with a placeholder may no longer be JSON.
+    // All slots are found before any is replaced, because a body with a placeholder may no longer
+    // be JSON.
     const request = parse(f, line);
-    const names = Object.entries(tests).flatMap(([name, some]) => {
-      const index = findSlot(listSlots(request), some);
+    const names = Object.entries(tests).flatMap(([name, slotTests]) => {
+      const index = findSlot(listSlots(request), slotTests);
       return mark(f, request, index, name) === request ? [] : [[index, `{${name}}`] as const];
     });
     let next = 0;
@@ -379,14 +383,15 @@ function findKeyOfRead(
     ({ name }) => KEY_NAME.test(name),
     ({ place }) => place === "body",
     (slot) => slot === readSlots.findLast(isSegment) && isInWrite(slot) && read.method === "GET",
-    (slot) => isSharedField(slot) && readSlots.filter(isSharedField).every((one) => one === slot),
+    (slot) =>
+      isSharedField(slot) && readSlots.filter(isSharedField).every((shared) => shared === slot),
     isSegment,
   ]);
 }
 
 /**
  * Whether the read returns all keys. It does if the write names its key, and the read has neither
- * that key nor a place for another one.
+ * that key nor a place for another key.
  */
 function readsAllKeys(
   read: CurlRequest,

@@ -117,13 +117,16 @@ function draftCommands(
     throw refuse("--nodes", nodes, `expected an integer from 1 to ${NODES_MAX}`);
   }
 
-  const all = [start, first, router, afterStart, peer].join(" ");
-  if (peer !== undefined && !usesPeers(all)) {
+  const commandLines = [start, first, router, afterStart, peer].join(" ");
+  if (peer !== undefined && !usesPeers(commandLines)) {
     throw refuse("--peer", peer, "the command has no {peers} or {nodes}");
   }
-  const ports = [...new Set([...all.matchAll(/\bports\.([\w-]+)\}/g)].map(([, one]) => one!))];
-  // As separate arguments, "--peer {host}" is two of them.
-  const peerWords = peer !== undefined && all.includes("...}") ? splitWords("--peer", peer) : [];
+  const ports = [
+    ...new Set([...commandLines.matchAll(/\bports\.([\w-]+)\}/g)].map(([, portName]) => portName!)),
+  ];
+  // With {peers...} each peer is separate arguments, so a format like "--peer {host}" gives two.
+  const peerWords =
+    peer !== undefined && commandLines.includes("...}") ? splitWords("--peer", peer) : [];
 
   const names = nameNodes(Number(nodes));
   const describe = (index: number): NodeDefinition => ({
@@ -157,8 +160,8 @@ function draftCommands(
 
 /**
  * Returns the draft with the ports that its nodes were seen to listen on, or null if that changes
- * nothing. Of several ports, a node gets the one at the position that `pasted` has among those of
- * its own node.
+ * nothing. A node may listen on several ports. If the port of the pasted request (`pasted`) is the
+ * second port of one node, for example, every node gets its own second port.
  */
 export function adoptPorts(
   draft: DatabaseDefinition,
@@ -170,7 +173,7 @@ export function adoptPorts(
   let hasChanged = false;
   for (const [name, { open: ports, expected }] of Object.entries(seen)) {
     const isWrong = ports.length > 0 && !ports.includes(expected);
-    const port = ports.find((one) => one === pasted) ?? ports[position] ?? ports[0];
+    const port = ports.find((openPort) => openPort === pasted) ?? ports[position] ?? ports[0];
     if (isWrong || draft.compose === undefined) {
       nodes[name] = { ...nodes[name], ...(isWrong && { port }) };
     }
@@ -180,8 +183,8 @@ export function adoptPorts(
 }
 
 /**
- * Assignments before the program become its environment. A line with operators or variables runs in
- * a shell.
+ * Turns a command line into a launch command. Assignments before the program become its
+ * environment. A line with operators or variables runs in a shell.
  */
 function parseCommand(flag: string, line: string): LaunchCommand {
   if (/[;&|<>`$]/.test(line.replaceAll(/'[^']*'|"[^"$`]*"/g, ""))) {

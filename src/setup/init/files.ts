@@ -92,10 +92,10 @@ const formatComment = (text: string): readonly string[] =>
 function formatField(field: string, value: unknown, comment: Comment): readonly string[] {
   const isLong = isObject(value) && ["start", "nodes", ...PROTOCOL_NAMES].includes(field);
   if (!isLong) return [`${field}: ${formatFlow(value)}`];
-  const lines = Object.entries(value).flatMap(([name, one]) => [
-    ...formatComment(isObject(one) && "absentOrFailed" in one ? ABSENT_OR_FAILED : ""),
+  const lines = Object.entries(value).flatMap(([name, member]) => [
+    ...formatComment(isObject(member) && "absentOrFailed" in member ? ABSENT_OR_FAILED : ""),
     ...formatComment(comment(field, name)),
-    `${name}: ${formatFlow(one)}`,
+    `${name}: ${formatFlow(member)}`,
   ]);
   return [`${field}:`, ...lines.map((line) => `  ${line}`)];
 }
@@ -103,7 +103,7 @@ function formatField(field: string, value: unknown, comment: Comment): readonly 
 /** Marks the line that the user must complete. */
 export const OPEN = "CHANGE";
 
-/** What is open, and how to settle it. */
+/** Describes a mistake that only the user can settle, with its evidence and advice. */
 export const describeOpen = ({
   problem,
   evidence = [],
@@ -128,7 +128,7 @@ export function formatOwnSuite(
   learned: DatabaseDefinition,
   { nodes, slowestMs, open = null }: SuiteFacts,
 ): string {
-  // A problem that belongs to no field is one of the nodes.
+  // A problem that belongs to no field is marked at the field that starts the nodes.
   const openPath =
     open?.field.slice(0, 2).join() || (learned.compose === undefined ? "start" : "compose");
   const mark: Comment = (...path) =>
@@ -136,7 +136,7 @@ export function formatOwnSuite(
 
   const definition = {
     ...learned,
-    // No value would be right for every user, so this one stops a run.
+    // No value would be right for every user, so the field gets an invalid value that stops a run.
     ...((openPath === "clientNodes" || openPath === "writeNodes") && { [openPath]: OPEN }),
     run: chooseRunDefaults(learned, slowestMs),
   };

@@ -1,4 +1,7 @@
-/** Completes a definition from the replies of its running store. */
+/**
+ * Completes a definition from the replies of its running store. The preflight tries the definition
+ * with a few requests, and proposes a correction for each mistake that it finds.
+ */
 
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { describeSuccess } from "../../database/preflight/corrections.js";
@@ -30,7 +33,7 @@ interface Lesson {
   readonly open: Mistake | null;
 }
 
-/** No definition needs more corrections, so after this many they go round in a circle. */
+/** No definition needs more corrections than this. More would mean that they undo each other. */
 const CORRECTIONS_MAX = 16;
 
 /**
@@ -49,7 +52,9 @@ export async function learnReplies(
 
   const correct = (mistake: Mistake, count: number): void => {
     const { field, problem, correction, evidence = [], advice } = mistake;
-    const role = (["clientNodes", "writeNodes"] as const).find((one) => one === field[0]);
+    const role = (["clientNodes", "writeNodes"] as const).find(
+      (candidate) => candidate === field[0],
+    );
     const isUsersChoice = role !== undefined && first[role] !== undefined;
     if (correction === undefined || count >= CORRECTIONS_MAX || isUsersChoice) {
       throw new DefinitionError(definition.name, mistake);
@@ -69,10 +74,10 @@ export async function learnReplies(
   let isSecondLook = false;
   for (let count = 0; ; count++) {
     const current = { ...definition, ...learned };
-    const { survey, mistake: found } = await preflight(current);
+    const { survey, mistake: reported } = await preflight(current);
     const warnings = listWarnings(survey);
     const [improvement] = warnings.flatMap((warning) => warning.improvement ?? []);
-    const mistake = (count < CORRECTIONS_MAX ? improvement : null) ?? found;
+    const mistake = (count < CORRECTIONS_MAX ? improvement : null) ?? reported;
     if (mistake !== null && mistake.correction === undefined && survey.hasWorked) {
       return { learned, survey, facts: reasons, open: mistake };
     }
@@ -135,6 +140,6 @@ async function addAcknowledgement(
 function setField(json: Json | undefined, [name, ...rest]: readonly string[], value: Json): Json {
   if (name === undefined) return value;
   const members = isObject(json) ? json : {};
-  const all = Object.entries({ ...members, [name]: setField(members[name], rest, value) });
-  return Object.fromEntries(all.filter(([one, held]) => one !== name || held !== ""));
+  const entries = Object.entries({ ...members, [name]: setField(members[name], rest, value) });
+  return Object.fromEntries(entries.filter(([member, held]) => member !== name || held !== ""));
 }

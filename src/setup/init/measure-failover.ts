@@ -9,7 +9,7 @@ import { runTest } from "../../config/run-test.js";
 import type { Learned } from "../../core/observer.js";
 import { MEASUREMENT } from "../../plan/scripts.js";
 
-/** One election is not like the next, so more digits would mean nothing. */
+/** The failover time is rounded up to a multiple of this, because elections vary in length. */
 const PRECISION_MS = 100;
 
 /**

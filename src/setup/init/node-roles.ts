@@ -1,4 +1,7 @@
-/** Derives the role of each node from the results of the preflight, and tells it from a defect. */
+/**
+ * Derives from the preflight, the first requests to a store, which nodes serve reads and writes. A
+ * node that refuses a request has another role, whereas a node that fails may have a defect.
+ */
 
 import { errorMessage, formatTable } from "../../../checker/base/text.js";
 import { shorten } from "../../core/exchange-text.js";
@@ -52,13 +55,14 @@ function classify(attempt: Attempt | undefined): Answer {
   return { kind: isNotItsJob(attempt) ? "refused" : "failed", text };
 }
 
+/** Lists the nodes whose answer to the operation `f` is of one of these kinds. */
 const listWith = (
   answers: readonly NodeAnswers[],
   f: "write" | "read",
   ...kinds: readonly Answer["kind"][]
-) => answers.flatMap((one) => (kinds.includes(one[f].kind) ? one.node : []));
+) => answers.flatMap((answer) => (kinds.includes(answer[f].kind) ? answer.node : []));
 
-/** Keeps the answers of these nodes. Unless `nodes` is a list, it keeps all. */
+/** Keeps the answers of the listed nodes, or all answers if `nodes` is not a list. */
 const keepNodes = (answers: readonly NodeAnswers[], nodes: ServingNodes["clientNodes"]) =>
   answers.filter(({ node }) => typeof nodes !== "object" || nodes.includes(node));
 

@@ -95,5 +95,5 @@ function findSource(manifest: string | null): string | null {
   const json = parseJson(manifest ?? "");
   const lists = isObject(json) ? [json["devDependencies"], json["dependencies"]] : [];
   const sources = lists.map((list) => isObject(list) && list["kvtest"]);
-  return sources.find((one) => typeof one === "string") ?? null;
+  return sources.find((source) => typeof source === "string") ?? null;
 }
