@@ -62,15 +62,19 @@ function splitText(text: Json, writes: readonly Operation[]): readonly string[] 
   return pieces.join("") === text ? pieces : [];
 }
 
-/** Explains a cut without a known pattern. */
+/**
+ * Explains a violation that has no known pattern. A *cut* is a moment of the history, and the few
+ * operations after it that have no legal order (see `ObjectCut`).
+ */
 export function explainCut(model: Model<unknown>, cut: ObjectCut): Reason {
   const { input, shown, orders, starts, at, beside } = cut;
   const names = namePositions(model, cut);
   const blocked = findBlockedOperation(input, orders, shown);
+  const otherOperations = shown.length - 1 + beside.length;
   const reason =
     blocked === null
       ? describeFurthestOrder(input, { shown, orders, names })
-      : describeBlockedOperation(blocked, shown.length - 1 + beside.length, names);
+      : describeBlockedOperation(blocked, otherOperations, names);
 
   // A single known state after a short order needs no further explanation.
   const isPlain =
@@ -167,19 +171,19 @@ function overtaken(puts: readonly Operation[], takes: readonly Operation[]): Rea
     if (endOf(earlierPut) >= laterPut.invoked) continue;
     const findTake = (put: Operation): Operation | undefined =>
       takes.find((op) => canonical(op.result) === canonical(put.value));
-    const first = findTake(earlierPut);
-    const second = findTake(laterPut);
-    if (second === undefined || endOf(second) >= (first?.invoked ?? Number.POSITIVE_INFINITY)) {
-      continue;
-    }
+    const takeOfEarlier = findTake(earlierPut);
+    const takeOfLater = findTake(laterPut);
+    const hasOvertaken =
+      takeOfLater !== undefined && endOf(takeOfLater) < (takeOfEarlier?.invoked ?? Infinity);
+    if (!hasOvertaken) continue;
 
     const removal =
-      first === undefined
+      takeOfEarlier === undefined
         ? "was never dequeued"
-        : `was dequeued later, by client ${clientOf(first)}`;
+        : `was dequeued later, by client ${clientOf(takeOfEarlier)}`;
     return {
       pattern: "overtaken in the queue",
-      because: `${phraseOf(second)}, but ${formatShort(earlierPut.value)}, enqueued before it, ${removal}`,
+      because: `${phraseOf(takeOfLater)}, but ${formatShort(earlierPut.value)}, enqueued before it, ${removal}`,
     };
   }
   return null;

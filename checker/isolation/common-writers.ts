@@ -37,23 +37,30 @@ export class CommonWriters {
   }: Committed) {
     this.#keys = keys;
     this.#versionWriter = versionWriter;
+
+    // The versions of a key are numbered from `versionStart[key]` on, and the order of the first
+    // `ordered[key]` of them is known. The writes of a transaction begin at its `writeStart`.
     for (let key = 0; key < keys; key++) {
       const orderedEnd = versionStart[key]! + ordered[key]!;
       for (let version = versionStart[key]!; version < orderedEnd; version++) {
         const writer = versionWriter[version]!;
         for (let i = writeStart[writer]!; i < writeStart[writer + 1]!; i++) {
-          const other = writeVersion[i]!;
-          const keyPair = key * keys + versionKey[other]!;
+          const otherVersion = writeVersion[i]!;
+          const otherKey = versionKey[otherVersion]!;
+          if (otherKey === key) continue;
+
+          const keyPair = key * keys + otherKey;
           let implied = this.#implied.get(keyPair);
           if (implied === undefined) {
-            if (versionKey[other] === key) continue;
             implied = { at: [], version: [], writer: [] };
             this.#implied.set(keyPair, implied);
           }
-          const isAlreadyImplied = implied.version.length > 0 && implied.version.at(-1)! >= other;
+
+          const isAlreadyImplied =
+            implied.version.length > 0 && implied.version.at(-1)! >= otherVersion;
           if (isAlreadyImplied) continue;
           implied.at.push(version);
-          implied.version.push(other);
+          implied.version.push(otherVersion);
           implied.writer.push(writer);
         }
       }

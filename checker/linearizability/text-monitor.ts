@@ -1,8 +1,8 @@
 /**
- * Decides a string with get, put and append, if the result of every get can be composed of the
- * writes in only one way. The string is then a register with distinct values (`distinct.ts`). An
- * append that is part of some result becomes a cas from the text before it. Any other write becomes
- * a plain write.
+ * Decides whether the gets, puts and appends of a string are linearizable, if the result of every
+ * get can be composed of the writes in only one way. The string is then a register with distinct
+ * values (`distinct.ts`). An append that is part of some result becomes a cas from the text before
+ * it. Any other write becomes a plain write.
  */
 
 import { endOf, type Operation } from "../history/operation.js";
@@ -11,8 +11,9 @@ import { checkDistinct } from "./distinct.js";
 import { INIT, NONE } from "./register-history.js";
 
 /**
- * Decides a key that `isText`. For a violation, it returns operations that prove it, together with
- * the writes of their results.
+ * Checks the operations of one key, for which `isText` must hold. For a violation, it returns
+ * operations that prove it, together with the writes of their results. It returns "declined" if
+ * this method does not apply, so that the general search must decide.
  */
 export function checkText(
   operations: readonly Operation[],
@@ -20,8 +21,9 @@ export function checkText(
   if (operations.some((op) => isPut(op) && textOf(op) === "")) return "declined";
   const findPieces = indexPieces(operations);
 
-  // The columns of the register. The write at position i produces the value i + 1, because the
-  // value 0 is the initial one.
+  // Operation i needs the register to hold `from[i]`, and leaves `to[i]` in it; NONE stands for no
+  // requirement or no change. The write at position i produces the value i + 1, because the value 0
+  // is the initial one.
   const positions = new Map(operations.map((op, i) => [op, i]));
   const from = new Int32Array(operations.length).fill(NONE);
   const to = from.map((_, i) => (isGet(operations[i]!) ? NONE : i + 1));
@@ -66,5 +68,8 @@ export function checkText(
   const end = Float64Array.from(operations, endOf);
   const answer = checkDistinct({ from, to, start, end, valueCount: operations.length + 1 });
   if (answer.kind !== "invalid") return answer.kind;
-  return answer.positions.flatMap((i) => [operations[i]!, operations[readers[i]!] ?? []].flat());
+
+  // The get that has shown a write belongs to the proof, because it says what the write followed.
+  const proof = answer.positions.flatMap((i) => (readers[i] === NONE ? [i] : [i, readers[i]!]));
+  return proof.map((i) => operations[i]!);
 }

@@ -377,7 +377,8 @@ async function readSettings(
   // Runs with an odd seed have no hazard, so that what they find is a violation. Only runs without
   // a hazard work through the checklist.
   const findHazard = (runSeed: number) =>
-    runSeed % 2 === 0 ? hazards[(runSeed / 2) % hazards.length] : undefined;
+    hazards.length > 0 && runSeed % 2 === 0 ? hazards[(runSeed / 2) % hazards.length] : undefined;
+  const seedsPerListedRun = hazards.length === 0 ? 1 : 2;
   const tests = settings.map(({ own, setting }, i): CampaignTest => {
     // Each setting has a first test, or else a problem was thrown above.
     const { database, simulated } = firstTests[i]!.test;
@@ -393,7 +394,7 @@ async function readSettings(
       command: `npx kvtest run ${formatArguments(setting)}`,
       checklist,
       findListed(runSeed) {
-        const place = hazards.length === 0 ? runSeed - seed : Math.floor((runSeed - seed) / 2);
+        const place = Math.floor((runSeed - seed) / seedsPerListedRun);
         return findHazard(runSeed) === undefined ? (order[place] ?? undefined) : undefined;
       },
       plan: (request) =>
@@ -418,8 +419,9 @@ function drawRun(loaded: LoadedTest, fixed: Setting, request: DrawRequest): Camp
   if (hazard === undefined && fixed["expect"] !== undefined) {
     return { test: planned, command, listed };
   }
-  // Under faults that the database does not promise to survive, the run would only say that it
-  // proves nothing. So the run is judged like any other, and the campaign sets its findings apart.
+
+  // A test that lists faults as unpromised excuses every violation after them. So the run gets no
+  // such list, and reports what it finds. The campaign gets the list, to set those findings apart.
   const test = { ...planned, test: { ...planned.test, unpromised: undefined } };
   return { test, command, listed, unpromised: listUnpromised(planned) };
 }

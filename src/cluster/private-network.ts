@@ -21,9 +21,9 @@ import { NODES_MAX } from "../core/test-spec.js";
  * This variable holds the number of the process that waits outside. Further children inherit it,
  * but they have another parent.
  */
-const VARIABLE = "KVTEST_OUTSIDE";
+const PARENT_VARIABLE = "KVTEST_OUTSIDE";
 
-export const HAS_PRIVATE_NETWORK = process.env[VARIABLE] === String(process.ppid);
+export const HAS_PRIVATE_NETWORK = process.env[PARENT_VARIABLE] === String(process.ppid);
 
 /**
  * Prepares the namespaces:
@@ -68,11 +68,15 @@ export function startInPrivateNetwork(
   const lines = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`);
   const hosts = lines.join("\n");
 
-  // The check of $PPID covers the case that this process ends before the signal is arranged.
-  const script = `${addHosts(`"${hosts}"`)}\nexec setpriv --pdeathsig KILL sh -c '[ $PPID = $${VARIABLE} ] && exec "$@"' sh "$@"`;
+  // setpriv has the kernel kill the child when this process ends. This process may have ended even
+  // before that, so the child then checks who its parent is.
+  const runIfParentLives = `[ $PPID = $${PARENT_VARIABLE} ] && exec "$@"`;
+  const endWithParent = `exec setpriv --pdeathsig KILL sh -c '${runIfParentLives}' sh "$@"`;
+  const script = [addHosts(`"${hosts}"`), endWithParent].join("\n");
+
   // The child is detached, because it must get Ctrl-C only once, from this process.
   return startDetached("unshare", [...enter(script), process.execPath, ...args], {
-    env: { ...env, [VARIABLE]: String(process.pid) },
+    env: { ...env, [PARENT_VARIABLE]: String(process.pid) },
     stdio,
     ipc: true,
   });
@@ -118,12 +122,12 @@ export async function findObstacle(): Promise<Obstacle | null> {
     return { why: `not installed: ${missing.join(", ")}`, fix: null, packages };
   }
 
+  // The error quotes the command, whose last word is "kvtest", and then what that has printed.
+  const quoteFirstLine = (error: unknown): string =>
+    errorMessage(error).split(" kvtest: ").at(-1)!.split("\n")[0]!;
   const [noSandbox, noNetwork] = await Promise.all([
     explainNoSandbox(),
-    runSystemTool("unshare", enter(PROBE)).then(
-      () => null,
-      (error: unknown) => errorMessage(error).split(" kvtest: ").at(-1)!.split("\n")[0]!,
-    ),
+    runSystemTool("unshare", enter(PROBE)).then(() => null, quoteFirstLine),
   ]);
   const why = noSandbox ?? noNetwork;
   return why === null ? null : { why, fix: suggestFix(why), packages: [] };
@@ -144,7 +148,8 @@ const PRIVILEGED = "start the container with: docker run --privileged";
 function suggestFix(why: string): string {
   const isContainer = existsSync("/.dockerenv") || existsSync("/run/.containerenv");
   const status = existsSync("/proc/self/status") ? readFileSync("/proc/self/status", "utf8") : "";
-  if (isContainer && /^Seccomp:\s*2/m.test(status)) return PRIVILEGED;
+  const hasSeccompFilter = /^Seccomp:\s*2/m.test(status);
+  if (isContainer && hasSeccompFilter) return PRIVILEGED;
 
   for (const [name, forbidding, allowing] of SETTINGS) {
     const file = `/proc/sys/${name.replace(".", "/")}`;
@@ -153,7 +158,10 @@ function suggestFix(why: string): string {
     }
   }
 
-  if (!/permitted|denied|space left/i.test(why)) {
+  // The kernel reports a limit on namespaces as "no space left". Any other error than a refusal
+  // points to a missing module.
+  const isRefused = /permitted|denied|space left/i.test(why);
+  if (!isRefused) {
     return "sudo modprobe -a veth nf_tables nft_chain_nat nft_nat";
   }
   if (isContainer) return PRIVILEGED;

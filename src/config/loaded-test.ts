@@ -12,12 +12,16 @@ export interface LoadedTest extends TestParts {
    * exports.
    */
   readonly origin: Origin | null;
-  /** The folder that the file of a schedule is named from. Default: the working directory. */
+  /** Where a relative path to a schedule of faults begins. Default: the working directory. */
   readonly scheduleFolder?: string;
 }
 
+/** Where a test was loaded from, so that a worker process can load it again. */
 export interface Origin {
-  /** A name, a file, or a definition without functions. If `test` is set, the file of a suite. */
+  /**
+   * What the user gave as the database: the name of a built-in one, a file, or a definition without
+   * functions. For a test of a suite, it is the file of that suite, and `test` is set.
+   */
   readonly database: unknown;
   readonly cwd: string;
   /** The index of a test in the suite. */

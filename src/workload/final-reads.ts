@@ -26,8 +26,12 @@ export function finalReads(
   nodes = concurrency,
 ): Generator {
   return eachThread((thread) => {
-    const threadsAtNode = Math.ceil((concurrency - (thread % nodes)) / nodes);
-    const own = keys.filter((_, i) => i % threadsAtNode === Math.floor(thread / nodes));
-    return inSequence(own.map((key) => retryUntilOk({ f: "read", key, value: null })));
+    // The threads of a node are node, node + nodes, node + 2 * nodes and so on.
+    const node = thread % nodes;
+    const threadsAtNode = Math.ceil((concurrency - node) / nodes);
+    const rankAtNode = Math.floor(thread / nodes);
+
+    const ownKeys = keys.filter((_, i) => i % threadsAtNode === rankAtNode);
+    return inSequence(ownKeys.map((key) => retryUntilOk({ f: "read", key, value: null })));
   });
 }

@@ -30,7 +30,7 @@ export const programStateSchema = z.object({
 });
 export type ProgramState = Readonly<z.output<typeof programStateSchema>>;
 
-/** Only these files count among those without a commit. Others may be output, such as logs. */
+/** A file that git does not track counts only if it looks like source, since it may be a log. */
 const SOURCE =
   /\.([cm]?[jt]sx?|py|rb|go|rs|c|cc|cpp|h|hpp|java|kt|scala|clj|exs?|erl|hs|ml|cs|zig|lua|php|sh|sql|ya?ml|toml|conf)$/;
 const SKIPPED_FOLDER = /^(\..*|node_modules|runs|target|__pycache__)$/;
@@ -47,8 +47,10 @@ export function readProgramState(
       ?.split("\0")
       .filter(Boolean) ?? [];
 
+  // The programs of the reference store are part of kvtest, so no file of the user belongs to them.
+  const isPartOfKvtest = databases.every((database) => database.listFiles === undefined);
   let uncommitted: readonly string[];
-  if (databases.every((database) => database.listFiles === undefined)) uncommitted = [];
+  if (isPartOfKvtest) uncommitted = [];
   else if (commit === null) uncommitted = listFiles(".");
   else uncommitted = list("ls-files", "-z", "--others", "--exclude-standard");
 
@@ -88,8 +90,10 @@ export function findChangeSince(state: ProgramState): string | null {
     ...state.sources,
     ...(state.host === hostname() ? state.programs : {}),
   });
-  const changed = files.find(([file, was]) => ![was, MISSING].includes(digest(file)))?.[0];
-  if (changed !== undefined) return `${changed} has changed`;
+  for (const [file, recorded] of files) {
+    const current = digest(file);
+    if (current !== recorded && current !== MISSING) return `${file} has changed`;
+  }
 
   if (commit === null || state.commit === null) return null;
   if (commit !== state.commit) {

@@ -159,8 +159,10 @@ class SharedTest {
       startMs ??= performance.now() - cluster.startedMs;
       const index = this.#queue.pick(cluster, trials, performance.now());
 
-      // The other clusters start when the first has measured the failover, which they all need.
-      if (!trials.some((one) => one.measuresFailover)) {
+      // All clusters need the time of a failover, so the others start only when the first has
+      // measured it. The plan then no longer has the trial that measures it.
+      const isFailoverKnown = !trials.some((trial) => trial.measuresFailover);
+      if (isFailoverKnown) {
         if (jobs === null) this.#countWanted ??= this.#watchDemand(trials, startMs);
         else this.#scheduler.growTo(jobs);
       }
@@ -184,8 +186,8 @@ class SharedTest {
       });
     } catch (error) {
       cluster.error = error;
-      // What this cluster found about unusual data is in no verdict, so the next one must find it
-      // again.
+      // Clusters skip the unusual keys and values that an earlier one has failed on. This cluster
+      // has no verdict that reports such a failure, so the next one must try them again.
       this.#learned = { failover: this.#learned.failover };
     }
 
@@ -279,9 +281,11 @@ function watchMachine(clusters: readonly Cluster[]): () => number {
     const bytesEach =
       (clusters[0]!.freeBytes - process.availableMemory()) / clusters.filter(isRunning).length;
 
-    // A trial at full speed takes all that the machine has. Most others wait, so a whole core has
-    // room for a second cluster.
-    const byCpu = Math.max(Math.min(2, 2 * cores), (cores * clusterMs) / Math.max(1, busyMs));
+    // A trial at full speed takes all that the machine has, but most others wait. So one whole core
+    // always has room for two clusters. In a container, `cores` may be a fraction.
+    const alwaysFitting = Math.min(2, 2 * cores);
+    const measuredFitting = (cores * clusterMs) / Math.max(1, busyMs);
+    const byCpu = Math.max(alwaysFitting, measuredFitting);
     const byMemory = (MEMORY_SHARE * clusters[0]!.freeBytes) / Math.max(1, bytesEach);
     return Math.min(byCpu, byMemory);
   };

@@ -23,7 +23,10 @@ export interface Candidate {
   /** Time limit, in tenths of a second. */
   readonly tenths: number;
   readonly clients: number;
-  /** Index into `ratesToTry` for the rate of the original test, or null for an unlimited rate. */
+  /**
+   * The rate of the candidate, as an index into the list that `ratesToTry` makes from the original
+   * rate. It is null if the rate is unlimited.
+   */
   readonly rate: number | null;
   /** Number of keys of a register workload; null for other workloads. */
   readonly keys: number | null;
@@ -39,7 +42,7 @@ const measureTenths = (planned: PlannedTest): number =>
 
 export const listPlannedFaults = (planned: PlannedTest) => listFaults(createPlan(planned).known);
 
-/** Ratio between consecutive rates. */
+/** The ratio between consecutive rates. With it, about six steps make a factor of ten. */
 const RATE_STEP = 1.5;
 
 /** The rates to try, in ascending geometric steps up to `rate`. */
@@ -143,8 +146,9 @@ export function applyCandidate(planned: PlannedTest, candidate: Candidate): Plan
 }
 
 /**
- * A lower time limit does not shorten a step that waits for an event, so such a step gets the
- * duration of its faults. Without faults it has nothing to wait for.
+ * For a step that waits for an event, `forMs` is only a limit, and `limitTime` has cut it like a
+ * duration. This sets it to the time of the step's faults again, or to the least possible time if
+ * the step has lost them all.
  */
 const restoreWaits = (trial: Trial): Trial => ({
   ...trial,

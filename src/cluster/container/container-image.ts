@@ -262,6 +262,10 @@ const REPLACED_FOLDERS = ["dev", "proc", "sys", "tmp"];
 /**
  * A script that creates a container and extracts its files. The container is never started, but it
  * is given a command, because some images have none. The script prints "exported" on success.
+ *
+ * Its arguments are the engine, the name of the container, the image and the target folder. That
+ * word goes to descriptor 3, because the output of the export goes to tar. `cat` reads the padding
+ * that tar leaves unread, so that the export does not fail on a closed pipe.
  */
 const COPY = [
   'exec 3>&1; "$1" create --name "$2" "$3" - >/dev/null && { "$1" export "$2" && echo exported >&3; } |',
@@ -272,6 +276,8 @@ const COPY = [
 /**
  * A script that removes the container and the incomplete copy. It kills the copying first, because
  * podman does not end by itself when nobody reads its output.
+ *
+ * Its arguments are the process group of the copying, the engine, the container and the folder.
  */
 const CLEAN_UP = 'kill -s KILL -- "-$1"; "$2" rm --volumes "$3"; rm -rf "$4"';
 
@@ -288,8 +294,9 @@ async function exportImage(engine: string, id: string, root: string): Promise<vo
     const { stdout, stderr } = await copying;
     if (stdout !== "exported") throw new Error(stderr.trim() || `${engine} export failed`);
 
-    // Neither chmod nor find follows links. Some distributions protect folders even from their
-    // owner.
+    // The image is untrusted, so its files lose their setuid bits, and its devices are deleted. The
+    // owner gets the right to write, which some distributions withhold. Neither chmod nor find
+    // follows links.
     await execa("chmod", ["-R", "a-st,u+w,go-w,a+rX", incomplete]);
     const isSpecialFile = ["f", "d", "l"].flatMap((type) => ["!", "-type", type]);
     await execa("find", [incomplete, ...isSpecialFile, "-delete"]);

@@ -41,6 +41,7 @@ export const RAFT_SETTINGS = {
   voters: option("only the first n nodes vote (default: all)", integer({ min: 1, max: 1000 })),
 };
 
+/** What a campaign draws from. Null is the default, and a repeated value is drawn more often. */
 const RAFT_CHOICES = {
   reads: [null, null, "lease"],
   preVote: [null, "off"],
@@ -62,10 +63,14 @@ export const RAFT_MODE: Mode<RaftConfig> = {
           },
         ]
       : [],
-  guarantees: ({ read, leaseClockBound, voters }, nodes) =>
-    (voters?.length ?? nodes) < 2 || (read === "lease" && leaseClockBound === null)
-      ? {}
-      : guaranteeAll("Raft promises it"),
+  guarantees({ read, leaseClockBound, voters }, nodes) {
+    // A single voter acknowledges writes that no other node has yet.
+    const hasSingleVoter = (voters?.length ?? nodes) < 2;
+    const trustsClocks = read === "lease" && leaseClockBound === null;
+    return hasSingleVoter || trustsClocks ? {} : guaranteeAll("Raft promises it");
+  },
+  // The times are in ms. Short timeouts fit many elections into a run, and narrow ranges make votes
+  // split. A heartbeat must come well within the shortest timeout.
   campaign: [
     {
       ...RAFT_CHOICES,

@@ -30,6 +30,7 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
     if (consistency === "linearizable") {
       parts.push("every read waits until its node has the latest write");
     }
+    // A linearizable read from one replica is fully described by the sentence above.
     if (consistency === "eventual" || readQuorum > 1) {
       parts.push(`reads from ${readQuorum} of ${nodes} replicas`);
     }
@@ -58,6 +59,7 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
       guaranteeAll("every read waits until its node has the latest write")),
     durable: writeQuorum > 1 ? `each write is stored on ${writeQuorum} nodes` : undefined,
   }),
+  // Two of three drawn tests have the default settings, which are linearizable.
   campaign: [
     {},
     {},
