@@ -15,7 +15,7 @@ const NOUNS = ["partition", "kill", "shutdown", "pause", "delay"];
 
 /** A kill with SIGTERM lets the node shut down, so its defects lie in other code than a crash's. */
 const findKind = ({ f, value }: FaultEvent): string =>
-  isObject(value) && value["signal"] === "SIGTERM" ? "shutdown" : f;
+  f === "kill" && isObject(value) && value["signal"] === "SIGTERM" ? "shutdown" : f;
 
 const nameKind = (kind: string): string => `the ${kind}${NOUNS.includes(kind) ? "" : " fault"}`;
 
