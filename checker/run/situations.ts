@@ -380,10 +380,11 @@ export function groupSituations(reached: Reached | null): readonly SituationGrou
   const byReason = new Map<string, SituationCount[]>([["", []]]);
   for (const one of reached.situations) addTo(byReason, explainZero(one), one);
 
-  return [...byReason].map(([why, situations]) => ({
-    title: why === "" ? describeReached(reached) : `not reached, because ${why}:`,
-    situations,
-  }));
+  return [...byReason].map(([why, situations]) => {
+    const verdict = situations.every(isPossible) ? "not reached" : "not possible";
+    const title = why === "" ? describeReached(reached) : `${verdict}, because ${why}:`;
+    return { title, situations };
+  });
 }
 
 /** The total, and then every situation with its count. */
