@@ -118,14 +118,17 @@ function overwrittenValue({ history, positions, sources }: RegisterPart, i: numb
       .settersOf(i)
       .map((at) => (start[at]! < end[i]! ? end[at]! : Number.NEGATIVE_INFINITY)),
   );
-  const overwriter = positions
-    .filter((at) => history.to[at] !== NONE && end[at]! < start[i]! && start[at]! > sourcesEnd)
-    .map((at) => operations[at])
-    .at(-1);
-  if (overwriter === undefined) return null;
+  const later = positions.findLast(
+    (at) => history.to[at] !== NONE && end[at]! < start[i]! && start[at]! > sourcesEnd,
+  );
+  if (later === undefined) return null;
 
+  // A cas names the value that it has replaced, which may be newer than the one that was read.
+  const overwriter = operations[later]!;
+  const hasReplacedAnother = from[later] !== NONE && from[later] !== from[i];
+  const isInitialValue = from[i] === INIT && sourcesEnd === Number.NEGATIVE_INFINITY;
   const pattern = op.f === "read" ? "stale read" : "stale cas";
-  if (from[i] === INIT && sourcesEnd === Number.NEGATIVE_INFINITY) {
+  if (isInitialValue || hasReplacedAnother) {
     return { pattern, because: `${sentenceOf(op)} after ${phraseOf(overwriter)} had completed` };
   }
   return {
