@@ -11,7 +11,7 @@ export const UNIT_TESTS = [
   "test/nemesis/{timings,run-schedule,network/latency}.test.ts",
   "test/batch/fewer-nodes.test.ts",
   "test/reference/server/conformance.test.ts",
-  "test/reference/server/{hunt,protocol,quorum}/**/*.test.ts",
+  "test/reference/server/{protocol,quorum}/**/*.test.ts",
 ];
 
 export default defineConfig({

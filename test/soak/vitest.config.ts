@@ -6,7 +6,7 @@ import { UNIT_TESTS } from "../unit.config.js";
 // one file, and ROUNDS=0.2 runs a fifth of the seeds of each test.
 export default defineConfig({
   test: {
-    include: ["test/soak/**/*.soak.ts", ...UNIT_TESTS],
+    include: ["test/soak/**/*.soak.ts", "test/reference/server/hunt/*.test.ts", ...UNIT_TESTS],
     globalSetup: fileURLToPath(new URL("../temporary-folder.ts", import.meta.url)),
     env: { ROUNDS: process.env["ROUNDS"] ?? "1", SOAK: "1" },
     pool: "forks",
