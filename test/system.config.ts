@@ -9,6 +9,7 @@ import { UNIT_TESTS } from "./unit.config.js";
 import { SHARED_OPTIONS } from "./vitest.config.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
+const DOCUMENTATION = "test/docs/commands.system.ts";
 
 export default defineConfig({
   test: {
@@ -21,11 +22,16 @@ export default defineConfig({
         test: { ...SHARED_OPTIONS, name: "all rounds", include: UNIT_TESTS, env: { ROUNDS: "1" } },
       },
       {
+        // This is the longest file. Projects begin in the order of their names, so with one of its
+        // own it does not run alone at the end.
+        test: { ...SHARED_OPTIONS, name: "documentation", include: [DOCUMENTATION] },
+      },
+      {
         test: {
           ...SHARED_OPTIONS,
           name: "system",
           include: ["test/**/*.system.ts"],
-          exclude: [BROKEN_STORES],
+          exclude: [BROKEN_STORES, DOCUMENTATION],
           env: { ROUNDS: "1" },
         },
       },
