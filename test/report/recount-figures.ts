@@ -679,7 +679,8 @@ export function recountFigures(dir: string): readonly string[] {
     const missing =
       (rate * length([range])) / 1000 -
       sum(calls.map(({ unsent }) => 1 + unsent.read + unsent.write));
-    expect(missing, dir).toBeGreaterThanOrEqual(-1);
+    // The times are floating-point numbers, so exactly -1 may come out a little lower.
+    expect(missing, dir).toBeGreaterThanOrEqual(-1 - 1e-9);
     expect(missing, dir).toBeLessThanOrEqual(Math.max(rate / 10, clients) + 1);
   }
 
