@@ -189,7 +189,6 @@ export function createNodeRunner(
     firstPid: number,
     hasPipes: boolean,
   ): Promise<ExitStatus> => {
-    const endLimit = limitLog(logFile);
     const { code, signal } = await program.exited;
 
     // Nothing can talk to the other processes of a node whose pipes have closed.
@@ -199,7 +198,6 @@ export function createNodeRunner(
 
     program.release();
     if (hasPipes) await readRemainingOutput(program.child);
-    endLimit();
     guardian.forget(firstPid);
     for (const entry of undoEntries) journal.end(entry);
     undoEntries = [];
@@ -228,6 +226,8 @@ export function createNodeRunner(
       }
 
       const user = withoutRoot ? changeUser(where.dataDir ?? dataDir, resolve(cwd), where) : {};
+      // The log is opened before the program starts, so that a failure leaves no process behind.
+      const endLimit = limitLog(logFile);
       const log = openSync(logFile, "a");
       const words = [command, ...args];
       const program = startProgram({
@@ -248,12 +248,13 @@ export function createNodeRunner(
       if (hasReadyLine) readyLine = readReadyLine(stdout ?? null);
 
       members = await program.members.catch((error: unknown) => {
+        endLimit();
         throw new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`, {
           cause: error,
         });
       });
       // A process that got no number has made `program.members` reject above.
-      ended = awaitEnd(program, started!, pipes !== undefined);
+      ended = awaitEnd(program, started!, pipes !== undefined).finally(endLimit);
       record();
       return started!;
     },
