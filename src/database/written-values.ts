@@ -13,7 +13,7 @@ export const decodeText = (value: Json): Json =>
 
 const VALUES_BY_OWNER = new WeakMap<object, WrittenValues>();
 
-/** Remembers what was written to each key, so that the text "5" can be told from the number 5. */
+/** Remembers what was written to each key, to distinguish the text "5" from the number 5. */
 export class WrittenValues {
   /** The length of the longest value, as JSON. */
   lengthMax = 0;

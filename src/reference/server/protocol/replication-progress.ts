@@ -23,7 +23,7 @@ const ENTRIES_PER_RESEND_MAX = 1024;
 /** Independent versions are sent again in messages of at most this many entries. */
 const ENTRIES_PER_MESSAGE_MAX = 16;
 
-/** A follower is told its synced version whenever that has grown by at least this much. */
+/** A follower is sent its synced version whenever that has grown by at least this much. */
 const SYNC_EVERY = 16;
 
 interface Unacked {
