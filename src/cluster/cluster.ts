@@ -130,81 +130,21 @@ export class Cluster implements TestCluster {
     program: NodeProgram,
     onCreated: (cluster: Cluster) => void = () => undefined,
   ): Promise<Cluster> {
-    const {
-      nodes: names,
-      dir,
-      journal,
-      network: networkKind = "links",
-      recordMessages = false,
-      datacenters,
-      log,
-    } = options;
-    const { framing, unixSockets = false } = program;
-    const needs = options.needs ?? NO_NEEDS;
-
-    const ports = await program.ports(names.length);
-    const network = await openClusterNetwork(networkKind, {
-      nodes: names,
-      clients: options.clients,
-      hostNames: names.map((name) => program.describeNode?.(name).hostNames ?? []),
-      framing,
-      unixSockets,
-      closed: program.closed,
-      recordMessages,
-      loopbackPorts: program.expectsLoopback === true ? ports : undefined,
-      hosts: options.hosts ?? [],
-      needs: datacenters === undefined ? needs : addDistance(needs),
-    }).catch(async (error: unknown) => {
-      await Promise.all(hosts.map((host) => host.close()));
+    let network: ClusterNetwork | undefined;
+    let nodes: readonly ClusterNode[];
+    try {
+      const ports = await program.ports(options.nodes.length);
+      network = await openNetwork(options, program, ports);
+      if (options.datacenters !== undefined) {
+        await setDistances(network, options.nodes, options.datacenters);
+      }
+      nodes = await openNodes(options, { hosts, program, network, ports });
+    } catch (error) {
+      // An error while closing must not hide the reason for it.
+      await network?.close().catch(() => undefined);
+      await Promise.allSettled(hosts.map((host) => host.close()));
       throw error;
-    });
-    if (datacenters !== undefined) await setDistances(network, names, datacenters);
-
-    const portOf = (node: string): number => ports[names.indexOf(node)] ?? 0;
-    const logFileOf = (name: string): string => join(dir, "logs", `${name}.log`);
-    const specs = names.map((name, index): NodeSpec => {
-      const dataDir = resolve(hosts[index]!.dir, "data", name);
-      const peers = names
-        .filter((peer) => peer !== name)
-        .map((peer) => ({ name: peer, ...network.address(name, peer, portOf(peer)) }));
-      return { name, index, host: network.hostOf(name), port: portOf(name), dataDir, peers };
-    });
-
-    // The hardware refers to the nodes, which can be created only after it.
-    let nodes: readonly ClusterNode[] = [];
-    const runners = await Promise.all(
-      names.map((name, index) => hosts[index]!.openNode(name, logFileOf(name))),
-    );
-    const hardware = await openHardware(specs, (spec) =>
-      program.openHardware(spec, {
-        pid: () => nodes[spec.index]?.pid ?? null,
-        processes: () => runners[spec.index]!.processes.processes(),
-        ready: () => nodes[spec.index]?.ready ?? null,
-        journal: journal ?? NO_UNDO_JOURNAL,
-      }),
-    ).catch(async (error: unknown) => {
-      await network.close();
-      await Promise.all(hosts.map((host) => host.close()));
-      throw error;
-    });
-
-    nodes = hardware.map(([spec, opened]) => {
-      const { name } = spec;
-      return new ClusterNode({
-        program,
-        spec,
-        hardware: opened,
-        clientAddress: network.address(CLIENTS, name, portOf(name)),
-        placement: network.place(name),
-        runner: runners[spec.index]!,
-        logFile: logFileOf(name),
-        isRemote: options.hosts !== undefined,
-        log,
-        onReady: ({ port, path }) =>
-          network.setListenAddress(name, path === undefined ? { port } : { port, path }),
-        onExit: () => void network.setListenAddress(name, null).catch(() => undefined),
-      });
-    });
+    }
 
     const cluster = new Cluster(nodes, network, hosts, program, options);
     onCreated(cluster);
@@ -214,7 +154,7 @@ export class Cluster implements TestCluster {
       await Promise.all(nodes.map((node) => node.setUp()));
       await cluster.#awaitFormed();
       await program.prepare?.();
-      await Promise.all(hardware.map(async ([, opened]) => opened.formed?.()));
+      await Promise.all(nodes.map(async (node) => node.hardware.formed?.()));
     };
 
     try {
@@ -540,6 +480,85 @@ export function listHosts({ nodes, dir, journal, hosts }: ClusterOptions): reado
   if (hosts !== undefined) return hosts;
   const host = openLocalHost(dir, { journal });
   return nodes.map(() => host);
+}
+
+/** Opens the network between the nodes, with what the faults and the data centres need. */
+function openNetwork(
+  options: ClusterOptions,
+  program: NodeProgram,
+  ports: readonly number[],
+): Promise<ClusterNetwork> {
+  const { nodes, clients, datacenters, needs = NO_NEEDS } = options;
+  return openClusterNetwork(options.network ?? "links", {
+    nodes,
+    clients,
+    hostNames: nodes.map((name) => program.describeNode?.(name).hostNames ?? []),
+    framing: program.framing,
+    unixSockets: program.unixSockets ?? false,
+    closed: program.closed,
+    recordMessages: options.recordMessages ?? false,
+    loopbackPorts: program.expectsLoopback === true ? ports : undefined,
+    hosts: options.hosts ?? [],
+    needs: datacenters === undefined ? needs : addDistance(needs),
+  });
+}
+
+/** What the nodes of a cluster run on. `hosts` and `ports` have one entry for each node. */
+interface Surroundings {
+  readonly hosts: readonly Host[];
+  readonly program: NodeProgram;
+  readonly network: ClusterNetwork;
+  readonly ports: readonly number[];
+}
+
+/** Creates the nodes with their directories and their hardware, but does not start them. */
+async function openNodes(
+  options: ClusterOptions,
+  { hosts, program, network, ports }: Surroundings,
+): Promise<readonly ClusterNode[]> {
+  const { nodes: names, dir, journal = NO_UNDO_JOURNAL, log } = options;
+  const portOf = (node: string): number => ports[names.indexOf(node)] ?? 0;
+  const logFileOf = (name: string): string => join(dir, "logs", `${name}.log`);
+  const specs = names.map((name, index): NodeSpec => {
+    const dataDir = resolve(hosts[index]!.dir, "data", name);
+    const peers = names
+      .filter((peer) => peer !== name)
+      .map((peer) => ({ name: peer, ...network.address(name, peer, portOf(peer)) }));
+    return { name, index, host: network.hostOf(name), port: portOf(name), dataDir, peers };
+  });
+
+  // The hardware refers to the nodes, which can be created only after it.
+  let nodes: readonly ClusterNode[] = [];
+  const runners = await Promise.all(
+    names.map((name, index) => hosts[index]!.openNode(name, logFileOf(name))),
+  );
+  const hardware = await openHardware(specs, (spec) =>
+    program.openHardware(spec, {
+      pid: () => nodes[spec.index]?.pid ?? null,
+      processes: () => runners[spec.index]!.processes.processes(),
+      ready: () => nodes[spec.index]?.ready ?? null,
+      journal,
+    }),
+  );
+
+  nodes = hardware.map(([spec, opened]) => {
+    const { name } = spec;
+    return new ClusterNode({
+      program,
+      spec,
+      hardware: opened,
+      clientAddress: network.address(CLIENTS, name, portOf(name)),
+      placement: network.place(name),
+      runner: runners[spec.index]!,
+      logFile: logFileOf(name),
+      isRemote: options.hosts !== undefined,
+      log,
+      onReady: ({ port, path }) =>
+        network.setListenAddress(name, path === undefined ? { port } : { port, path }),
+      onExit: () => void network.setListenAddress(name, null).catch(() => undefined),
+    });
+  });
+  return nodes;
 }
 
 async function setDistances(

@@ -1,3 +1,5 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import type { LeaderConfig } from "../../src/reference/server/protocol/wire.js";
 import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
@@ -110,5 +112,26 @@ test("when one node cannot start, all are stopped and the error names its log", 
       portBase: null,
     }),
   ).rejects.toThrow(/its log: .*\.log/);
+  expect(listProcesses(dir)).toEqual([]);
+});
+
+test("when the data directory of a node cannot be created, the links are closed again", async () => {
+  const dir = freshDir();
+  writeFileSync(join(dir, "data"), "a file is in the way");
+  const countServers = () =>
+    process.getActiveResourcesInfo().filter((resource) => resource === "TCPServerWrap").length;
+  const before = countServers();
+
+  await expect(
+    startReferenceCluster({
+      nodes: ["n1", "n2"],
+      protocol,
+      fsync: true,
+      seed: 1,
+      dir,
+      portBase: null,
+    }),
+  ).rejects.toThrow(/ENOTDIR/);
+  await expect.poll(countServers).toBeLessThanOrEqual(before);
   expect(listProcesses(dir)).toEqual([]);
 });
