@@ -74,8 +74,14 @@ export async function openDataDisk(path: string): Promise<DataDisk> {
   }
 
   const unmounting = runAtEnd('umount -l "$1"', path);
-  await runSystemTool("mount", [device, path]);
-  rmdirSync(join(path, "lost+found"));
+  try {
+    await runSystemTool("mount", [device, path]);
+    rmdirSync(join(path, "lost+found"));
+  } catch (error) {
+    unmounting.runNow();
+    closeSync(held);
+    throw error;
+  }
 
   return {
     sync: async () => void (await runSystemTool("sync", ["-f", path])),
