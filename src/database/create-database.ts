@@ -343,6 +343,7 @@ export async function connectClients(
   return {
     cluster,
     exits,
+    data,
     harm,
     clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }),
   };

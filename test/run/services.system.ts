@@ -3,7 +3,9 @@
  * with and without a bug.
  */
 
+import { readFileSync } from "node:fs";
 import { createServer } from "node:net";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
@@ -79,6 +81,11 @@ test("watch: a correct service passes, with reconnects and with compaction", asy
   );
   const compacting = createWatchService(null, (n) => n === 0);
   expect((await run(compacting, WATCH)).summary).toMatch(/^valid: .* due to compaction/);
+});
+
+test("watch: the history records what kvtest knows about the clients, as for other workloads", async () => {
+  const { dir } = await run(createWatchService(null), { ...WATCH, timeLimit: "200ms" });
+  expect(readFileSync(join(dir, "history.jsonl"), "utf8")).toContain('"refusalAdvice"');
 });
 
 test("watch: a service that never resumes a stream does not pass", async () => {
