@@ -78,8 +78,9 @@ export async function runAfterStart(
         : send(step, filled, node, limit);
     const problem = await attempt.catch(errorMessage);
     if (problem === null) log?.(`afterStart of ${node.name} succeeded`);
-    else log?.(`afterStart of ${node.name} failed`, { why: shorten(problem) }, "warn");
+    // The signal is aborted when the node has ended, for example by a fault. That is no failure.
     if (problem === null || signal.aborted) return;
+    log?.(`afterStart of ${node.name} failed`, { why: shorten(problem) }, "warn");
 
     if (performance.now() >= lateMs) {
       lateMs = Number.POSITIVE_INFINITY;
