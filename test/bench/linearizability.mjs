@@ -1,6 +1,7 @@
 // Measures how the check of registers with distinct values scales, from file to verdict. If
-// ../shared/corpus exists, also compares `kvtest check` with the measured times of Porcupine: the
-// whole process, its part from file to verdict, and for Porcupine's own logs only the check.
+// CORPUS names the folder of recorded histories, also compares `kvtest check` with the measured
+// times of Porcupine: the whole process, its part from file to verdict, and for Porcupine's own
+// logs only the check.
 // Reports CPU time and peak memory, because other processes hardly affect them.
 //
 //     npm run build && node test/bench/linearizability.mjs            10 000 to 1 000 000 operations, under a minute
@@ -27,7 +28,7 @@ import { checkLinearizable } from "../../dist/checker/check-linearizable.js";
 
 const self = fileURLToPath(import.meta.url);
 const commandLine = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));
-const corpus = fileURLToPath(new URL("../../../shared/corpus/linearizability/", import.meta.url));
+const corpus = process.env["CORPUS"] && join(process.env["CORPUS"], "linearizability");
 const [mode, ...rest] = process.argv.slice(2);
 const full = mode === "--full";
 
@@ -44,10 +45,10 @@ function main() {
     const usualSizes = full ? [1e4, 1e5, 1e6, 1e7] : [1e4, 1e5, 1e6];
     growth(dir, sizes.length > 0 ? sizes : usualSizes);
     if (sizes.length > 0) return;
-    if (existsSync(corpus)) {
+    if (corpus) {
       logs();
       compareWithPorcupine(dir);
-    } else console.log(`skipped the comparison with Porcupine: ${corpus} does not exist`);
+    } else console.log("skipped the comparison with Porcupine: CORPUS is not set");
   } finally {
     rmSync(dir, { recursive: true, force: true });
   }

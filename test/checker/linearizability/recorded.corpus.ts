@@ -1,8 +1,6 @@
 /** Compares verdicts with those of other checkers on recorded histories. Any difference fails. */
 
-import { execFileSync } from "node:child_process";
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
@@ -38,18 +36,6 @@ interface Answers {
     }[];
   }[];
   readonly histories: readonly { file: string; model: string; verdict: "ok" | "illegal" }[];
-}
-
-interface Scaling {
-  readonly histories: readonly {
-    readonly file: string;
-    readonly generator: {
-      readonly ops: number;
-      readonly procs: number;
-      readonly [name: string]: string | number;
-    };
-    readonly verdict: "ok" | "illegal";
-  }[];
 }
 
 const answers = (): Answers =>
@@ -205,38 +191,6 @@ describe.skipIf(!present)("verdicts match those of other checkers", () => {
         };
       }),
     );
-  });
-
-  test("generated registers and maps, those with the most processes of each size", () => {
-    const { histories } = JSON.parse(readFileSync(join(corpus, "scaling.json"), "utf8")) as Scaling;
-    const chosen = histories.filter(
-      ({ generator: { ops, procs } }) =>
-        procs >= 20 && (ops === 1000 || (ops === 10_000 && procs === 50)),
-    );
-    expect(chosen.length).toBe(32);
-    const dir = mkdtempSync(join(tmpdir(), "kvtest-corpus-"));
-    try {
-      expectAgreement(
-        "generated registers and maps",
-        chosen.map(({ file, generator, verdict }) => {
-          const path = join(dir, "history.jsonl");
-          const options = Object.entries(generator).flatMap(([name, value]) => [
-            `--${name}`,
-            String(value),
-          ]);
-          execFileSync(process.execPath, [join(corpus, "generate.mjs"), path, ...options]);
-          const read = readHistory(readFileSync(path));
-          if (!read.ok) throw new Error(file);
-          return {
-            name: file,
-            expected: expected[verdict],
-            actual: checkLinearizable(read.history).status,
-          };
-        }),
-      );
-    } finally {
-      rmSync(dir, { recursive: true, force: true });
-    }
   });
 
   test("queues, stacks, sets, priority queues and semaphores", () => {

@@ -1,6 +1,7 @@
 /**
- * Checks the histories of the shared generator with `kvtest check FILE`. Each must have the
- * recorded verdict and use less than 2 GB of memory. Takes some minutes.
+ * Checks the histories of the corpus's generator with `kvtest check FILE`. Each must have the
+ * recorded verdict and use less than 2 GB of memory. `SOAK=1 npm run test:corpus` checks all 128,
+ * which takes some minutes; otherwise, those with the most processes of two sizes are checked.
  */
 
 import { spawnSync } from "node:child_process";
@@ -9,8 +10,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
+import { isSoakRun } from "../../rounds.js";
 
-const repoRoot = fileURLToPath(new URL("../../", import.meta.url));
+const repoRoot = fileURLToPath(new URL("../../../", import.meta.url));
 const corpus = join(repoRoot, "../shared/corpus/linearizability");
 const bench = join(repoRoot, "test/bench/reading.mjs");
 const present = existsSync(corpus);
@@ -19,14 +21,22 @@ if (!present) console.log(`skipped: the generator is missing: ${corpus}`);
 interface Scaling {
   readonly histories: readonly {
     readonly file: string;
-    readonly generator: { readonly [name: string]: string | number };
+    readonly generator: {
+      readonly ops: number;
+      readonly procs: number;
+      readonly [name: string]: string | number;
+    };
     readonly verdict: "ok" | "illegal";
   }[];
 }
 
-test.skipIf(!present)("generated histories of every size have the recorded verdict", () => {
-  const dir = mkdtempSync(join(tmpdir(), "kvtest-soak-"));
-  const { histories } = JSON.parse(readFileSync(join(corpus, "scaling.json"), "utf8")) as Scaling;
+test.skipIf(!present)("generated registers and maps have the recorded verdict", () => {
+  const scaling = JSON.parse(readFileSync(join(corpus, "scaling.json"), "utf8")) as Scaling;
+  const histories = scaling.histories.filter(
+    ({ generator: { ops, procs } }) =>
+      isSoakRun || (ops === 1000 && procs >= 20) || (ops === 10_000 && procs === 50),
+  );
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-corpus-"));
   const wrong: string[] = [];
   let largestMb = 0;
   try {
@@ -60,6 +70,6 @@ test.skipIf(!present)("generated histories of every size have the recorded verdi
     `${histories.length - wrong.length} of ${histories.length} agree; at most ${largestMb.toFixed(0)} MB`,
   );
   expect(wrong).toEqual([]);
-  expect(histories.length).toBe(128);
+  expect(histories.length).toBe(isSoakRun ? 128 : 32);
   expect(largestMb).toBeLessThan(2048);
 });
