@@ -118,7 +118,10 @@ const results = [
       "--expect linearizable --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
     found: "acknowledged writes are lost",
   },
-  { flags: "--expect linearizable --set failover=none,reads=any", found: "stale reads" },
+  {
+    flags: "--expect linearizable --set failover=none,reads=any --nemesis partition",
+    found: "stale reads",
+  },
   {
     flags:
       "--workload lock --expect lock --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
