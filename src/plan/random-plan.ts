@@ -1,7 +1,10 @@
 /**
- * Draws trials one after the other, for `--random` and campaigns. Half of the time is churn. The
- * rest has the faults of every kind in their whole range, alone and in pairs. The same seed and
- * results give the same trials.
+ * Draws trials one after the other, for `--random` and campaigns. The same seed and results give
+ * the same trials.
+ *
+ * Half of the time goes to churn: episodes in which nodes are taken away as fast as the database
+ * recovers (see churn.ts). The other trials have one fault or two, of any kind and with any
+ * parameters. The cast (see cast.ts) says which nodes they hit and how long they usually last.
  *
  * Nothing here knows a database or a bug. The faults come from their own records, so a new kind is
  * drawn without a change here.
@@ -42,7 +45,7 @@ export interface RandomInput extends PlanInput {
  */
 const EPISODES = 2;
 /** How often a kind is tried before it counts as without effect. */
-const TURNS_MAX = 2;
+const TRIES_MAX = 2;
 /**
  * The share of the trials besides churn that have no fault, since races between clients need no
  * fault.
@@ -57,6 +60,15 @@ const LOG_LENGTH = 300;
 const STOP_ALL_SHARE = 0.4;
 /** The share of the trials with faults whose clients do not wait between operations. */
 const FULL_SPEED_SHARE = 0.25;
+/** The share of the faults that come and go while they last. */
+const FLAP_SHARE = 0.2;
+/** The share of the trials in which no client waits for its replies until the fault is over. */
+const NO_WAITING_SHARE = 0.25;
+/**
+ * The workload of a user may have leases without saying so. They are taken to be this share of the
+ * time limit, so that a fault of several leases fits into the run.
+ */
+const GUESSED_LEASE_SHARE = 1 / 12;
 
 export const createRandomPlan = (input: RandomInput): Plan => ({
   known: [],
@@ -70,6 +82,8 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
         steps: steps.length === 0 ? [{ faults: [], forMs: cast.holdMs }] : toSteps(steps, 0),
       });
 
+    // The length of the faults depends on the time of a failover. If that is not known, the first
+    // trial measures it.
     const measured = assumeLeader(input, baseline);
     let cast = createCast(input, measured);
     let elapsedMs = 0;
@@ -79,63 +93,53 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
       cast = createCast(input, { ...measured, failover: result.failover });
       elapsedMs = result.elapsedMs;
     }
+    if (simulated === true) cast = shortenForSimulation(cast, input);
 
-    // A simulation is short, and its timeouts are known.
-    if (simulated === true) {
-      cast = {
-        ...cast,
-        holdMs: input.database.campaign.failoverMs ?? cast.holdMs,
-        limitMs: cast.holdMs,
-      };
-    }
-
-    // `turns` lists a kind once for each trial that had it. `effective` has the kinds that have
-    // taken effect.
+    /** The kinds of fault that have taken effect. */
     const effective = new Set<string>();
-    const turns: string[] = [];
-    const countTurns = (kind: string): number => turns.filter((tried) => tried === kind).length;
+    /** Lists a kind once for each trial that had it, apart from churn. */
+    const tries: string[] = [];
+    const countTries = (kind: string): number => tries.filter((tried) => tried === kind).length;
+    // In a real run, the kinds that kvtest chose by itself may be left out. The command that repeats
+    // a simulation names all its kinds, so there they all count as asked for.
+    const isAskedFor = (kind: string): boolean =>
+      simulated === true || !nemesis.optional?.includes(kind);
     let churnMs = 0;
     let episodes = 0;
 
     for (let turn = 0; ; turn++) {
       const pick = createDraw(seed, turn, "random trial");
-      const useful = nemesis.faults.filter(
-        (kind) => effective.has(kind) || countTurns(kind) < TURNS_MAX,
+
+      // A kind that keeps having no effect is given up. The run goes on after its time limit while
+      // a kind that was asked for has neither taken effect nor been given up.
+      const usable = nemesis.faults.filter(
+        (kind) => effective.has(kind) || countTries(kind) < TRIES_MAX,
       );
-      // Each kind that was asked for gets its turn, also after the time limit. The command of a
-      // simulation names all its kinds.
-      const missing = useful.filter(
-        (kind) => !effective.has(kind) && (simulated === true || !nemesis.optional?.includes(kind)),
-      );
+      const owed = usable.filter((kind) => !effective.has(kind) && isAskedFor(kind));
       const isOver = elapsedMs >= timeLimitMs;
-      if (isOver && missing.length === 0) return [];
+      if (isOver && owed.length === 0) return [];
 
       // Churn is due while it has had less than half of the time.
       const isChurnDue = !isOver && 2 * churnMs <= elapsedMs && (turn > 0 || pick("churn") < 0.5);
-      const ofUseful = {
-        ...input,
-        test: { ...input.test, nemesis: { ...nemesis, faults: useful } },
-      };
-      const writes =
+      const missedWrites =
         pick("behind") < FAR_BEHIND_SHARE
           ? pickOne([LOG_LENGTH, cast.writesUntilSnapshot], pick("writes"))
           : undefined;
-      const churn = isChurnDue
-        ? drawChurn(ofUseful, cast, { first: episodes, count: EPISODES, writes })
-        : null;
+      const nextEpisodes = { first: episodes, count: EPISODES, writes: missedWrites };
+      const churn = isChurnDue ? drawChurn(withKinds(input, usable), cast, nextEpisodes) : null;
 
-      // In a trial that is not churn, the kinds that have had the fewest turns come first.
-      const byTurns = shuffle(useful, pick, "kinds").toSorted(
-        (a, b) => countTurns(a) - countTurns(b),
+      // In a trial that is not churn, the kinds that have been tried least often come first.
+      const leastTriedFirst = shuffle(usable, pick, "kinds").toSorted(
+        (a, b) => countTries(a) - countTries(b),
       );
-      const kinds = isOver ? missing.slice(0, 1) : drawKinds(byTurns, pick);
-      const isRepeated = kinds.some((kind) => !effective.has(kind) && countTurns(kind) > 0);
+      const kinds = isOver ? owed.slice(0, 1) : drawKinds(leastTriedFirst, pick);
+      const isSecondTry = kinds.some((kind) => !effective.has(kind) && countTries(kind) > 0);
       const result = yield toTrial(
-        churn ?? drawScript(input, cast, { kinds, turn, isLong: isOver || isRepeated }),
+        churn ?? drawScript(input, cast, { kinds, turn, isLong: isOver || isSecondTry }),
       );
 
       if (churn === null) {
-        turns.push(...kinds);
+        tries.push(...kinds);
       } else {
         churnMs += result.elapsedMs - elapsedMs;
         episodes += EPISODES;
@@ -147,59 +151,66 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
 });
 
 /**
- * The kinds of one trial: none, the first kind, or the first together with one that stops no nodes.
- * The second kind then begins earlier, and widens the moment for a crash.
+ * The times of a real cluster have margins for timeouts that kvtest does not know. A simulation has
+ * none of those, so its faults last for one failover, and a step waits only as long as a real fault
+ * would last.
+ */
+const shortenForSimulation = (cast: Cast, { database }: PlanInput): Cast => ({
+  ...cast,
+  holdMs: database.campaign.failoverMs ?? cast.holdMs,
+  limitMs: cast.holdMs,
+});
+
+/** The same input with only these kinds of fault. */
+const withKinds = (input: RandomInput, faults: readonly string[]): RandomInput => ({
+  ...input,
+  test: { ...input.test, nemesis: { ...input.test.nemesis, faults } },
+});
+
+/**
+ * Draws the kinds of one trial, in the order in which they begin: none, the first of the given
+ * kinds, or that one together with a second kind that stops no nodes.
  */
 function drawKinds([first, ...others]: readonly string[], pick: LabelledDraw): readonly string[] {
   if (first === undefined || pick("calm") < CALM_SHARE) return [];
   const second = others.find((kind) => !stopsNodes(kind));
   if (second === undefined || pick("pair") < 0.5) return [first];
+
+  // The second kind begins earlier: a crash is likelier to hit a write that a delay holds up. Only
+  // the removal of a member comes first, because a disturbed cluster may not accept it.
   return first === "remove" ? [first, second] : [second, first];
 }
 
-/**
- * Draws one fault of each kind. Each fault begins while the previous fault lasts. With `isLong`,
- * the faults last long enough to take effect.
- */
-function drawScript(
-  input: RandomInput,
-  cast: Cast,
-  { kinds, turn, isLong }: { kinds: readonly string[]; turn: number; isLong: boolean },
-): Script {
-  const { seed, simulated, concurrency, workload, timeLimitMs } = input.test;
+/** What `drawScript` draws a trial for. */
+interface Wanted {
+  readonly kinds: readonly string[];
+  /** The number of the trial in the run, which decides its random choices. */
+  readonly turn: number;
+  /** Whether the faults must last long enough to take effect. */
+  readonly isLong: boolean;
+}
+
+/** Draws one fault of each kind. Each fault begins while the previous fault lasts. */
+function drawScript(input: RandomInput, cast: Cast, wanted: Wanted): Script {
+  const { kinds, turn } = wanted;
+  const { seed, simulated, concurrency } = input.test;
   const pick = createDraw(seed, turn, "random faults");
   const name = kinds.join(" and ") || NO_FAULT;
+  const forMs = drawLength(input.test, cast, wanted, pick);
 
-  // Some faults are to outlast a lease several times. The workload of a user may have leases
-  // without saying so, so their length is guessed from the time limit.
-  const { lease = workload.isBuiltIn ? null : timeLimitMs / 12 } = workload.options;
-  const unitMs = cast.holdMs;
-  const shortestMs = isLong || kinds.length !== 1 ? unitMs / 2 : unitMs / 100;
-  const fitsLease = typeof lease === "number" && pick("lease") < 0.5;
-  // For a fault that is not fitted to a lease, each order of magnitude is equally likely, up to
-  // three times the usual length.
-  const forMs = Math.ceil(
-    fitsLease
-      ? lease * interpolate(3, 5, pick("length"))
-      : shortestMs * ((3 * unitMs) / shortestMs) ** pick("length"),
-  );
-
-  // Delays and downtimes matter in relation to the timeouts of the database. Clocks have their own
-  // scale.
-  const scaled = [...FAULT_PARAMS].flatMap(([param, spec]) => {
-    const isTime =
-      spec.among === undefined && spec.limits.unit === "ms" && !spec.kinds.includes("clock");
-    return isTime && pick(param) < 0.5
-      ? [[param, [Math.ceil(unitMs / 150), Math.ceil(unitMs / 4)]]]
-      : [];
+  const draws = describeDraws(input, {
+    ...scaleTimes(cast, pick),
+    "flap.rate": [FLAP_SHARE, FLAP_SHARE],
   });
-  const draws = describeDraws(input, { ...Object.fromEntries(scaled), "flap.rate": [0.2, 0.2] });
-  const stopsAll = cast.againstKillingAll === undefined && pick("all") < STOP_ALL_SHARE;
+  const mayStopAll = cast.againstKillingAll === undefined;
+  const stopsAll = mayStopAll && pick("all") < STOP_ALL_SHARE;
 
+  // Some clients wait for their replies until the fault is over, and so see answers that come late.
+  // Their share differs from trial to trial.
+  const waitingShare = pick("waiting") - NO_WAITING_SHARE;
   const clients = Array.from({ length: concurrency }, (_, client) => client);
-  const waitingClients = clients.filter(
-    (client) => pick(`waiting/${client}`) < pick("waiting") - 0.25,
-  );
+  const waitingClients = clients.filter((client) => pick(`waiting/${client}`) < waitingShare);
+
   const isAfterWrite = (kind: string): boolean =>
     followsWrite(seed, turn, kind) || (stopsAll && stopsNodes(kind));
   const steps = drawFaults(kinds, { ...draws, forMs, turn, stopsAll }).map(
@@ -223,4 +234,38 @@ function drawScript(
     load: isFullSpeed ? "max" : undefined,
     warmUpWrites: pickOne([1, 10], pick("warm-up")),
   };
+}
+
+/** Draws how long the faults of a trial last, in milliseconds. */
+function drawLength(
+  { workload, timeLimitMs }: TestSpec,
+  { holdMs }: Cast,
+  { kinds, isLong }: Wanted,
+  pick: LabelledDraw,
+): number {
+  // If the workload has leases, half of the faults outlast a lease several times.
+  const { lease = workload.isBuiltIn ? null : GUESSED_LEASE_SHARE * timeLimitMs } =
+    workload.options;
+  if (typeof lease === "number" && pick("lease") < 0.5) {
+    return Math.ceil(lease * interpolate(3, 5, pick("length")));
+  }
+
+  // Otherwise each order of magnitude is equally likely. Only a single fault may be very short.
+  const shortestMs = isLong || kinds.length !== 1 ? holdMs / 2 : holdMs / 100;
+  const longestMs = 3 * holdMs;
+  return Math.ceil(shortestMs * (longestMs / shortestMs) ** pick("length"));
+}
+
+/**
+ * Returns new ranges for about half of the parameters that are times, such as delays. These matter
+ * in relation to the timeouts of the database, so the new range goes from a time that it hardly
+ * notices to one that comes close to its timeouts. The jumps of clocks keep their own scale.
+ */
+function scaleTimes({ holdMs }: Cast, pick: LabelledDraw) {
+  const rangeMs = [Math.ceil(holdMs / 150), Math.ceil(holdMs / 4)] as const;
+  const scaled = [...FAULT_PARAMS].filter(([param, spec]) => {
+    const isTime = spec.among === undefined && spec.limits.unit === "ms";
+    return isTime && !spec.kinds.includes("clock") && pick(param) < 0.5;
+  });
+  return Object.fromEntries(scaled.map(([param]) => [param, rangeMs]));
 }
