@@ -11,7 +11,7 @@
  */
 
 import { clientOf } from "../history/operation.js";
-import { addEdge, type EdgeList, sortTopologically } from "./cycle.js";
+import { addEdge, BY_SESSION, type EdgeList, sortTopologically } from "./cycle.js";
 import {
   type StepBudget,
   createViolation,
@@ -32,6 +32,7 @@ import {
 } from "./past.js";
 import {
   FROM_INITIAL,
+  IS_WRITE,
   type Sessions,
   collectSessionWrites,
   type SessionWrites,
@@ -67,13 +68,13 @@ export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleF
   // Compute the causal past of every node, without the node itself, in topological order.
   const pasts = new Int32Array(sessions.writer.length * width);
   const pastOf = (node: number): Clock => pasts.subarray(node * width, (node + 1) * width);
+  // A clock contains the nodes before its entries, so with the first node of each session it is empty.
+  const emptyPast = sessions.start.subarray(0, width);
   for (const node of found.nodes) {
     const past = pastOf(node);
     const session = sessions.session[node]!;
     const writer = sessions.writer[node] ?? FROM_INITIAL;
-    past.set(
-      node === sessions.start[session] ? sessions.start.subarray(0, width) : pastOf(node - 1),
-    );
+    past.set(node === sessions.start[session] ? emptyPast : pastOf(node - 1));
     include(past, session, node);
     if (writer < 0) continue;
     mergeClock(past, pastOf(writer));
@@ -103,7 +104,7 @@ const checkEachView = (
   for (let viewer = 0; viewer < sessions.processes.length; viewer++) {
     const first = sessions.start[viewer]!;
     const end = sessions.start[viewer + 1]!;
-    const hasReads = sessions.writer.subarray(first, end).some((writer) => writer >= FROM_INITIAL);
+    const hasReads = sessions.writer.subarray(first, end).some((writer) => writer !== IS_WRITE);
     if (!hasReads) continue;
 
     const answer = checkView({ sessions, streams, given, budget }, viewer);
@@ -118,6 +119,7 @@ const checkEachView = (
 export interface ViewEdges {
   readonly viewer: number;
   readonly edges: EdgeList;
+  /** For each key, the writes that each session made to it. */
   readonly streams: readonly (readonly SessionWrites[])[];
   readonly budget: StepBudget;
 }
@@ -147,7 +149,7 @@ export const saturateView = (
     let missedWrite: { readonly read: number; readonly write: number } | null = null;
     for (let read = sessions.start[viewer]!; read < sessions.start[viewer + 1]!; read++) {
       const writer = sessions.writer[read]!;
-      if (writer < FROM_INITIAL) continue;
+      if (writer === IS_WRITE) continue;
       forEachLastVisible(streams[sessions.key[read]!] ?? [], clockOf(read), (write) => {
         if (write === writer) return;
         if (writer === FROM_INITIAL) missedWrite ??= { read, write };
@@ -207,7 +209,8 @@ const circularView = (
     listCycleSteps(sessions, edges, cycle),
     (step) => {
       const { from, to, by } = step;
-      if (by < 0 || by === to) return describeGivenStep(sessions, step);
+      // The order of a session is given, and so is the edge from a write to a read that returned it.
+      if (by === BY_SESSION || by === to) return describeGivenStep(sessions, step);
       return `${describeNode(sessions, by)} follows ${describeNode(sessions, from)}, so ${eventReference(sessions, from)} precedes ${eventReference(sessions, to)}`;
     },
   );

@@ -1,7 +1,8 @@
 /**
  * Shrinks an illegal history of a string with get, put and append. A legal history stays legal
- * without any of its gets, and without writes that no remaining get may have observed. So the
- * result shows where each returned string came from.
+ * if a get is removed, or a write that no remaining get may have observed. So if only such
+ * operations are removed and the rest is still illegal, the rest proves the violation. It also
+ * shows where each returned string came from.
  */
 
 import { memoize } from "../base/memoize.js";
@@ -33,7 +34,8 @@ export function shrinkText(
     const kept = withSources(
       minimize(operations, (rest) => (isIllegal(withSources(rest)) ? rest : null), budget),
     );
-    // A get may have been kept only for the sake of its writes.
+    // Removing a get has also removed the writes that it may have observed. If the violation needs
+    // only those writes, the get alone can go.
     const fewer = kept
       .filter(isGet)
       .map((get) => kept.filter((op) => op !== get))

@@ -51,8 +51,8 @@ export function separateWrites(history: TxnHistory): Separated {
   /** The writes of each original. */
   const writes = new Map<number, Write[]>();
 
-  // The first write of an original keeps it. Transactions that did not fail come first, so that the
-  // elements in lists refer to their writes.
+  // The first write of an original keeps it. Reads of lists are not reassigned, so they refer to
+  // that write. Transactions that did not fail come first, or such a read would look aborted.
   const all = Array.from({ length: txns }, (_, txn) => txn);
   const notFailed = all.filter((txn) => txnType[txn] !== FAIL);
   const failed = all.filter((txn) => txnType[txn] === FAIL);
@@ -102,8 +102,8 @@ function assignReads(
   mopTarget: Int32Array,
   writes: ReadonlyMap<number, readonly Write[]>,
 ): Separated["sources"] {
-  const { txns, txnType, txnBegun, txnCompleted, mopStart, mopCount, mopKind, mopKey, elementKey } =
-    history;
+  const { txns, txnType, txnBegun, mopStart, mopCount, mopKind, mopKey, elementKey } = history;
+  const originalOf = history.mopTarget;
 
   // For each key that was deleted, the original of its writes of null.
   const deletes = new Map<number, number>();
@@ -111,45 +111,8 @@ function assignReads(
     if (history.elementValue(element) === null) deletes.set(elementKey[element]!, element);
   }
 
-  // When a transaction probably took effect. The initial state counts as transaction -1.
-  const timeOf = (txn: number): number => {
-    if (txn < 0) return -1;
-    return txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!;
-  };
-
-  // The writes that can explain a read are collected once for each value or predicate.
-  const byKey = new Map<number, number[]>();
-  for (const original of writes.keys()) addTo(byKey, elementKey[original]!, original);
-  const known = new Map<
-    number | string,
-    { readonly visible: readonly Write[]; readonly elements: readonly number[] }
-  >();
-  const collect = (name: number | string, originals: readonly number[], isInitial: boolean) => {
-    const visible = originals
-      .flatMap((original) => writes.get(original) ?? [])
-      .filter(({ isVisible }) => isVisible);
-    if (isInitial) visible.push({ txn: -1, element: NOTHING, isVisible: true });
-    visible.sort((a, b) => timeOf(a.txn) - timeOf(b.txn));
-    const found = { visible, elements: visible.map(({ element }) => element) };
-    known.set(name, found);
-    return found;
-  };
-  const isInitial = (original: number): boolean =>
-    canonical(history.initialValue?.(elementKey[original]!) ?? null) ===
-    canonical(history.elementValue(original));
-  const findVisible = (original: number) =>
-    known.get(original) ?? collect(original, [original], isInitial(original));
-  /** A row that a predicate did not return had any version that does not match. */
-  const findUnselected = (predicate: number, key: number) => {
-    const isUnselected = (element: number): boolean =>
-      !selectsVersion(history, predicate, key, element);
-    const name = `${predicate} ${key}`;
-    return (
-      known.get(name) ??
-      collect(name, (byKey.get(key) ?? []).filter(isUnselected), isUnselected(NOTHING))
-    );
-  };
-
+  const timeOf = (txn: number): number => guessTime(history, txn);
+  const { findVisible, findUnselected } = indexCandidates(history, writes);
   const findLastOverwrite = indexOverwrites(history);
   const sources = new Map<number, readonly number[]>();
   for (let txn = 0; txn < txns; txn++) {
@@ -159,15 +122,17 @@ function assignReads(
     for (let mop = mopStart[txn]!; mop < mopStart[txn]! + mopCount[txn]!; mop++) {
       const key = mopKey[mop]!;
       if (mopKind[mop] !== READ) ownWrites.set(key, mop);
+      // A predicate has a key of its own. The reads after it stand for the rows that it returned,
+      // and for those that it missed.
       if (history.predicates.has(key)) predicate = key;
       const isMissed = history.mopLength[mop] === MISSED;
       // A read of nothing may have seen a deletion. If the key has none, the read stays as it is.
-      const original =
-        history.mopTarget[mop] === NOTHING && !isMissed ? deletes.get(key) : history.mopTarget[mop];
+      const returned = originalOf[mop];
+      const original = returned === NOTHING && !isMissed ? deletes.get(key) : returned;
       if (mopKind[mop] !== READ || original === undefined) continue;
 
       const ownMop = ownWrites.get(key);
-      if (ownMop !== undefined && history.mopTarget[ownMop] === original) {
+      if (ownMop !== undefined && originalOf[ownMop] === original) {
         mopTarget[mop] = mopTarget[ownMop]!;
         continue;
       }
@@ -202,6 +167,54 @@ function assignReads(
     }
   }
   return sources;
+}
+
+/** When a transaction probably took effect. The initial state counts as transaction -1. */
+function guessTime({ txnType, txnBegun, txnCompleted }: TxnHistory, txn: number): number {
+  if (txn < 0) return -1;
+  return txnType[txn] === OK ? txnCompleted[txn]! : txnBegun[txn]!;
+}
+
+/** Returns functions that list the writes that can explain a read, the earliest first. */
+function indexCandidates(history: TxnHistory, writes: ReadonlyMap<number, readonly Write[]>) {
+  const { elementKey } = history;
+  const byKey = new Map<number, number[]>();
+  for (const original of writes.keys()) addTo(byKey, elementKey[original]!, original);
+
+  // The candidates are collected once for each original, or for each predicate and key.
+  const known = new Map<
+    number | string,
+    { readonly visible: readonly Write[]; readonly elements: readonly number[] }
+  >();
+  const collect = (name: number | string, originals: readonly number[], withInitial: boolean) => {
+    const visible = originals
+      .flatMap((original) => writes.get(original) ?? [])
+      .filter(({ isVisible }) => isVisible);
+    if (withInitial) visible.push({ txn: -1, element: NOTHING, isVisible: true });
+    visible.sort((a, b) => guessTime(history, a.txn) - guessTime(history, b.txn));
+    const found = { visible, elements: visible.map(({ element }) => element) };
+    known.set(name, found);
+    return found;
+  };
+
+  const isInitial = (original: number): boolean =>
+    canonical(history.initialValue?.(elementKey[original]!) ?? null) ===
+    canonical(history.elementValue(original));
+  const findVisible = (original: number) =>
+    known.get(original) ?? collect(original, [original], isInitial(original));
+
+  /** A row that a predicate did not return had any version that does not match. */
+  const findUnselected = (predicate: number, key: number) => {
+    const isUnselected = (element: number): boolean =>
+      !selectsVersion(history, predicate, key, element);
+    const name = `${predicate} ${key}`;
+    return (
+      known.get(name) ??
+      collect(name, (byKey.get(key) ?? []).filter(isUnselected), isUnselected(NOTHING))
+    );
+  };
+
+  return { findVisible, findUnselected };
 }
 
 /**

@@ -71,7 +71,8 @@ export interface PlaceFigures extends Service {
 }
 
 /**
- * The figures of a trial while its faults lasted, if it has any. An outage counts until it ends.
+ * The figures of a trial while its faults lasted, or of the whole trial if it has no fault. An outage
+ * that outlasts a fault counts with its whole length.
  */
 export interface TrialFigures extends Service {
   readonly name: string;
@@ -105,8 +106,8 @@ export interface KindFigures extends Figures {
 /** What one fault did to the reads, or to the writes. */
 export interface FaultImpact {
   /**
-   * The longest outage that overlaps the fault, from its beginning until it ends or the next fault
-   * begins.
+   * The longest outage that overlaps the fault. Its parts before this fault and after the beginning
+   * of the next fault do not count.
    */
   readonly outageMs: number;
   /**
@@ -127,12 +128,13 @@ export interface FaultFigures extends TimeRange, ByKind<FaultImpact> {
 }
 
 /**
- * A service that stayed away after a fault. The range lasts from the end of the fault until the
- * last request was sent that failed before the service returned. `node` is null if an answer from
+ * A service that stayed away after a fault. The range begins at the end of the fault. It ends when
+ * the last of the requests that still failed was sent. `node` is null if an answer from
  * any node would have been enough.
  */
 export interface SlowService extends TimeRange {
   readonly node: string | null;
+  /** The kind of request, such as "read" or "cas". */
   readonly kind: string;
   readonly isWrite: boolean;
 }

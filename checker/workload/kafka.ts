@@ -59,8 +59,8 @@ export interface KafkaDetails extends FindingDetails {
  * - nonmonotonic-send: a process got a lower offset for a later message
  * - nonmonotonic-poll: the offsets in a poll do not increase, or start before `from`
  * - skip: a poll returned a message but not an earlier one at or after `from`
- * - lost: no replay that was invoked after all sends, and in a run during its last read-back,
- *   contains an acknowledged message
+ * - lost: an acknowledged message is missing from every final replay, which is a replay that was
+ *   invoked after all sends
  * - committed-too-far: a reader that starts at the committed offset misses a message whose offset
  *   nobody had committed
  *
@@ -73,7 +73,8 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
   const polls = history.operations.flatMap(parsePolls);
   const logs = groupByKey(sends, polls);
 
-  // What an earlier read-back of a run still found may have been lost since.
+  // A run replays the logs after each trial. A message may be lost after such a read-back, so only
+  // the replays of the last one are final.
   const readBackFrom =
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
   const errors = [...logs].flatMap(([key, log]) => new LogCheck(key, log).run(readBackFrom));
@@ -302,8 +303,8 @@ class LogCheck {
 
   #checkLost(readBackFrom: number): void {
     const { sends, polls } = this.#log;
-    const lastSend = sends.reduce((last, op) => Math.max(last, completionOf(op)), readBackFrom);
-    const replays = polls.filter(({ op }) => op.f === "replay" && op.invoked > lastSend);
+    const finalFrom = sends.reduce((last, op) => Math.max(last, completionOf(op)), readBackFrom);
+    const replays = polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom);
     const [replay] = replays;
     if (replay === undefined) return;
 

@@ -172,6 +172,8 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
       withSeedOfRepetition(test, repetition),
     ),
   );
+
+  // The runs end in their order, so those after the last result are unfinished.
   const listUnfinished = (): readonly SuiteTest[] =>
     runs.slice(ended.length).map(({ test }) => test);
   // The trials that have not ended, by the place of their test in `runs`.
@@ -229,7 +231,7 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
     });
     progressLine.close();
 
-    const skipped = selectShard(allTests, shard).filter(
+    const skippedCount = selectShard(allTests, shard).filter(
       ({ index }) => !results.some((result) => result.index === index),
     ).length;
     const interrupted = shutdown.signal.aborted;
@@ -243,7 +245,7 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
       { file, startedAt, seed, tests, results, interrupted },
       { warning: warn },
     );
-    report(results, { flags, suite, interrupted, seed, skipped, page });
+    report(results, { flags, suite, interrupted, seed, skipped: skippedCount, page });
     return exitCodeOf(judgeSuite(results, interrupted));
   } finally {
     progressLine.close();
@@ -258,14 +260,16 @@ type Indexed = Omit<SelectedTest, "isWanted">;
  * Selects the tests and trials of this shard. The trials of a test are divided among all shards,
  * and tests that cannot be divided go to the shards in turn.
  *
- * Trials are divided by family. Trials that differ only in their node are one family, because the
- * baseline decides whether they name nodes or roles. A trial also belongs to the family of the
- * trial that may repeat it.
+ * Trials are divided by family, such as all trials that kill one node. Their names would not do: a
+ * trial is named after a node or after a role, depending on whether the cluster turns out to have a
+ * leader. If a trial is skipped whenever another family runs (see `repeatedIn`), it goes to the
+ * shard of that family.
  */
 function selectShard(tests: readonly Indexed[], shard: Shard): readonly SelectedTest[] {
   return tests.flatMap(({ index, test }) => {
     const isOwn = (place: number): boolean => (index + place) % shard.count === shard.index;
     const plan = canShareTrials(test.planned) ? createPlan(test.planned) : null;
+    // No cluster runs yet, so a leader is assumed in order to learn the values of `repeatedIn`.
     const withLeader = plan?.arrange?.({ leader: "leader" }).trials ?? [];
     const nameFamily = ({ name, family = name }: Trial): string =>
       withLeader.find((trial) => (trial.family ?? trial.name) === family)?.repeatedIn ?? family;

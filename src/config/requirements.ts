@@ -17,7 +17,7 @@ import { escapeInvisible } from "../diagnosis/format.js";
 import type { PlannedTest } from "./loaded-test.js";
 import { HOST_OPTIONS } from "./options.js";
 
-/** The open files of kvtest itself and of the stand-ins of its clients. */
+/** The open files of kvtest itself, including the connections that slow clients open in addition. */
 const OWN_FILES = 250;
 const FILES_PER_CLIENT = 2;
 /** The open files for each pair of nodes that have links. */
@@ -37,6 +37,7 @@ export async function requireResources(
 
   // Without enough file descriptors connections fail, which would look like a fault of the
   // database. The number is an upper estimate.
+  // Maelstrom nodes talk through kvtest over their pipes, so they have no links to each other.
   const linkedPairs = test.database.messages === "maelstrom" ? nodes.length : nodes.length ** 2;
   const needed = OWN_FILES + FILES_PER_CLIENT * concurrency + FILES_PER_PAIR * linkedPairs;
   const limit = readFileLimit();
@@ -111,12 +112,12 @@ export async function chooseNetwork(
   if (obstacle === null) return "outside";
 
   if (network === undefined) {
-    const files =
-      ofMachine === null || (await explainNoSandbox()) === null
-        ? ""
-        : ` and ${announceNoBoundary()}`;
+    // A machine without namespaces may lack sandboxes too. One warning then names both limits.
+    const lacksSandbox = ofMachine !== null && (await explainNoSandbox()) !== null;
+    const aboutFiles = lacksSandbox ? ` and ${announceNoBoundary()}` : "";
+    // {peers} is the placeholder of the definition.
     warn(
-      `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}${files}; to fix it: ${describeFix(obstacle)}`,
+      `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}${aboutFiles}; to fix it: ${describeFix(obstacle)}`,
     );
     return "links";
   }

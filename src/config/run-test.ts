@@ -92,6 +92,7 @@ export async function runTest(
     );
   }
 
+  // If the run breaks off, a violation that its history already proves is still reported.
   const result = await keepProof(planned, options, (observer) =>
     runWithDirectory(planned, { ...options, observer }),
   );
@@ -121,9 +122,11 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
   };
 
   const earlierCommands = [...(options.earlierCommands ?? [])];
-  // The parent process has already printed these notes.
+  // A process with a private network is the child that is started below. Its parent has already
+  // printed these notes.
   const note = HAS_PRIVATE_NETWORK ? () => undefined : observer.note;
   const programs = await collectCommands(earlierCommands, () => requireResources(planned, note));
+  // Without an origin, the test has functions that a child process could not load.
   const obstacle = planned.loaded.origin === null ? CANNOT_MOVE : null;
   const place = await collectCommands(earlierCommands, () =>
     chooseNetwork(planned.test, obstacle, observer.warning),
@@ -133,7 +136,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
   if (place === "outside") {
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
     const job = { test: packTest(planned), options: { ...rest, out, command, earlierCommands } };
-    // A job without an evaluation returns the result of this function.
+    // The cast is safe, because the child runs this same function and sends back its result.
     const result = (await worker.run(job, { signal, observer, pickTrial })) as RunResult;
     return { ...result, warnings };
   }
@@ -164,6 +167,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         ...rest,
         out,
         command,
+        // The start of the command that repeats a trial of this run, for the advice in its report.
         like: canRepeatTrials(planned) ? formatLikeCommand(planned) : undefined,
         allowVacuous: allowsVacuous(planned),
         observer,

@@ -73,7 +73,7 @@ export const patroni = defineKnownDatabase("patroni", {
         POSTGRES_DIALECT,
         () => openPostgresSession({ host, port }),
       ),
-    // A campaign waits for a failover for two thirds of the time limit.
+    // A failover takes about 20 s, and the run must go on after it.
     run: { ...RUN_DEFAULTS, timeLimit: "45s" },
     shapes: { except: ["very long keys"] },
     campaign: { failoverMs: 20_000, set: { synchronous_mode: [true, true, true, false] } },

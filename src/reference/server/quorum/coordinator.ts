@@ -68,7 +68,7 @@ export class Coordinator<State extends Json> {
     }
   }
 
-  /** Whether a read or write is pending that began before this ring view. */
+  /** Whether a read or write is pending that began before the ring view with this number. */
   hasPendingBefore(kind: "read" | "write", version: number): boolean {
     for (const [, open] of this.#pending.entries()) {
       if (open.kind === kind && open.version < version) return true;
@@ -151,6 +151,7 @@ export class Coordinator<State extends Json> {
   #write(op: number, write: Assignment, requester: Requester, now: Now, effects: Effect[]): void {
     const { config, members, placement, delay } = this.#context;
     const { key } = write;
+    // During a ring change, the old and the new replicas are two groups, and each needs a quorum.
     const groups = placement.writersOf(key, write.n);
     const replicas = uniteGroups(groups);
 
@@ -244,6 +245,10 @@ export class Coordinator<State extends Json> {
     }
   }
 
+  /**
+   * Starts a quorum read. `next` is the compare-and-set or delete that the read is for, or null if
+   * the client only reads.
+   */
   #read(
     request: CoordinatedRequest,
     next: PendingRead<State>["next"],
@@ -284,8 +289,9 @@ export class Coordinator<State extends Json> {
   }
 
   /**
-   * Replies once a read quorum has answered. With read repair it then waits for and repairs the
-   * other replicas.
+   * Acts once a read quorum has answered. A delete, or a compare-and-set whose value matches, goes
+   * on with its write. Any other request gets its reply; with read repair, the coordinator then
+   * waits for the other replicas and repairs them.
    */
   #progress(op: number, read: PendingRead<State>, now: Now, effects: Effect[]): void {
     const { versioning, config } = this.#context;

@@ -1,7 +1,7 @@
 /**
  * Transfers keys to their new replicas when the ring changes. In step `move` (see view.ts) the new
  * replicas get their keys before any old replica drops them. When the ring is stable again, a node
- * drops the keys that are no longer its own, once all their replicas have them. Hints for nodes
+ * drops the keys that are no longer its own, once it has transferred them. Hints for nodes
  * that are no longer replicas are transferred in the same way.
  *
  * The progress is not persisted: a restarted node begins again, and its log still contains what was
@@ -59,8 +59,10 @@ export class RangeTransfer<State extends Json> {
     this.#examinedView = version;
     this.#open = new Map();
     this.#keys = new Set();
+    // "spread" is the first step of a change, so the transfers of an earlier change no longer count.
     if (step === "spread") this.#transferred = new Map();
 
+    // Keys are transferred only in the steps "move" and "stable".
     if (step === "spread" || step === "turn") return;
     for (const [key] of store.entries()) this.#keys.add(key);
     for (const hints of store.hints.values()) for (const key of hints.keys()) this.#keys.add(key);
@@ -111,15 +113,17 @@ export class RangeTransfer<State extends Json> {
     const isStable = placement.view.step === "stable";
     const stays = futureReplicas.includes(members.self);
 
-    // The other current replicas transfer their own copies.
+    // During a change, a replica sends its copy only to the new replicas, because the replicas that
+    // stay have copies of their own. Any other copy goes to all future replicas.
     const [currentReplicas = []] = placement.writersOf(key);
-    const isOwn = currentReplicas.includes(members.self);
-    const to = futureReplicas.filter(
-      (node) => node !== members.self && (isStable || !isOwn || !currentReplicas.includes(node)),
-    );
+    const skipped = !isStable && currentReplicas.includes(members.self) ? currentReplicas : [];
+    const to = futureReplicas.filter((node) => node !== members.self && !skipped.includes(node));
 
+    // On a stable ring, a replica keeps its copy. Another node drops its copy, at once if it has
+    // already transferred that very state.
     const held = store.get(key);
-    if (held !== null && !(isStable && stays)) {
+    const isInPlace = isStable && stays;
+    if (held !== null && !isInPlace) {
       if (isStable && this.#transferred.get(key) === held) {
         this.#drop(key, effects);
       } else {
