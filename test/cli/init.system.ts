@@ -61,6 +61,8 @@ test.runIf(HAS_NAMESPACES)(
       1,
       expect.stringMatching(/^no fault +[\d,]+, at followers /m),
     ]);
+    expect(run.stdout).toContain("WRITE_QUORUM=1");
+    expect(run.stdout).not.toContain("never written");
     expect(listProcesses(dir)).toEqual([]);
   },
 );

@@ -125,16 +125,6 @@ test.runIf(HAS_NAMESPACES)(
 );
 
 test.runIf(HAS_NAMESPACES)(
-  "followers of a semi-synchronous leader give stale reads with a quorum of one",
-  async () => {
-    const { exitCode, stdout, stderr } = await runIn(copyStore("semi-sync"), [], isInvalid);
-    expect(exitCode, stdout + stderr).toBe(1);
-    expect(stdout).toContain("WRITE_QUORUM=1");
-    expect(stdout).not.toContain("never written");
-  },
-);
-
-test.runIf(HAS_NAMESPACES)(
   "an image that cannot be pulled is replaced by the Dockerfile beside it",
   async () => {
     const dir = copyStore("semi-sync");
