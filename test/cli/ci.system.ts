@@ -90,26 +90,6 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     expect(readFileSync(join(dir, "runs", page, "report.html"), "utf8")).toMatch(/[">]notes["<]/);
   });
 
-  test("passes if it fails as expected, also in the JSON report", async () => {
-    const dir = project(
-      suite("--local-reads,", "  - { name: reads, expected: invalid, expect: stale reads < 1 % }"),
-    );
-    let seed = 5;
-    const { exitCode, stdout } = await repeatUntil<CommandResult>(
-      (ended) => ended.exitCode === 0,
-      async (next) => kvtest(["ci", "--json", "--seed", String((seed = next))], dir),
-      seed,
-    );
-    const report = JSON.parse(stdout) as {
-      passed: number;
-      results: { because: string; attempts: { seed: number }[] }[];
-    };
-    expect(report).toMatchObject({ format: 1, passed: 1, failed: 0, flaky: 0, seed });
-    expect(report.results[0]?.because).toContain("invalid, as expected");
-    expect(report.results[0]?.attempts[0]?.seed).toBe(seed);
-    expect(exitCode).toBe(0);
-  });
-
   test("is stopped by Ctrl-C", async () => {
     const dir = project(suite("", "  - { name: long, run: { time-limit: 60s } }"));
     const running = kvtest(["ci", "--junit", "junit.xml"], dir);

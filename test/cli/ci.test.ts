@@ -100,6 +100,22 @@ tests:
   expect(stderr).toMatch(/ s {2}violation: .*lient \d+ read .* The run goes on/);
 });
 
+test("a test passes if it fails as expected, also in the JSON report", async () => {
+  const dir = project(`
+run: { simulate: true, nodes: 3, time-limit: 2s, rate: 150, workload: unique-register, read-from: any, write-quorum: 0, replication-delay: 50..100 }
+tests:
+  - { name: reads, expected: invalid, expect: stale reads < 1 % }
+`);
+  const { exitCode, stdout, stderr } = await kvtestHere(["ci", "--json", "--seed", "5"], dir);
+  expect(exitCode, stdout + stderr).toBe(0);
+  const report = JSON.parse(stdout) as {
+    results: { because: string; attempts: { seed: number }[] }[];
+  };
+  expect(report).toMatchObject({ format: 1, passed: 1, failed: 0, flaky: 0, seed: 5 });
+  expect(report.results[0]?.because).toContain("invalid, as expected");
+  expect(report.results[0]?.attempts[0]?.seed).toBe(5);
+});
+
 test("shards divide the trials of a test among them, whatever their seeds are", async () => {
   const dir = project("run: { mode: raft, nodes: 3 }");
   const list = async (...args: readonly string[]): Promise<readonly string[]> =>
