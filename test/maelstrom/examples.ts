@@ -27,12 +27,27 @@ async function run(file: string, options: string, seed: number, args: readonly s
     "--json",
   ];
   const { exitCode, stdout, stderr } = await kvtest(["maelstrom", "test", ...flags, "--", ...args]);
-  const verdict = exitCode === 0 || exitCode === 1 ? (JSON.parse(stdout) as RunVerdict) : null;
+  const verdict =
+    exitCode === 0 || exitCode === 1
+      ? (JSON.parse(stdout) as RunVerdict & { readonly dir: string })
+      : null;
   const { claims = [], verdicts = [] } = verdict ?? {};
   const invalid = verdicts
     .filter(({ status, checker }) => status === "invalid" && claims.includes(checker))
     .map(({ checker }) => checker);
-  return { exitCode, invalid, output: stderr + stdout.slice(0, 2000) };
+  return { exitCode, invalid, dir: verdict?.dir, output: stderr + stdout.slice(0, 2000) };
+}
+
+const runsWithBug = new Map<string, ReturnType<typeof run>>();
+
+/** Runs an example with its bug. Tests that ask for the same run share it. */
+export function runWithBug(file: string, options: string): ReturnType<typeof run> {
+  const key = `${file} ${options}`;
+  const ended =
+    runsWithBug.get(key) ??
+    repeatUntil(isInvalid, (seed) => run(file, `${options} --time-limit 3`, seed, ["--bug"]), 1);
+  runsWithBug.set(key, ended);
+  return ended;
 }
 
 export const EXAMPLES = [
@@ -62,11 +77,7 @@ export function testExamples(
       const file = `${name}.${language}`;
       const correct = await run(file, `${options} --time-limit 2`, 1, []);
       expect([correct.exitCode, correct.invalid], correct.output).toEqual([0, []]);
-      const buggy = await repeatUntil(
-        isInvalid,
-        (seed) => run(file, `${options} --time-limit 3`, seed, ["--bug"]),
-        1,
-      );
+      const buggy = await runWithBug(file, options);
       expect([buggy.exitCode, buggy.invalid], buggy.output).toEqual([1, [checker]]);
       expect(listProcesses(out)).toEqual([]);
     },
