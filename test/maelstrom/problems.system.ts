@@ -64,11 +64,12 @@ test("a crash ends the test, and is shown with the latest output", async () => {
 
 test("an invalid line on standard output is shown, and the test continues", async () => {
   const { exitCode, stderr } = await run(
-    'ok({ echo: body.echo }); if (body.msg_id === 5 && body.type === "echo") console.log("got five");',
+    'if (body.msg_id === 1 && body.type === "echo") console.log("got one"); ok({ echo: body.echo });',
+    { flags: "--time-limit 2" },
   );
   expect(exitCode).toBe(0);
   expect(stderr).toMatch(/wrote an invalid message to standard output: not JSON/);
-  expect(stderr).toMatch(/line:\n +got five/);
+  expect(stderr).toMatch(/line:\n +got one/);
 });
 
 test("a node that does not start again after a kill fails the test, and is shown with its output", async () => {
