@@ -212,7 +212,8 @@ test("lock: a client that forgets to return the token does not pass", async () =
       acquireLock: async (...args) => void (await client.acquireLock?.(...args)) as never,
     };
   };
-  expect((await run(forgetful, LOCK)).summary).toMatch(
+  // No grant ever succeeds, so the run waits for one until this timeout.
+  expect((await run(forgetful, { ...LOCK, recoveryTimeout: "10s" })).summary).toMatch(
     /^unknown: .*acquireLock returned undefined/,
   );
 });
