@@ -46,10 +46,12 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
   let browser: Browser;
   /** All tests share it, because opening a page takes longer than most of them. */
   let shared: Opened;
+  let staleFollowers: ReportInput;
 
   beforeAll(async () => {
     browser = await openBrowser();
     shared = await browser.open(pathToFileURL(`${browser.dir}/`).href);
+    staleFollowers = await simulateRun(browser.dir, STALE_FOLLOWERS);
   });
   afterAll(() => browser.close());
 
@@ -96,7 +98,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
   }
 
   test("at 400 pixels, the table of trials breaks no word", async () => {
-    const { page } = await open("narrow", await simulateRun(browser.dir, STALE_FOLLOWERS));
+    const { page } = await open("narrow", staleFollowers);
     await page.setViewportSize({ width: 400, height: 900 });
     const broken = await page.evaluate(`(() => {
       const texts = document.createTreeWalker(document.querySelector("#trials table"), NodeFilter.SHOW_TEXT);
@@ -124,7 +126,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
   });
 
   test("an invalid run has its scorecard, its counterexample and its latency on the first screen", async () => {
-    const { page } = await open("first-invalid", await simulateRun(browser.dir, STALE_FOLLOWERS));
+    const { page } = await open("first-invalid", staleFollowers);
     await page.waitForSelector("#plots[data-range]");
 
     for (const part of ["h1", "#scorecard", "#picture", "#read-latency"]) {
@@ -134,7 +136,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
   });
 
   test("the plots and the timeline name their bands after the trials, and no text has the id of a fault", async () => {
-    const { page } = await open("names", await simulateRun(browser.dir, STALE_FOLLOWERS));
+    const { page } = await open("names", staleFollowers);
     await page.waitForSelector("#plots[data-range]");
 
     for (const names of ["#plots-names span", "#lanes-names span"]) {
@@ -330,10 +332,10 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     ["invalid", samples.invalidRun],
     ["write skew", () => brokenRun("G2-item")],
     ["valid", samples.validRun],
-    ["stale reads in trials", () => simulateRun(browser.dir, STALE_FOLLOWERS)],
+    ["stale reads in trials", () => staleFollowers],
   ] as const) {
     test(`axe finds no problems on the page of a run with the result ${name}, light or dark`, async () => {
-      const { page } = await open("axe", await input());
+      const { page } = await open("axe", input());
       for (const [i, tab] of (await page.getByRole("tab").all()).entries()) {
         await tab.click();
         // The rest of the page is the same for all tabs.
