@@ -24,6 +24,16 @@ const read = (...path: readonly string[]): string => readFileSync(join(dir, ...p
 const squeeze = (text: string): string => text.replaceAll(/\s+/g, " ");
 const stripTags = (page: string): string => squeeze(page.replaceAll(/<[^>]*>/g, " "));
 
+const ALL_QUORUMS = "--mode quorum --read-quorum 1..3 --write-quorum 1..3";
+const sweeps = new Map<string, Promise<string>>();
+
+/** Returns what a sweep prints. Tests that ask for the same sweep share it. */
+function sweep(words: string): Promise<string> {
+  const output = sweeps.get(words) ?? kvtest(`sweep ${SHORT} --runs 1 ${words}`);
+  sweeps.set(words, output);
+  return output;
+}
+
 /** Runs a test, compares all its outputs with each other and with a recount, and returns one. */
 async function compareOutputs(command: string): Promise<Scorecard> {
   const ran = JSON.parse(await kvtest(`${command} --json`)) as {
@@ -74,13 +84,13 @@ const SWEEP_WORDS: { readonly [answer: string]: readonly string[] } = {
 };
 
 test.each([
-  ["--mode quorum --read-quorum 1..3 --write-quorum 1..3", ["linearizable", "stale reads"]],
+  [ALL_QUORUMS, ["linearizable", "stale reads"]],
   ["--mode sequencer --set reads=eventual --read-quorum 1..3 --write-quorum 1..3", ["stale reads"]],
   ["--mode leader --read-from leader,any --write-quorum 0..2", ["stale reads"]],
   ["--mode quorum --set read-repair=off --write-quorum 1 --expect fresh", ["converges"]],
   ["--mode abd,raft,gossip", []],
 ])("with %s, a sweep and its single runs agree, and find violations of %j", async (words, some) => {
-  const terminal = await kvtest(`sweep ${SHORT} --runs 1 ${words}`);
+  const terminal = await sweep(words);
   const folder = /runs\/[^/]+(?=\/sweep\.html)/.exec(terminal)![0];
   const { plan, settings } = JSON.parse(read(folder, "sweep.json")) as SweepReport;
   const page = stripTags(read(folder, "sweep.html"));
@@ -142,10 +152,7 @@ test("the stale reads of the trials add up to those of the scorecard", async () 
 });
 
 test("a sweep says why a setting that is not linearizable has valid runs", async () => {
-  const output = await kvtest(
-    `sweep ${SHORT} --runs 1 --mode quorum --read-quorum 1 --write-quorum 2..3`,
-  );
-  expect(squeeze(output)).toMatch(
-    /"linearizable" failed with .*W=3 too, but was not expected there/,
+  expect(squeeze(await sweep(ALL_QUORUMS))).toMatch(
+    /"linearizable" failed with [^.]*R=1 W=3[^.]* too, but was not expected there/,
   );
 });
