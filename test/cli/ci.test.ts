@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import { listFaults, type Trial } from "../../src/core/trial.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { project } from "./suite-project.js";
@@ -19,11 +19,16 @@ tests:
       .split("\n")
       .at(-1);
 
+  /** What the suite prints if it stops after its first failure. */
+  let stoppedEarly: string;
+  beforeAll(async () => {
+    const args = ["ci", "--quiet", "--seed", "1", "--fail-fast", "--junit", "j.xml"];
+    stoppedEarly = (await kvtestHere(args, dir)).stdout;
+  });
+
   test("can require consistency models, and stops after the first failure with --fail-fast", async () => {
     expect(await lastLine()).toBe("2 passed, 1 failed (seed 1)");
-    expect(await lastLine("--fail-fast", "--junit", "j.xml")).toBe(
-      "1 passed, 1 failed, 1 skipped (seed 1)",
-    );
+    expect(stoppedEarly.trim().split("\n").at(-1)).toBe("1 passed, 1 failed, 1 skipped (seed 1)");
     expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
       /tests="3" failures="1" errors="0" skipped="1"[^]*load: .* 0 failed, 0 unknown[^]*"leader"><skipped/,
     );
@@ -54,8 +59,7 @@ tests:
   });
 
   test("has a page with the failures first, which links to the reports and is in the index", async () => {
-    const { stdout } = await kvtestHere(["ci", "--quiet", "--seed", "1", "--fail-fast"], dir);
-    const [, file = "no page"] = /^ +page +(.+)$/m.exec(stdout) ?? [];
+    const [, file = "no page"] = /^ +page +(.+)$/m.exec(stoppedEarly) ?? [];
     const page = readFileSync(join(dir, file), "utf8");
     const names = [...page.matchAll(/<th scope="row">(\w+)/g)].map(([, name]) => name);
     expect(names).toEqual(["followers", "sequencer", "leader"]);
