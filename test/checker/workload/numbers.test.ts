@@ -23,9 +23,7 @@ const counters = (signs: boolean, maxErrorRate: number) =>
     return generateHistory({
       draws,
       operations: shorten(9),
-      processes: 3,
       info: 0.15,
-      fail: 0.05,
       request: () => {
         const amount = 1 + Math.floor(draws() * 4);
         return draws() < 0.5
@@ -202,8 +200,6 @@ test("unique-ids: invalid exactly if two clients got the same id", () => {
     return generateHistory({
       draws,
       operations: shorten(10),
-      processes: 3,
-      info: 0.1,
       fail: 0.1,
       request: () => ({ f: "generate", value: null }),
       apply: () => (draws() < 0.05 ? last : ++last),

@@ -29,9 +29,6 @@ const histories = (maxErrorRate: number) =>
     return generateHistory({
       draws,
       operations: shorten(9),
-      processes: 3,
-      info: 0.1,
-      fail: 0.05,
       request: () => {
         const [key] = left;
         if (key === undefined || draws() < 0.5) {
@@ -183,9 +180,6 @@ const growing = (maxErrorRate: number, same: number) =>
     return generateHistory({
       draws,
       operations: shorten(9),
-      processes: 3,
-      info: 0.1,
-      fail: 0.05,
       request: () => {
         const key = draws() < 0.5 ? "x" : "y";
         if (draws() < 0.4) {

@@ -24,9 +24,7 @@ const queues = ({ maxErrorRate, info, bag }: Shape) =>
     return generateHistory({
       draws,
       operations: shorten(8),
-      processes: 3,
       info,
-      fail: 0.05,
       request: (n) => (draws() < 0.5 ? { f: "enqueue", value: n } : { f: "dequeue", value: null }),
       apply: ({ f, value }) => {
         const odd = draws() < errorRate ? draws() : 1;

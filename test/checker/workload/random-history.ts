@@ -15,28 +15,28 @@ interface Request {
 export interface HistoryOptions {
   readonly draws: () => number;
   readonly operations: number;
-  readonly processes: number;
   readonly request: (n: number) => Request;
   /** Applies the operation and returns its result, which may be wrong on purpose. */
   readonly apply: (op: Request) => Json;
   /** Shares of operations with unknown outcome, and of those that fail. */
-  readonly info: number;
-  readonly fail: number;
+  readonly info?: number;
+  readonly fail?: number;
 }
+
+const PROCESSES = 3;
 
 /** Random overlapping operations. Those of unknown outcome may take effect much later, or never. */
 export function generateHistory({
   draws,
   operations,
-  processes,
   request,
   apply,
-  info,
-  fail,
+  info = 0.1,
+  fail = 0.05,
 }: HistoryOptions): History {
   type Open = Request & { readonly process: number; result: Json; done: boolean };
   const events: OpEvent[] = [];
-  const free = Array.from({ length: processes }, (_, i) => i);
+  const free = Array.from({ length: PROCESSES }, (_, i) => i);
   const open: Open[] = [];
   const indefinite: Open[] = [];
   const push = (op: Open, type: OpEvent["type"], value: Json): void => {
@@ -57,7 +57,7 @@ export function generateHistory({
   };
   const any = <T>(list: T[]): T => list[Math.floor(draws() * list.length)]!;
   let invoked = 0;
-  let next = processes;
+  let next = PROCESSES;
   while (invoked < operations || open.length > 0) {
     const u = draws();
     if (u < 0.4 && invoked < operations && free.length > 0) {

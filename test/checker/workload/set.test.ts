@@ -17,9 +17,6 @@ const sets = (maxErrorRate: number) =>
     return generateHistory({
       draws,
       operations: shorten(9),
-      processes: 3,
-      info: 0.1,
-      fail: 0.05,
       request: (n) => (draws() < 0.5 ? { f: "add", value: n } : { f: "read", value: null }),
       apply: ({ f, value }) => {
         const odd = draws() < errorRate ? draws() : 1;
