@@ -6,15 +6,10 @@ import { checkBank } from "../../../checker/workload/bank.js";
 import { checkCounter, checkPnCounter } from "../../../checker/workload/counter.js";
 import { checkUniqueIds } from "../../../checker/workload/unique-ids.js";
 import { inTurn } from "../history/in-turn.js";
+import { okRows } from "./ok-rows.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
-
-const row = (process: number, f: string, value: Json, result: Json) =>
-  [
-    [process, "invoke", f, value],
-    [process, "ok", f, result],
-  ] as const;
 
 const counters = (signs: boolean, maxErrorRate: number) =>
   drawn((draws, shorten) => {
@@ -95,7 +90,11 @@ for (const [name, check, signs] of [
 
 test("a lost addition is proven by the read and the additions before it", () => {
   const verdict = checkCounter(
-    historyOf([...row(0, "add", 2, 2), ...row(0, "add", 3, 3), ...row(1, "read", null, 3)]),
+    historyOf([
+      ...okRows(0, "add", 2, 2),
+      ...okRows(0, "add", 3, 3),
+      ...okRows(1, "read", null, 3),
+    ]),
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3, 4, 5] });
   expect(verdict.details.worst).toEqual({ invoked: 4, completed: 5, low: 5, value: 3, high: 5 });
@@ -103,7 +102,7 @@ test("a lost addition is proven by the read and the additions before it", () => 
 
 test("a counter that only grows must not go down while an addition is open", () => {
   const open = [0, "invoke", "add", 2] as const;
-  const history = historyOf([open, ...row(1, "read", null, 2), ...row(2, "read", null, 0)]);
+  const history = historyOf([open, ...okRows(1, "read", null, 2), ...okRows(2, "read", null, 0)]);
   expect(checkCounter(history)).toMatchObject({ status: "invalid", witness: [1, 2, 3, 4] });
   expect(checkCounter(history).because).toContain(
     "the counter went down after client 1 had read 2 (#1)",
@@ -112,7 +111,7 @@ test("a counter that only grows must not go down while an addition is open", () 
 
 test("bank: decimal amounts add up as on paper, and a missing cent is found", () => {
   const check = (b: number) =>
-    checkBank(historyOf(row(0, "read", null, { a: 0.1, b })), {
+    checkBank(historyOf(okRows(0, "read", null, { a: 0.1, b })), {
       accounts: ["a", "b"],
       total: 0.3,
       negative: false,
@@ -121,11 +120,11 @@ test("bank: decimal amounts add up as on paper, and a missing cent is found", ()
 });
 
 test("negative amounts are rejected, an untouched counter reads as null, and a counter without reads is unknown", () => {
-  expect(checkCounter(historyOf([...row(0, "add", -1, -1)])).because).toContain(
+  expect(checkCounter(historyOf([...okRows(0, "add", -1, -1)])).because).toContain(
     "a counter only grows",
   );
-  expect(checkPnCounter(historyOf([...row(0, "read", null, null)])).status).toBe("valid");
-  expect(checkPnCounter(historyOf([...row(0, "add", -1, -1)])).status).toBe("unknown");
+  expect(checkPnCounter(historyOf([...okRows(0, "read", null, null)])).status).toBe("valid");
+  expect(checkPnCounter(historyOf([...okRows(0, "add", -1, -1)])).status).toBe("unknown");
 });
 
 const accounts = ["a", "b", "c"];
@@ -151,7 +150,7 @@ test("bank: a read is valid exactly if transfers can lead to it", () => {
   });
   forAll(reads, rounds(3000), ({ negative, read, names }) => {
     const balances = Object.fromEntries(names.map((name, at) => [name, read[at]!]));
-    const { status } = checkBank(historyOf([...row(0, "read", null, balances)]), {
+    const { status } = checkBank(historyOf([...okRows(0, "read", null, balances)]), {
       ...options,
       negative,
     });
@@ -167,7 +166,7 @@ test("bank: a read is valid exactly if transfers can lead to it", () => {
 });
 
 test("bank: errors are counted by kind, and the worst one is described", () => {
-  const read = (value: Json) => row(0, "read", null, value);
+  const read = (value: Json) => okRows(0, "read", null, value);
   const verdict = checkBank(
     historyOf([
       ...read({ a: 4, b: 0, c: 0 }),
@@ -190,7 +189,7 @@ test("bank: errors are counted by kind, and the worst one is described", () => {
   expect(verdict.because).toContain("6 of 7 reads");
   expect(verdict.because).toContain("Client 0 read a total of 9, expected 4 (#4)");
   expect(verdict.witness).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
-  expect(checkBank(historyOf([...row(0, "transfer", {}, {})]), options).status).toBe("unknown");
+  expect(checkBank(historyOf([...okRows(0, "transfer", {}, {})]), options).status).toBe("unknown");
 });
 
 test("unique-ids: invalid exactly if two clients got the same id", () => {
@@ -219,9 +218,9 @@ test("unique-ids: invalid exactly if two clients got the same id", () => {
 test("unique-ids: the witness contains all operations that returned the duplicated id", () => {
   const verdict = checkUniqueIds(
     historyOf([
-      ...row(0, "generate", null, 7),
-      ...row(1, "generate", null, 8),
-      ...row(2, "generate", null, 7),
+      ...okRows(0, "generate", null, 7),
+      ...okRows(1, "generate", null, 8),
+      ...okRows(2, "generate", null, 7),
     ]),
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 4, 5] });

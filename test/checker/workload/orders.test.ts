@@ -4,6 +4,7 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { checkCausalReverse } from "../../../checker/workload/causal-reverse.js";
 import { checkLongFork } from "../../../checker/workload/long-fork.js";
 import { checkMonotonic } from "../../../checker/workload/monotonic.js";
+import { okRows } from "./ok-rows.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { permutations } from "./permutations.js";
 import { drawn, forAll } from "../../drawn.js";
@@ -108,11 +109,7 @@ test("causal reverse: invalid exactly if some read is not a prefix of any order 
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(400));
 });
 
-const ok = (process: number, value: Json, result: Json) =>
-  [
-    [process, "invoke", "txn", value],
-    [process, "ok", "txn", result],
-  ] as const;
+const ok = (process: number, value: Json, result: Json) => okRows(process, "txn", value, result);
 const wrote = (process: number, key: string) => ok(process, [["w", key, 1]], [["w", key, 1]]);
 const read = (process: number, x: Json, y: Json) =>
   ok(

@@ -3,6 +3,7 @@ import type { Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { checkFifoQueue } from "../../../checker/workload/queue.js";
 import { checkTotalQueue } from "../../../checker/workload/total-queue.js";
+import { okRows } from "./ok-rows.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
@@ -83,10 +84,7 @@ test("total-queue: a correct bag is never invalid, and most errors of a faulty o
 });
 
 const row = (process: number, f: string, value: Json) =>
-  [
-    [process, "invoke", f, f === "enqueue" ? value : null],
-    [process, "ok", f, value],
-  ] as const;
+  okRows(process, f, f === "enqueue" ? value : null, value);
 
 test("two elements dequeued in the wrong order are proven by both enqueues and both dequeues", () => {
   const history = historyOf([

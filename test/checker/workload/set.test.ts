@@ -5,6 +5,7 @@ import { checkSet } from "../../../checker/workload/set.js";
 import { checkSetFull } from "../../../checker/workload/set-full.js";
 import { checkHistory } from "../../../checker/check-history.js";
 import { inTurn } from "../history/in-turn.js";
+import { okRows } from "./ok-rows.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
@@ -140,10 +141,7 @@ test("set: the verdict on the final read matches the definitions, and a correct 
 });
 
 const row = (process: number, f: string, value: Json) =>
-  [
-    [process, "invoke", f, f === "add" ? value : null],
-    [process, "ok", f, value],
-  ] as const;
+  okRows(process, f, f === "add" ? value : null, value);
 
 test("an element twice in one read is a duplicate for set and set-full", () => {
   const history = historyOf([...row(0, "add", 1), ...row(1, "read", [1, 1])]);
