@@ -170,6 +170,9 @@ export class Coordinator<State extends Json> {
       "a coordinator keeps its write and loses nothing by it (P5)",
     );
 
+    // Without a sloppy quorum, reads never ask a stand-in, so its copy must not count. Such a
+    // coordinator was a replica when it read, and the ring has changed since.
+    const isCopyCounted = standIn === null || config.sloppyQuorum === true;
     const open: PendingWrite<State> = {
       kind: "write",
       requester,
@@ -178,7 +181,7 @@ export class Coordinator<State extends Json> {
       replicas,
       quorums: groups.flatMap((group) => this.#quorumsOf(group, write.w, config.writeQuorum)),
       version: placement.view.at,
-      storedFor: new Set([standIn ?? members.self]),
+      storedFor: new Set(isCopyCounted ? [standIn ?? members.self] : []),
       standIns: new Map(standIn === null ? [] : [[members.self, standIn]]),
       answered: false,
     };

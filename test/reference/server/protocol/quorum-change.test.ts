@@ -224,6 +224,19 @@ describe("a node that leaves", () => {
     const during = sentMessages(node.write(key, 2)).map(({ to }) => to);
     expect(during.toSorted()).toEqual([...others, newReplica].toSorted());
   });
+
+  test("does not count its own copy if it has left between the read and the write of a compare-and-set", () => {
+    const node = createNode(leaver);
+    sendView(node, 3, "turn");
+    const [first, second] = sentMessages(node.cas(key, null, 1));
+    const { op } = first!.message as { op: number };
+    sendView(node, 4, "stable");
+    for (const { to } of [first!, second!]) node.receive(to, { kind: "fetched", op, state: null });
+
+    // The write quorum is two, whichever replicas answer.
+    expect(replies(node.receive(newReplica, { kind: "stored", op }))).toEqual([]);
+    expect(replies(node.receive(second!.to, { kind: "stored", op }))).toMatchObject([{ ok: true }]);
+  });
 });
 
 describe("a change of the ring", () => {
