@@ -15,7 +15,7 @@ import { rounds } from "../rounds.js";
  * For each bug. A count of runs gives the same result on every machine, and these take up to a
  * minute of processor time.
  */
-const RUNS = 100;
+const RUNS = rounds(100);
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true }));
