@@ -4,7 +4,7 @@ import { parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelNamed, implies, levelProblems } from "../../checker/isolation/levels.js";
 import type { ClaimName } from "../../checker/judge.js";
 import { checkerForWorkload } from "../../checker/workload/workload.js";
-import type { ConfiguredDatabase } from "../core/database.js";
+import type { ConfiguredDatabase, Promised } from "../core/database.js";
 import { readExpected } from "../core/expectation.js";
 import type { TestSpec, WorkloadInfo } from "../core/test-spec.js";
 import type { Workload } from "../workload/workload.js";
@@ -71,12 +71,12 @@ function claimPromises(
     isExcepted || workload.needsExpect === true || (faults.length > 0 && !promises.underFaults);
   if (check === null || promisesNothing) return { check, claims: [] };
 
-  const { registers, transactions, convergesUnder = faults } = promises;
+  const { registers, convergesUnder = faults } = promises;
   const checker = checkerForWorkload(check.name);
   const isWeak = checker === null && registers !== null && registers !== "linearizable";
   let main: readonly ClaimName[] = [];
   if (checker === null) main = registers === null ? [] : [isWeak ? "consistency" : "linearizable"];
-  else if (workload.methods !== undefined || isPromised(workload, checker, transactions)) {
+  else if (workload.methods !== undefined || isPromised(workload, checker, promises)) {
     main = [checker];
   }
 
@@ -105,23 +105,22 @@ function claimPromises(
 }
 
 /**
- * Whether the promised isolation level rules out every anomaly that the checker of the workload
- * looks for.
+ * Whether the promises rule out every anomaly that the checker of the workload looks for.
  */
 function isPromised(
-  { requiredIsolation = "snapshot-isolation" }: Workload,
+  { requiredIsolation = "snapshot-isolation", needsFreshReads = false }: Workload,
   checker: ClaimName,
-  isolation: string | null,
+  { registers, transactions }: Promised,
 ): boolean {
-  if (isolation === null) return false;
-  const promised = levelNamed(isolation);
+  if (transactions === null) return false;
+  if (checker === "isolation") return true;
+
+  const promised = levelNamed(transactions);
   const required = levelNamed(requiredIsolation);
-  return (
-    checker === "isolation" ||
-    (promised.kind === "level" &&
-      required.kind === "level" &&
-      implies(promised.level, required.level))
-  );
+  if (promised.kind !== "level" || required.kind !== "level") return false;
+
+  const hasFreshReads = promised.level.order === "realtime" || registers === "linearizable";
+  return implies(promised.level, required.level) && (hasFreshReads || !needsFreshReads);
 }
 
 const MEANINGS: { readonly [claim in ClaimName]?: string } = {

@@ -103,6 +103,7 @@ const INHERITED = [
   "keysOf",
   "hasConverged",
   "requiredIsolation",
+  "needsFreshReads",
   "needsExpect",
   "isSessionless",
   "timeoutMs",

@@ -16,8 +16,10 @@ const defineCounter = (
     operations,
     finds,
     options: {},
-    create: () =>
-      objectWorkload(counterMapping, "add", (seed) => counterOps(seed, name !== "counter")),
+    create: () => ({
+      ...objectWorkload(counterMapping, "add", (seed) => counterOps(seed, name !== "counter")),
+      needsFreshReads: name !== "eventual-counter",
+    }),
   });
 
 export const counter = defineCounter("counter", "additions, reads", "lost or duplicated additions");

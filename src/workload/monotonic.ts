@@ -13,7 +13,10 @@ export const monotonic = defineWorkload("monotonic", {
   options: {
     keyCount: option("number of counters", integer({ min: 2, max: 1000 }), { default: 4 }),
   },
-  create: ({ keyCount }) => txnWorkload("add", (seed) => monotonicOps(keyCount, seed)),
+  create: ({ keyCount }) => ({
+    ...txnWorkload("add", (seed) => monotonicOps(keyCount, seed)),
+    needsFreshReads: true,
+  }),
 });
 
 /** Counters c0, c1, ...: a transaction increments and reads one counter, or reads several. */

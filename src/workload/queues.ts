@@ -14,7 +14,8 @@ export const queue = defineWorkload("queue", {
   operations: "enqueue, dequeue",
   finds: "elements never enqueued, or dequeued twice",
   options: {},
-  create: () => createQueue(0),
+  // A dequeue that finds the queue empty only reads.
+  create: () => ({ ...createQueue(0), needsFreshReads: true }),
 });
 
 /**

@@ -13,7 +13,10 @@ const defineSet = (name: "set" | "set-full" | "eventual-set", operations: string
     operations,
     finds,
     options: {},
-    create: () => objectWorkload(setMapping, "include", setOps),
+    create: () => ({
+      ...objectWorkload(setMapping, "include", setOps),
+      needsFreshReads: name === "set-full",
+    }),
   });
 
 export const set = defineSet("set", "additions, a final read", "lost or unexpected elements");

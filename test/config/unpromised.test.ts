@@ -25,3 +25,36 @@ test("a database must survive damage if its definition says so and a majority is
   expect(await listUnpromised(promising, { nodes: "2" })).toEqual(["damage", "wipe"]);
   expect(await listUnpromised({}, { nodes: "1", expect: "linearizable" })).toBeUndefined();
 });
+
+/** The claims of a workload, for a database with transactions and these promises. */
+async function listClaims(workload: string, promises: object) {
+  const client = () => ({ transact: async () => [] });
+  const source = await loadDatabase(
+    { name: "store", start: { command: "store" }, client, promises },
+    ".",
+  );
+  const planned = source.ok ? planTest(withOptions(source.value, { workload })) : source;
+  if (!planned.ok) throw new Error(planned.problems.join("; "));
+  return planned.value.test.claims;
+}
+
+test.each(["monotonic", "counter", "pn-counter", "set-full", "queue"])(
+  "%s fails on a stale read, so it is claimed only of a database that promises fresh reads",
+  async (workload) => {
+    const mayBeStale = { registers: null, transactions: "serializable" };
+    expect(await listClaims(workload, mayBeStale)).not.toContain(workload);
+
+    const withFreshKeys = { ...mayBeStale, registers: "linearizable" };
+    expect(await listClaims(workload, withFreshKeys)).toContain(workload);
+    const inRealTime = { ...mayBeStale, transactions: "strong-snapshot-isolation" };
+    expect(await listClaims(workload, inRealTime)).toContain(workload);
+  },
+);
+
+test.each(["bank", "long-fork", "set"])(
+  "%s is claimed also where reads may be stale",
+  async (workload) => {
+    const promises = { registers: null, transactions: "snapshot-isolation" };
+    expect(await listClaims(workload, promises)).toContain(workload);
+  },
+);
