@@ -3,9 +3,8 @@
  * `test/bench/planted-bugs.mjs`.
  */
 
-import { rmSync } from "node:fs";
 import { execa } from "execa";
-import { afterAll, expect, test } from "vitest";
+import { expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, program } from "../cli/kvtest.js";
 import { ALL_BUGS, buildKvtest } from "../reference/server/hunt/variants.js";
@@ -18,7 +17,6 @@ import { rounds } from "../rounds.js";
 const RUNS = rounds(100);
 
 const dir = freshDir();
-afterAll(() => rmSync(dir, { recursive: true }));
 
 async function campaign(main: string, ...options: readonly string[]) {
   const words = [main, "campaign", "--simulate", "--fail-fast", "--json", ...options];
