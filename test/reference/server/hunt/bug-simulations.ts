@@ -8,6 +8,9 @@ import type {
   QuorumConfig,
   RaftConfig,
 } from "../../../../src/reference/server/protocol/wire.js";
+import { limit } from "../../../../src/workload/bounds.js";
+import { workloads } from "../../../../src/workload/presets.js";
+import type { Workload } from "../../../../src/workload/workload.js";
 import type { SimulatedFaultKind } from "./random-faults.js";
 import type { ClusterSimulationConfig } from "./simulate-cluster.js";
 import type { AnyBugName } from "./variants.js";
@@ -226,6 +229,17 @@ export const DELETES = {
   workload: { keys: 3, mix: { read: 0.4, write: 0.6, cas: 0 }, deleteRate: 0.4, opsPerKey: 20 },
 } as const;
 
+const MANY_CAS = workloads.register({
+  keys: 2,
+  values: 3,
+  mix: { read: 0.1, write: 0.4, cas: 0.5 },
+});
+/** These operations end before the load does. After that, the clients would no longer be paced. */
+const FEW_OPERATIONS: Workload = {
+  ...MANY_CAS,
+  generator: (parameters) => limit(30, MANY_CAS.generator!(parameters)),
+};
+
 const QUORUM: { readonly [bug in AnyBugName]?: ClusterSimulationConfig } = {
   "quorum-ack-before-fsync": {
     protocol: quorum({}),
@@ -235,16 +249,21 @@ const QUORUM: { readonly [bug in AnyBugName]?: ClusterSimulationConfig } = {
     network: { diskMs: [5, 30] },
   },
   "quorum-ack-before-quorum": { protocol: quorum({}), nodes: 5, workload: { mix: MIX } },
-  // Operations do not overlap, and some replicas miss some writes.
+  // A compare-and-set of this mode is not atomic, so no two operations may overlap, and none may
+  // time out. A write reaches the other replicas only after the next operations.
   "quorum-cas-stale-read": {
-    protocol: quorum({ readRepair: false }),
+    protocol: quorum({
+      readRepair: false,
+      readQuorum: 3,
+      writeQuorum: 1,
+      replicationDelayMs: [300, 500],
+    }),
     nodes: 5,
-    workload: { name: "register", values: 3, mix: { read: 0.1, write: 0.4, cas: 0.5 } },
+    workload: FEW_OPERATIONS,
     clients: 5,
     rate: 10,
     durationMs: 4000,
     faults: "none",
-    network: { lossRate: 0.1 },
   },
   "quorum-hint-overwrites": {
     protocol: HINTS,

@@ -38,7 +38,6 @@ const FIRST_SEEDS: { readonly [bug: string]: number } = {
   "leader-vote-not-durable": 794,
   "quorum-ack-before-fsync": 144,
   "quorum-ack-before-quorum": 12,
-  "quorum-cas-stale-read": 40,
   "quorum-dot-reused": 66,
   "quorum-hint-deleted-before-ack": 41,
   "quorum-hint-overwrites": 2,
