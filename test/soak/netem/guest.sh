@@ -22,6 +22,7 @@ modprobe nfnetlink
 insmod "/old$BUILT/nf_tables.ko"
 modprobe -a ipv6 nft_reject nft_numgen nf_reject_ipv4 nf_reject_ipv6
 insmod "/old$BUILT/nft_reject_inet.ko"
+insmod "/old$BUILT/nft_reject_ipv4.ko"
 ip link set lo up
 # Starting processes is slow here, and sshd runs this file for every command.
 rm -f /root/.bashrc

@@ -71,7 +71,7 @@ test("delays are as long as requested in namespaces, and take effect on remote h
     "setpriv",
     [...enclosed, ...shell, ...machine, ...console, ...guest],
     {
-      env: { LD_PRELOAD: join(built, "slow-clock.so"), SLOWDOWN: String(SLOWDOWN) },
+      env: { LD_PRELOAD: join(built, "preload.so"), SLOWDOWN: String(SLOWDOWN) },
       stdin: "ignore",
       reject: false,
     },
