@@ -49,8 +49,11 @@ type Unanswered = Map<Service, FailedService | null>;
  * no more operations.
  */
 export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promise<boolean> {
-  const { cluster, tracker, history, time, signal, observer, serving } = run;
-  let awaited = [ANY_WRITE, ...serving.map((node) => ({ node, kind: ANY_OPERATION }))];
+  const { cluster, tracker, history, time, signal, observer } = run;
+  let awaited = [
+    ANY_WRITE,
+    ...listNodesOfClients(run).map((node) => ({ node, kind: ANY_OPERATION })),
+  ];
   const unanswered: Unanswered = new Map();
   const stopAnnouncing = announceWait(run, () => {
     const failures = [...listLost(run, awaited), ...unanswered.values()];
@@ -89,6 +92,19 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     stopBackingOff();
     stopAnnouncing();
   }
+}
+
+/**
+ * The nodes that can serve the clients. If the workload sends only updates, a node that refused
+ * writes from the start cannot; probes then check that it still serves reads.
+ */
+function listNodesOfClients({ serving, baseline, tracker }: Run): readonly string[] {
+  if (tracker.inTrials.kinds.includes("read")) return serving;
+
+  const isReadOnly = (node: string): boolean =>
+    baseline.failed.some((service) => service.node === node && service.kind === "write") &&
+    !tracker.beforeFaults.serves({ node, kind: ANY_UPDATE });
+  return serving.filter((node) => !isReadOnly(node));
 }
 
 /** Lets the clients send at a rate that falls over time. Returns a function that ends the fall. */

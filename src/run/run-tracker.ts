@@ -211,7 +211,9 @@ export class RunTracker {
       : listServiceKinds(invocation, writes);
     const failure = type === "ok" || isMismatch ? null : { error, time };
 
-    if (this.#faultsSince === null) this.beforeFaults.add(node, kinds, failure);
+    // A replica that cannot write may still find a queue empty, so that does not make it owe dequeues.
+    const foundNothing = type === "ok" && invocation.f === "dequeue" && completion.value === null;
+    if (this.#faultsSince === null && !foundNothing) this.beforeFaults.add(node, kinds, failure);
     if (!this.#isReadingBack) this.inTrials.add(node, kinds, failure);
     if (invocation.index > this.#revertedAt) this.sinceReverted.add(node, kinds, failure);
   }

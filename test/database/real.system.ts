@@ -234,3 +234,16 @@ test.skipIf(missingFor("mysql"))(
     ]);
   },
 );
+
+test.skipIf(missingFor("redis")).each(["queue", "total-queue"])(
+  "replicas that only read need not serve the updates of %s after a trial",
+  async (workload) => {
+    const flags = `--db redis --set failover=none,reads=any --workload ${workload} --time-limit 2`;
+    const { status, because } = await repeatUntil(
+      isDecided,
+      (seed) => runDatabase(seed, ...flags.split(" "), "--recovery-timeout", "8"),
+      1,
+    );
+    expect(status, because).toBe("valid");
+  },
+);
