@@ -7,7 +7,7 @@ import { hasThrown, type Verdict } from "../../checker/verdict.js";
 /** The advice, by the name of the section of src/docs/unknown.md that says more. */
 export const ADVICE = {
   "nothing-was-expected":
-    "Say what must hold, such as --expect linearizable or --expect converges,durable.",
+    "Say what must hold. For registers, that may be --expect linearizable or --expect converges,durable. Most other workloads have a check of their own name, such as --expect counter.",
   "the-run-tested-too-little":
     "If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other.",
   "a-situation-was-not-reached":
