@@ -90,13 +90,14 @@ test("promote makes a node the leader", async () => {
 });
 
 test("promote also makes a node the leader that has missed a write", async () => {
-  const missWrite = ["put x 1", "kill n2", "put x 2", "kill n1", "start n2"];
+  // The shell opens before the first election is over, and until then writes are refused.
+  const missWrite = ["promote n1", "put x 1", "kill n2", "put x 2", "kill n1", "start n2"];
   const { lines } = await shell(
     "n1",
     [...missWrite, "promote n2", "at n2", "get x"],
     "--nodes 3 --set failover=manual,quorum-timeout=5000",
   );
-  expect(lines.slice(missWrite.length)).toEqual(["ok", "2"]);
+  expect(lines).toEqual([...missWrite.map(() => "ok"), "ok", "2"]);
 });
 
 test("a second shell joins the cluster of the first, which stops it at Ctrl-C", async () => {
