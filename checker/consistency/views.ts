@@ -68,7 +68,8 @@ export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleF
   // Compute the causal past of every node, without the node itself, in topological order.
   const pasts = new Int32Array(sessions.writer.length * width);
   const pastOf = (node: number): Clock => pasts.subarray(node * width, (node + 1) * width);
-  // A clock contains the nodes before its entries, so with the first node of each session it is empty.
+  // For each session, a clock names the first node that is not in the past. So the clock that names
+  // the start of every session is empty.
   const emptyPast = sessions.start.subarray(0, width);
   for (const node of found.nodes) {
     const past = pastOf(node);

@@ -140,7 +140,7 @@ export class Cluster implements TestCluster {
       }
       nodes = await openNodes(options, { hosts, program, network, ports });
     } catch (error) {
-      // An error while closing must not hide the reason for it.
+      // An error while closing must not hide the error of the set-up.
       await network?.close().catch(() => undefined);
       await Promise.allSettled(hosts.map((host) => host.close()));
       throw error;

@@ -115,7 +115,7 @@ export async function chooseNetwork(
     // A machine without namespaces may lack sandboxes too. One warning then names both limits.
     const lacksSandbox = ofMachine !== null && (await explainNoSandbox()) !== null;
     const aboutFiles = lacksSandbox ? ` and ${announceNoBoundary()}` : "";
-    // {peers} is the placeholder of the definition.
+    // "{peers}" is printed as it is: users know it as a placeholder of their definition.
     warn(
       `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}${aboutFiles}; to fix it: ${describeFix(obstacle)}`,
     );

@@ -211,7 +211,8 @@ export class RunTracker {
       : listServiceKinds(invocation, writes);
     const failure = type === "ok" || isMismatch ? null : { error, time };
 
-    // A replica that cannot write may still find a queue empty, so that does not make it owe dequeues.
+    // A replica that cannot write can still answer that a queue is empty. Such an answer is no reason
+    // to expect dequeues of it after a fault.
     const foundNothing = type === "ok" && invocation.f === "dequeue" && completion.value === null;
     if (this.#faultsSince === null && !foundNothing) this.beforeFaults.add(node, kinds, failure);
     if (!this.#isReadingBack) this.inTrials.add(node, kinds, failure);
