@@ -59,11 +59,15 @@ test("an exception in a callback of a client library makes its operation indefin
   expect(stderr).toContain(
     "uncaught exception in the client library, client of n1 replaced: bug in a callback",
   );
-  const events = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").trim().split("\n");
-  const thrown = events.filter((line) => line.includes("bug in a callback"));
+  const lines = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").trim().split("\n");
+  // The exception may also hit a probe, which is not an operation of the history.
+  const thrown = lines
+    .filter((line) => line.includes("bug in a callback"))
+    .map((line) => JSON.parse(line) as { readonly f: string })
+    .filter(({ f }) => f === "write");
   expect(thrown.length).toBeGreaterThan(0);
-  for (const line of thrown) {
-    expect(JSON.parse(line)).toMatchObject({
+  for (const completion of thrown) {
+    expect(completion).toMatchObject({
       type: "info",
       error: "error: uncaught exception in the client library: bug in a callback",
     });
