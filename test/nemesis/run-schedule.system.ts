@@ -186,7 +186,7 @@ test("ineffective and impossible faults are reported as such", async () => {
 test("aborting undoes all active faults immediately, and starts no more", async () => {
   const cluster = await startCluster();
   const stop = new AbortController();
-  const begun: string[] = [];
+  const inEffect: string[] = [];
   const ended: string[] = [];
   const schedule = createSchedule(
     [0, 60_000, partition],
@@ -203,9 +203,14 @@ test("aborting undoes all active faults immediately, and starts no more", async 
     schedule,
     system: cluster.system,
     signal: stop.signal,
-    onEvent: ({ id, phase }) => (phase === "begin" ? begun : ended).push(id),
+    onEvent: ({ id, phase }) => phase === "end" && ended.push(id),
+    // The begin event of a kill comes before the signal, so it does not show that the node is gone.
+    onHold: ({ id }) => {
+      inEffect.push(id);
+      return () => undefined;
+    },
   });
-  await waitUntil("four have begun", () => begun.length === 4);
+  await waitUntil("four faults are in effect", () => inEffect.length === 4);
   expect(await cluster.system.targets[1]!.state()).toBe("stopped");
   expect(await cluster.system.targets[2]!.state()).toBe("gone");
   stop.abort();
