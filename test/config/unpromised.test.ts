@@ -27,13 +27,13 @@ test("a database must survive damage if its definition says so and a majority is
 });
 
 /** The claims of a workload, for a database with transactions and these promises. */
-async function listClaims(workload: string, promises: object) {
-  const client = () => ({ transact: async () => [] });
+async function listClaims(workload: string, promises: object, nodes = "3") {
+  const client = () => ({ transact: async () => [], dump: async () => ({}) });
   const source = await loadDatabase(
     { name: "store", start: { command: "store" }, client, promises },
     ".",
   );
-  const planned = source.ok ? planTest(withOptions(source.value, { workload })) : source;
+  const planned = source.ok ? planTest(withOptions(source.value, { workload, nodes })) : source;
   if (!planned.ok) throw new Error(planned.problems.join("; "));
   return planned.value.test.claims;
 }
@@ -58,3 +58,12 @@ test.each(["bank", "long-fork", "set"])(
     expect(await listClaims(workload, promises)).toContain(workload);
   },
 );
+
+test("the agreement of replicas is never the only claim of a single node", async () => {
+  const tooWeak = { registers: null, transactions: "read-committed" };
+  expect(await listClaims("counter", tooWeak, "3")).toEqual(["converges"]);
+  expect(await listClaims("counter", tooWeak, "1")).toEqual([]);
+
+  const strong = { transactions: "strict-serializable" };
+  expect(await listClaims("counter", strong, "1")).toEqual(["counter", "converges"]);
+});
