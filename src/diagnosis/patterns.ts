@@ -169,7 +169,7 @@ const PATTERNS = new Map<string, Words>(
     ],
     "wrong count": ["a counter was wrong", "a read is outside of what the additions so far allow"],
     "wrong elements": [
-      "elements were lost, repeated or invented",
+      "elements were lost, late, repeated or invented",
       "what comes out is not what was put in",
     ],
     "wrong messages": [
