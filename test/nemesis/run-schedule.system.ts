@@ -6,6 +6,7 @@ import { runSchedule, type ScheduleEvent, type FaultOutcome } from "../../nemesi
 import { isolate } from "../../nemesis/schedule/grudge.js";
 import { drawSchedule } from "./draw-schedule.js";
 import { CLIENTS, type System } from "../../nemesis/system.js";
+import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { waitUntil } from "./network/peers.js";
 
@@ -48,6 +49,15 @@ async function expectRecovered(cluster: ExternalCluster): Promise<void> {
 
 const isEffective = ({ begun, effective }: FaultOutcome): boolean => begun && effective;
 
+/**
+ * Real time with timers that are never early. Node.js rounds both the start and the length of a
+ * timer down to whole milliseconds, so its own timers can fire almost 2 ms early.
+ */
+const NEVER_EARLY: Time = {
+  ...REAL_TIME,
+  after: (ms, action) => REAL_TIME.after(ms + 2, action),
+};
+
 /** Runs a drawn schedule and checks the order and times of its events. */
 async function runDrawnSchedule(
   cluster: ExternalCluster,
@@ -65,6 +75,7 @@ async function runDrawnSchedule(
     schedule: faults,
     system: cluster.system,
     startedAt,
+    injector: { time: NEVER_EARLY },
     onEvent: (event) => events.push({ event, ms: performance.now() - startedAt }),
   });
   expect(result.errors).toEqual([]);
@@ -74,9 +85,9 @@ async function runDrawnSchedule(
     const [begin, end, ...more] = events.filter(({ event }) => event.id === id);
     // How late an event may be depends on the machine; the next test uses virtual time.
     expect([begin!.event.phase, end!.event.phase, more.length]).toEqual(["begin", "end", 0]);
-    expect(begin!.ms).toBeGreaterThanOrEqual(atMs - 1);
+    expect(begin!.ms).toBeGreaterThanOrEqual(atMs);
     if (result.outcomes.find((outcome) => outcome.id === id)?.begun === true) {
-      expect(end!.ms).toBeGreaterThanOrEqual(atMs + forMs - 1);
+      expect(end!.ms).toBeGreaterThanOrEqual(atMs + forMs);
     }
   }
   return result.outcomes;
