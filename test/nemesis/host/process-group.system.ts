@@ -104,14 +104,18 @@ const childrenOf = (pid: number): number[] =>
   readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ").filter(Boolean).map(Number);
 
 test("a zombie counts as gone", async () => {
-  // The shell does not reap its child, so the child stays a zombie.
-  const parent = spawn("sh", ["-c", "setsid sleep 0.05 & echo $!; exec sleep 60"], {
+  const parent = spawn("sh", ["-c", "setsid sleep 60 & echo $!; exec sleep 60"], {
     detached: true,
     stdio: ["ignore", "pipe", "ignore"],
   });
   children.push(parent);
   const [line] = (await once(parent.stdout, "data")) as [Buffer];
   const pid = Number(line.toString());
+  // The shell would reap its child. Once it has become sleep, the child stays a zombie.
+  await waitUntil("both have become sleep", () =>
+    [parent.pid, pid].every((one) => readFileSync(`/proc/${one}/comm`, "utf8") === "sleep\n"),
+  );
+  process.kill(pid, "SIGKILL");
   await waitUntil("it is a zombie", () => readState(pid) === "Z");
   expect(process.kill(pid, 0), "the zombie still has its pid").toBe(true);
   expect(await readGroupState(pid)).toBe("gone");
