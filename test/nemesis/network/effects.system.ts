@@ -58,18 +58,21 @@ test("a bandwidth limit holds its rate, keeps the order, and affects one directi
 });
 
 test("all connections of a link share its bandwidth, and removing the limit releases queued bytes", async () => {
-  const { relay, server, near } = await connectNodes();
+  const { relay, server, near, counters } = await connectNodes();
   const other = await dial(relay.address("n1", "n2"));
   resources.push({ close: () => void other.socket.destroy() });
   await relay.bandwidth("n1", "n2", 10_000);
   const start = performance.now();
   for (const peer of [near, other]) peer.send(Buffer.alloc(50_000, "b"));
+  await waitUntil("bytes are queued", async () => ((await counters()).throttledBytes ?? 0) > 0);
   await sleep(500);
+  // If this process was suspended, the relay has caught up by now, but the server has not read yet.
+  const { passedBytes } = await counters();
+  expect(passedBytes).toBeGreaterThan(2_000);
   const total = (): number => server.peers.reduce((sum, peer) => sum + peer.received.length, 0);
-  const passed = total();
-  expect(passed).toBeGreaterThan(2_000);
+  await waitUntil("those bytes have arrived", () => total() >= passedBytes);
   // Ten bytes a millisecond, in slices of 20 ms.
-  expect(passed).toBeLessThan(10 * (performance.now() - start) + 1_000);
+  expect(total()).toBeLessThan(10 * (performance.now() - start) + 1_000);
   await relay.bandwidth("n1", "n2", null);
   await waitUntil("the rest", () => total() === 100_000);
   await expect(relay.bandwidth("n1", "n2", 0)).rejects.toThrow("invalid bandwidth: 0");
