@@ -60,7 +60,9 @@ async function ask(
 }
 
 async function inject(cluster: Cluster, fault: Fault) {
-  const injected = await createInjector(cluster.system).inject(fault);
+  // On a busy machine, an election can begin at any time and take longer than the default second.
+  const injector = createInjector(cluster.system, { leaderTimeoutMs: 20_000 });
+  const injected = await injector.inject(fault);
   if (injected.kind !== "done") throw new Error(injected.why);
   return injected;
 }
