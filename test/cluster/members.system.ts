@@ -123,7 +123,8 @@ test("a follower can be promoted in leader mode with failover", async () => {
     effective: true,
     evidence: "leader was n1, then n3",
   });
-  expect(await cluster.system.leader?.()).toBe("n3");
+  // A single query misses a leader that takes more than 300 ms to answer.
+  await expect.poll(() => cluster.system.leader?.()).toBe("n3");
 });
 
 test("a mode supports only the membership faults that it can execute", () => {
