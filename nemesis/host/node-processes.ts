@@ -39,8 +39,6 @@ export class NodeProcesses {
   readonly #identity: Omit<NodeIdentity, "known">;
   /** Start times of the members, by process number. */
   readonly #known: Map<number, number>;
-  /** Start times of processes whose environment has another marker or none. */
-  readonly #unmarked = new Map<number, number>();
 
   constructor({ known, ...identity }: NodeIdentity) {
     this.#identity = identity;
@@ -95,12 +93,10 @@ export class NodeProcesses {
     return living;
   }
 
-  #hasMarker({ pid, startTicks }: ProcessInfo): boolean {
+  /** The answer is not cached, because the environment of a process is empty during an exec. */
+  #hasMarker({ pid }: ProcessInfo): boolean {
     const { marker } = this.#identity;
-    if (marker === null || this.#unmarked.get(pid) === startTicks) return false;
-    if (readVariable(pid, NODE_MARKER) === marker) return true;
-    this.#unmarked.set(pid, startTicks);
-    return false;
+    return marker !== null && readVariable(pid, NODE_MARKER) === marker;
   }
 }
 

@@ -6,7 +6,12 @@ import { isDeepStrictEqual } from "node:util";
 import { afterEach, expect, test } from "vitest";
 import { NODE_MARKER, NodeProcesses } from "../../../nemesis/host/node-processes.js";
 import { createProcessTarget } from "../../../nemesis/host/process-group.js";
-import { readProcessId } from "../../../nemesis/host/processes.js";
+import {
+  isAlive,
+  isStopped,
+  readProcesses,
+  readProcessId,
+} from "../../../nemesis/host/processes.js";
 import { killProcesses } from "../../../nemesis/host/signal.js";
 import { waitUntil } from "../network/peers.js";
 
@@ -57,6 +62,22 @@ test.runIf(existsSync("/proc"))(
       const names = (await node.list()).map(({ name }) => name);
       return names.length === 1 && names[0] === "sleep";
     });
+  },
+);
+
+test.runIf(existsSync("/proc"))(
+  "a daemon is recognised although its environment was empty at first, as it is during an exec",
+  async () => {
+    const daemon = `echo $$; kill -STOP $$; exec env ${NODE_MARKER}=$0 sleep 60`;
+    const { node, line } = await startNode(`setsid env -i sh -c '${daemon}' $${NODE_MARKER} &`);
+    const pid = Number(line);
+    await waitUntil("its parent has ended", async () => !(await isAlive(node.identity.first)));
+    await waitUntil("it is stopped", async () => (await readProcesses([pid])).some(isStopped));
+
+    const before = await node.list();
+    process.kill(pid, "SIGCONT");
+    expect(before).toEqual([]);
+    await expect.poll(async () => (await node.list()).map(({ name }) => name)).toEqual(["sleep"]);
   },
 );
 
