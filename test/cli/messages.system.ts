@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { isErrorOf } from "../../checker/history/outcome.js";
 import { PROBE_PREFIX } from "../../src/run/prober.js";
 import { readMessages } from "../../src/directory/run-directory.js";
 import {
@@ -85,13 +86,16 @@ test("the reply recorded for a transaction is the one that its client received",
   const outcomes = new Map<number, string>();
   const pending = new Map<number, number>();
   for (const line of readFileSync(join(latest, "history.jsonl"), "utf8").trim().split("\n")) {
-    const { index, process, type } = JSON.parse(line) as {
+    const { index, process, type, error } = JSON.parse(line) as {
       index: number;
       process: number;
       type: string;
+      error?: string;
     };
+    // A read-only transaction has no effect, so its timeout is recorded as "fail" and not as "info".
+    const outcome = isErrorOf(["timeout"], error ?? "") ? "info" : type;
     if (type === "invoke") pending.set(process, index);
-    else outcomes.set(pending.get(process) ?? -1, type);
+    else outcomes.set(pending.get(process) ?? -1, outcome);
   }
   const replies = (readMessages(latest) ?? []).filter(
     ({ to, operation }) => to === "clients" && operation !== null,
