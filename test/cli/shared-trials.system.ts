@@ -1,6 +1,5 @@
 /** `kvtest ci` with several clusters for the trials of one test. */
 
-import { once } from "node:events";
 import {
   copyFileSync,
   existsSync,
@@ -9,10 +8,10 @@ import {
   realpathSync,
   writeFileSync,
 } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { TestResult } from "../../src/batch/ci/run-suite.js";
+import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { Trial } from "../../src/core/trial.js";
 import { kvtest, listProcesses, repoRoot, until } from "./kvtest.js";
 import { project } from "./suite-project.js";
@@ -69,10 +68,7 @@ test("a test that ends at its first violation says how many of its trials have r
 });
 
 test("a store that cannot run twice runs once", async () => {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { port } = server.address() as AddressInfo;
-  await new Promise((resolve) => server.close(resolve));
+  const [port] = await findFreePorts(1);
   const dir = project(`
 database:
   name: single
