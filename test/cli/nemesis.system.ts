@@ -45,7 +45,8 @@ test("heal reverts and lists the faults of a run, and has nothing to do the seco
   expect(first.exitCode, first.stderr).toBe(0);
   expect(first.stdout).toContain(`continue process ${pid}`);
   expect(first.stdout).toContain("nothing is left to revert");
-  expect(stateOf(pid)).toBe("S");
+  // A process that was continued is runnable ("R") until it has had its turn on a processor.
+  await expect.poll(() => stateOf(pid)).toBe("S");
   const { stdout } = await kvtest(["heal", run, "--json"]);
   expect(JSON.parse(stdout)).toEqual({ format: 1, reports: [] });
   rmSync(run, { recursive: true });
