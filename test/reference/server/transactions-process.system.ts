@@ -95,7 +95,12 @@ async function runConcurrently(
   const node = cluster.node({ name: "n1", peers: [], protocol });
   await node.start();
   const client = cluster.client(node);
-  return Promise.all([client.ask({ op: "txn", ops: a }), client.ask({ op: "txn", ops: b })]);
+
+  // Both requests leave in one packet, so the second begins before the first takes another step.
+  client.socket.cork();
+  const replies = [client.ask({ op: "txn", ops: a }), client.ask({ op: "txn", ops: b })];
+  client.socket.uncork();
+  return Promise.all(replies);
 }
 
 describe("two concurrent transactions on one connection", () => {
