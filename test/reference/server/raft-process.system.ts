@@ -142,9 +142,8 @@ test("without a majority, a write has an unknown outcome and a read fails", asyn
   const nodes = await cluster.start(PROTOCOL);
   const router = createRouter(nodes);
   const { node } = await router.request({ op: "read", key: "x" }, TIMEOUT_MS);
-  await Promise.all(
-    nodes.filter(({ config }) => config.name !== node).map((other) => other.kill()),
-  );
+  // The write must not wait for the exits, because the leader steps down after 400 ms alone.
+  for (const other of nodes) if (other.config.name !== node) other.signal("SIGKILL");
   const write = await router.request(
     { op: "write", key: "x", value: 1, session: { client: "c", seq: 0 } },
     1500,
