@@ -123,7 +123,9 @@ test("a killed kvtest leaves no node, not even a stopped one, and a valid histor
 test("the cluster of kvtest shell serves HTTP requests until Ctrl-C", async () => {
   const out = freshDir();
   const port = 24_000 + 10 * (process.pid % 200);
-  const words = [program, "shell", "--nodes", "3", "--port", String(port), "--dir", out];
+  // The shell opens before the leader has reached its followers, so the write may have to wait.
+  const cluster = ["--nodes", "3", "--set", "quorum-timeout=1m"];
+  const words = [program, "shell", ...cluster, "--port", String(port), "--dir", out];
   const child = execa(process.execPath, words, { reject: false });
   child.stdin.write("nodes\n");
   await once(child.stdout, "data");
