@@ -53,9 +53,17 @@ test.runIf(HAS_NAMESPACES)("a follower that never gets what it missed has diverg
   expect([exitCode, stdout], stderr).toEqual([1, expect.stringMatching(/disagree|diverge/)]);
 });
 
-/** Ends after a number of operations, so that a busy machine sees as many refusals. */
+/**
+ * Ends after a number of operations, so that a busy machine sees as many refusals. Each of a few
+ * clients waits for its reply. At a fixed rate, requests would pile up on a busy machine, and a
+ * refusal cannot be proven wrong while a write of its key is open.
+ */
 const runRefusing = (edit: (text: string) => string) =>
-  runStore("refusals", ["--rate", "500", "--operations", "1200", "--time-limit", "120"], edit);
+  runStore(
+    "refusals",
+    ["--rate", "max", "--concurrency", "6", "--operations", "1200", "--time-limit", "120"],
+    edit,
+  );
 
 test.runIf(HAS_NAMESPACES).each([
   ["by a cached value is invalid", "cache", "", /^INVALID[^]*n[23] refused client/],
