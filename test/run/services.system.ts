@@ -182,7 +182,9 @@ test.each([
   ["ends leases early", /still held it: only/],
   ["forgets its tokens", /fencing token/],
 ] as const)("lock: a service that %s is caught", async (bug, expected) => {
-  const { summary } = await run(createLockService(bug, 230), LOCK);
+  // The run ends after a number of operations, because tokens repeat only after twenty grants.
+  const counted = { ...LOCK, operations: 400, timeLimit: "1m" } as const;
+  const { summary } = await run(createLockService(bug, 230), counted);
   expect(summary).toMatch(/^invalid: A lock did not protect its holder\. /);
   expect(summary).toMatch(expected);
 });
