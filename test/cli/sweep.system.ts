@@ -36,20 +36,18 @@ test("Ctrl-C leaves no process behind, and --resume continues the sweep", async 
     ([done = 0]) => done >= 1,
   );
   const folder = join("runs", sweeps()[0] ?? "");
-  await until(
-    "the next run has begun",
-    () => readdirSync(join(dir, folder, "runs")),
-    (runs) => runs.length >= 3,
-  );
+  const listRuns = (): string[] =>
+    readdirSync(join(dir, folder, "runs")).filter(
+      (name) => !["latest", "index.html"].includes(name),
+    );
+  await until("the next run has begun", listRuns, (runs) => runs.length === 2);
   running.kill("SIGINT");
   const ended = await running;
   expect(ended.exitCode).toBe(2);
   expect(ended.stdout).toContain(`continue  npx kvtest sweep --resume ${folder}`);
   expect(listProcesses(dir)).toEqual([]);
   // The directory of the interrupted run is removed. Only the link "latest" still points to it.
-  const finished = readdirSync(join(dir, folder, "runs")).filter(
-    (name) => !["latest", "index.html"].includes(name),
-  );
+  const finished = listRuns();
   expect(finished).toHaveLength(1);
 
   const again = await kvtest(["sweep", "--resume", folder, "--json"], dir);
