@@ -180,7 +180,7 @@ test("lock: without fencing the same service fails, if that is expected of it", 
 test.each([
   ["grants every request", /still held it: only \d+ ms of its lease of 200 ms had passed/],
   ["ends leases early", /still held it: only/],
-  ["forgets its tokens", /fencing token/],
+  ["forgets its tokens", /got the fencing token \d+/],
 ] as const)("lock: a service that %s is caught", async (bug, expected) => {
   // The run ends after a number of operations, because tokens repeat only after twenty grants.
   const counted = { ...LOCK, operations: 400, timeLimit: "1m" } as const;
