@@ -167,13 +167,14 @@ const cpuSeconds = () => (process.cpuUsage().user + process.cpuUsage().system) /
  */
 async function measureLevel(file, level) {
   const { readHistoryFile } = await import("../../dist/src/directory/history-file.js");
+  const { separateWrites } = await dist("isolation/repeats");
   const { observe } = await dist("isolation/observed");
   const { decide } = await dist("isolation/decide");
   const { levelNamed } = await dist("isolation/levels");
   const read = await readHistoryFile(file, { workload: "rw-register" });
   if (!read.ok) throw new Error("not a history");
   const begin = cpuSeconds();
-  const { committed } = observe(read.transactions);
+  const { committed } = observe(separateWrites(read.transactions));
   const prepared = cpuSeconds();
   const { kind } = decide(committed, levelNamed(level).level, 1e10);
   console.log(JSON.stringify({ kind, prepare: prepared - begin, decide: cpuSeconds() - prepared }));
