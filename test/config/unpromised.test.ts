@@ -59,7 +59,7 @@ test.each(["bank", "long-fork", "set"])(
   },
 );
 
-test("the agreement of replicas is never the only claim of a single node", async () => {
+test("by default, the agreement of replicas is not the only claim of a single node", async () => {
   const tooWeak = { registers: null, transactions: "read-committed" };
   expect(await listClaims("counter", tooWeak, "3")).toEqual(["converges"]);
   expect(await listClaims("counter", tooWeak, "1")).toEqual([]);
