@@ -260,6 +260,8 @@ interface Final {
   /** The keys that any of the states has, sorted. */
   readonly keys: readonly string[];
   readonly disagreements: readonly Disagreement[];
+  /** The number of nodes that should hold each key; undefined: all. */
+  readonly replicas: number | undefined;
 }
 
 /** Everything that one comparison of the replicas has found. */
@@ -313,6 +315,7 @@ const findFinalStates = ({ nodes, rounds }: DumpRounds, replicas: number | undef
   return {
     states,
     missing: nodes.filter((node) => !known.has(node)),
+    replicas,
     keys,
     disagreements:
       lastFingerprints.size < 2 ? [] : keys.filter(differ).map((key) => tableRow(key, states)),
@@ -500,25 +503,48 @@ const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Compari
 };
 
 /** Why replicas that differ count as diverged. */
-export function describeStall({ behind, waitedMs }: ReplicaWait): string {
-  const what =
+export function describeStall({ behind, waitedMs, replicas }: ReplicaWait): string {
+  let what =
     behind.length === 0
       ? "New writes reached every replica"
       : `${formatList(behind)} also missed new writes`;
+  // A node that lacks a new write may not be one of its holders, so no node is named.
+  if (replicas !== null) {
+    what =
+      behind.length === 0
+        ? "Some new writes got all their copies"
+        : "New writes also lacked copies";
+  }
   return `${what}. The difference was still there after ${formatSeconds(waitedMs)}; ${ALLOW_MORE}`;
 }
 
-const describeDisagreement = ({ disagreements }: Final): string => {
+const describeDisagreement = ({ disagreements, missing, replicas }: Final): string => {
   const [first] = disagreements;
   if (first === undefined) return "";
 
   const holders = new Map<string, string[]>();
   for (const [node, values] of Object.entries(first.values)) {
-    addTo(holders, formatValues(values), node);
+    if (values !== null || replicas === undefined) addTo(holders, formatValues(values), node);
   }
   const sides = [...holders].map(([held, nodes]) => `${held} on ${nodes.join(", ")}`);
-  return `The replicas disagree on ${formatCount(disagreements.length, "key")}: ${formatValue(first.key)} is ${sides.join(" and ")}`;
+  const copies = describeMissingCopies(first, replicas ?? null, missing);
+  const verb = copies === null ? "is" : `has ${copies}, and is`;
+  return `The replicas disagree on ${formatCount(disagreements.length, "key")}: ${formatValue(first.key)} ${verb} ${sides.join(" and ")}`;
 };
+
+/**
+ * Returns "1 of 2 copies" if fewer than `replicas` nodes hold the key. Returns null if enough do, if
+ * all nodes should, or if an `unread` node leaves the number open.
+ */
+export function describeMissingCopies(
+  { values }: Disagreement,
+  replicas: number | null,
+  unread: readonly string[],
+): string | null {
+  if (replicas === null || unread.length > 0) return null;
+  const copies = Object.values(values).filter((held) => held !== null).length;
+  return copies < replicas ? `${copies} of ${replicas} copies` : null;
+}
 
 const formatValues = (values: readonly Json[] | null): string => {
   if (values === null) return "absent";

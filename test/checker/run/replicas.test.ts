@@ -57,6 +57,15 @@ test("a key with too few copies, or with different ones, has not converged", () 
   expect(checkDumps([{ k: [2] }, { k: [1] }, {}], 2).status).toBe("invalid");
 });
 
+test("the verdict counts the copies of a key, and names only the nodes that hold it", () => {
+  expect(checkDumps([{ k: [2] }, {}, {}], 2).because).toContain(
+    '"k" has 1 of 2 copies, and is 2 on n1, 0 ms',
+  );
+  expect(checkDumps([{ k: [2] }, { k: [1] }, {}], 2).because).toContain(
+    '"k" is 2 on n1 and 1 on n2, 0 ms',
+  );
+});
+
 test("a key with more equal copies than required has converged", () => {
   expect(checkDumps([{ k: [2] }, { k: [2] }, { k: [2] }], 2).status).toBe("valid");
 });
