@@ -41,7 +41,7 @@ import type {
 } from "../../checker/linearizability/details.js";
 import { isRefused } from "../../checker/model/answer.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
-import { describeStall } from "../../checker/run/convergence.js";
+import { describeMissingCopies, describeStall } from "../../checker/run/convergence.js";
 import { findLeaders } from "../../checker/run/leaders.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
@@ -683,14 +683,16 @@ function listDivergence(
   );
   const agreedAt = lastAgreement?.index ?? -1;
 
+  // If only some nodes hold each key, a node without it is not at fault, and is not shown.
+  const copies = wait?.replicas ?? null;
   const locateKey = (
     key: string,
     describe: (replicas: Replicas) => Sentence,
     why: Sentence,
   ): Occurrence => {
-    const replicas = listReplicas(
-      [...disagreements, ...finalState].find((each) => each.key === key)?.values ?? {},
-    );
+    const values = [...disagreements, ...finalState].find((each) => each.key === key)?.values ?? {};
+    const holders = Object.entries(values).filter(([, held]) => held !== null);
+    const replicas = listReplicas(copies === null ? values : Object.fromEntries(holders));
     const show = (): Example => ({
       what: describe(replicas),
       why,
@@ -727,19 +729,24 @@ function listDivergence(
     };
   };
 
-  const diverged = disagreements.map(({ key }) =>
-    locateKey(
+  const diverged = disagreements.map((disagreement) => {
+    const { key } = disagreement;
+    const tooFew = describeMissingCopies(disagreement, copies, converges.missingReplicas);
+    const finding =
+      tooFew === null
+        ? ["The replicas still disagree on ", keyPhrase(key)]
+        : [keyPhrase(key), ` has ${tooFew}`];
+    return locateKey(
       key,
       (replicas) => [
-        "The replicas still disagree on ",
-        keyPhrase(key),
+        ...finding,
         isLast ? " at the end of the run: " : ` after the trial "${trial.name}": `,
         ...describeValues(replicas),
         ".",
       ],
       wait?.outcome === "stalled" ? [describeStall(wait)] : [],
-    ),
-  );
+    );
+  });
   const invented = phantoms.map(({ key, value, node }) =>
     locateKey(
       key,
