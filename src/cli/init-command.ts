@@ -64,6 +64,7 @@ interface InitFlags extends Answers {
   readonly db?: string;
   readonly delete?: string;
   readonly cas?: string;
+  readonly dump?: string;
   readonly clientNodes?: string;
   readonly writeNodes?: string;
   readonly failover?: string;
@@ -102,6 +103,7 @@ export function initCommand(): Command {
     .option("--read <command>", "one that reads it")
     .option("--delete <command>", "one that deletes it, if the store can")
     .option("--cas <command>", "one that does a compare-and-set, if it can")
+    .option("--dump <command>", "one that returns the data of one node, as a JSON object")
     .option("--expect <models>", "what the store promises (default: linearizable)")
     .option("--in-memory", "it keeps no data on disk: never stop all nodes")
     .option("--failover <time>", "how soon it replaces its leader, or never (default: measure it)")
@@ -230,6 +232,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     read: flags.read!,
     delete: flags.delete,
     cas: flags.cas,
+    dump: flags.dump,
   });
   let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted.port);
   const countNodes = () =>

@@ -302,3 +302,15 @@ test("examples in base64 make the requests use it", () => {
   );
   expect([http.write.base64, http.read.base64]).toEqual([["key", "value"], ["key"]]);
 });
+
+test("a pasted dump needs no key", () => {
+  const curl = { write: "curl localhost/kv/foo -d bar", read: "curl localhost/kv/foo" };
+  expect(readCommands({ ...curl, dump: "curl localhost/all" }).templates.http?.dump).toEqual({
+    path: "/all",
+  });
+
+  const shell = { write: "kv -p 70 set foo bar", read: "kv -p 70 get foo" };
+  expect(readCommands({ ...shell, dump: "kv -p 70 all" }).templates.shell?.dump).toEqual({
+    run: "kv -p {port} all",
+  });
+});

@@ -281,6 +281,8 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
   const value = inWrite[at];
 
   return mapPasted(texts, (example, f) => {
+    if (f === "dump") return example;
+
     let text = example;
     const mark = (
       name: string,

@@ -32,6 +32,7 @@ export const EXAMPLES = {
   read: "curl localhost:8000/kv/foo",
   delete: "curl -X DELETE localhost:8000/kv/foo",
   cas: `curl localhost:8000/cas/foo -d '{"from":"bar","to":"baz"}'`,
+  dump: "curl localhost:8000/all",
 } as const;
 
 export type Operation = keyof typeof EXAMPLES;
@@ -207,7 +208,7 @@ const isSegment = ({ place }: Slot): boolean => place === "segment";
 
 /** Something for each operation that the user has pasted. */
 export type Pasted<Request> = { readonly [f in "read" | "write"]: Request } & {
-  readonly [f in "delete" | "cas"]?: Request;
+  readonly [f in "delete" | "cas" | "dump"]?: Request;
 };
 
 export const mapPasted = <From, To>(
@@ -218,6 +219,7 @@ export const mapPasted = <From, To>(
   write: change(pasted.write, "write"),
   ...(pasted.delete !== undefined && { delete: change(pasted.delete, "delete") }),
   ...(pasted.cas !== undefined && { cas: change(pasted.cas, "cas") }),
+  ...(pasted.dump !== undefined && { dump: change(pasted.dump, "dump") }),
 });
 
 /** Only the user can say where a request has its key, or one of its values. */
@@ -248,7 +250,7 @@ export class UnclearRequest extends UsageError {
 export function readCurlLines(
   writeLine: string,
   readLine: string,
-  others: { readonly delete?: string; readonly cas?: string } = {},
+  others: Omit<Pasted<string>, "read" | "write"> = {},
 ): { readonly http: HttpTemplate; readonly port: number } {
   const encoded = new Set<string>();
   const lines = { ...others, write: writeLine, read: readLine };
@@ -257,6 +259,8 @@ export function readCurlLines(
   });
 
   const http = mapPasted(requests, (request, f) => {
+    if (f === "dump") return toTemplate(request, "GET");
+
     // The preflight sees in the reply to a read whether its value is in base64.
     const operands =
       f === "write" || f === "cas" ? (["key", "value"] as const) : (["key"] as const);
@@ -359,6 +363,7 @@ export function markRequests(
 
   return mapPasted(lines, (line, f) => {
     if (f === "read") return markIds(read);
+    if (f === "dump") return markIds(parse(f, line));
     return markIds(f === "write" ? write : readOther(f, line));
   });
 }
