@@ -25,7 +25,7 @@ import { listNodes, resolveNode, hasContainers } from "../cluster/node-definitio
 import { type Given, readSettings, formatValue, parseValue, integer, choice } from "../option.js";
 import { parseDefinition } from "./definition-schema.js";
 import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
-import { addressesNode } from "./routing.js";
+import { addressesNode, canDumpNodes } from "./routing.js";
 
 /** A definition as it was found: built into kvtest, or in a file. */
 export interface DefinitionSource {
@@ -205,6 +205,22 @@ export function placeNodes(
     refuse(
       unknown.length > 0,
       invalidValue(field, unknown.join(","), `expected some of ${nodes.join(", ")}`),
+    );
+  }
+
+  const { copies = "all" } = definition;
+  if (copies !== "all") {
+    refuse(
+      copies > nodes.length,
+      invalidValue(
+        "copies",
+        String(copies),
+        `expected at most ${nodes.length}, the number of nodes`,
+      ),
+    );
+    refuse(
+      !canDumpNodes(definition),
+      "copies requires a dump of each node, because reads do not show which nodes hold a key",
     );
   }
 

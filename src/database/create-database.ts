@@ -456,7 +456,7 @@ function describeClients(
   }: Pick<ChosenDatabase, "definition" | "cwd"> & { readonly encoding: Encoding },
   followsRedirects = true,
 ): ClusterClients {
-  const { clientNodes = test.nodes } = definition;
+  const { clientNodes = test.nodes, copies = "all" } = definition;
   const reported = new Set<string>();
   const isOwn = hasOwnClient(definition);
   const { check, options } = test.workload;
@@ -502,7 +502,7 @@ function describeClients(
           reported.add(error);
         },
       }),
-    replicas: null,
+    replicas: copies === "all" || copies === test.nodes.length ? null : copies,
   };
 
   const dump = (node: string) => {

@@ -379,6 +379,9 @@ export const databaseDefinition = z
     clientNodes: someNodes,
     clientChoosesNode: z.boolean().exactOptional(),
     writeNodes: someNodes,
+    copies: z
+      .union([z.int().min(1), z.literal("all")], 'expected a number of nodes, or "all"')
+      .exactOptional(),
     shapes: z
       .union(
         [z.array(z.enum(SHAPE_NAMES)), z.strictObject({ except: z.array(z.enum(SHAPE_NAMES)) })],

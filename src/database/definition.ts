@@ -162,6 +162,12 @@ export interface DatabaseDefinition<F extends string = never>
    */
   readonly writeNodes?: readonly string[] | "leader";
   /**
+   * The number of nodes that hold each key, if not all do. It requires a dump. Nodes that hold a key
+   * must agree on it, and fewer copies are a violation. Default: "all", but the preflight asks for
+   * the number if the dumps show that keys are spread over the nodes.
+   */
+  readonly copies?: number | "all";
+  /**
    * Whether the client picks a node itself, as one that is given all addresses does. Results then
    * name no node, and the replicas are not compared. Default: true for a command without {host} and
    * {port}.

@@ -116,6 +116,10 @@ export function addressesNode(
   return command === undefined || /\{(?:host|port)\}/.test(command);
 }
 
+/** Whether the definition can read the state of a chosen node. */
+export const canDumpNodes = (definition: DatabaseDefinition): boolean =>
+  listOperations(definition).includes("dump") && addressesNode(definition, "dump");
+
 /** Removes the node from the operations whose client chooses its node itself. */
 export function forgetUnaddressedNodes(
   clients: ClusterClients,

@@ -29,6 +29,8 @@ export interface Request {
   readonly node: string;
   /** What a compare-and-set puts in the place of the entry's value. Default: that value. */
   readonly to?: Json;
+  /** If true, the value of a dump is the list of its keys. The entry's key is their prefix. */
+  readonly listsKeys?: boolean;
 }
 
 export const ask = (f: Request["f"], of: Entry, node = of.writer): Request => ({ f, of, node });

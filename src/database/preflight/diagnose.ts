@@ -42,6 +42,7 @@ import {
   isEncodedValue,
   saysAbsent,
 } from "./corrections.js";
+import { checkHolders } from "./count-copies.js";
 import { formatSetting, type Mistake } from "./mistake.js";
 import {
   type FirstWrites,
@@ -87,6 +88,7 @@ const RULES: {
 } = {
   missingKey: checkAbsence,
   readBack: checkReads,
+  holders: checkHolders,
   doubtfulWrites: checkHiddenRefusals,
   casAtFollowers: checkHiddenRefusals,
   deletionAtFollowers: checkHiddenRefusals,
@@ -250,8 +252,9 @@ const RULES: {
   },
 
   /** A dump may still have the old value of a deleted key, but no tombstone in its place. */
-  dumpAfterDeletion(dump, survey) {
-    if (!hasSucceeded(dump) || isAbsent(dump) || typeof dump.value === "number") return null;
+  dumpAfterDeletion(dumps, survey) {
+    const dump = dumps.find(({ value = null }) => value !== null && typeof value !== "number");
+    if (dump === undefined) return null;
     const problem = `the dump still has ${dump.of.key}, which was deleted`;
     return { ...blame(survey, dump), problem, advice: "remove dump or delete" };
   },

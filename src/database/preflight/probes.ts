@@ -7,6 +7,7 @@
  * all use the same results.
  */
 
+import { canDumpNodes } from "../routing.js";
 import { isMismatch } from "../templates/template-client.js";
 import {
   ask,
@@ -25,6 +26,7 @@ import {
   shows,
 } from "./attempt.js";
 import { findTemplateMistake, listWriteVariants } from "./corrections.js";
+import { findHolders } from "./count-copies.js";
 import { diagnose } from "./diagnose.js";
 import type { Mistake } from "./mistake.js";
 import { GRACE_MS, Sender, UnusableTemplate } from "./sender.js";
@@ -155,6 +157,14 @@ const PROBES: readonly Probe[] = [
       ),
   },
 
+  // Unless the definition says how many nodes hold a key, the dumps must show that.
+  {
+    name: "holders",
+    applies: ({ definition, results: { dumps = [] } }) =>
+      definition.copies === undefined && canDumpNodes(definition) && dumps.some(shows),
+    send: findHolders,
+  },
+
   // A compare-and-set with the current value must work. If no status confirms that, a read must.
   {
     name: "cas",
@@ -214,8 +224,12 @@ const PROBES: readonly Probe[] = [
   {
     name: "dumpAfterDeletion",
     applies: (survey) => isDeleted(survey) && canTry(survey, "dump"),
-    send: (sender, { overwritten, results }) =>
-      sender.retry(ask("dump", overwritten!, results.deletion!.read.node), isAbsent),
+    send(sender, survey) {
+      const nodes = survey.listPossibleHolders(survey.results.deletion!.read.node);
+      return Promise.all(
+        nodes.map((node) => sender.retry(ask("dump", survey.overwritten!, node), isAbsent)),
+      );
+    },
   },
 
   // All requests are sent with unusual keys and values.

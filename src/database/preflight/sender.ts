@@ -230,8 +230,9 @@ const callAndRecord: typeof callMethod = async (client, request, options) => {
 };
 
 /** Takes from the result of a method what it says about the key. An invalid result throws. */
-function findValueOfKey({ f, of }: Request, result: Json | undefined) {
+function findValueOfKey({ f, of, listsKeys }: Request, result: Json | undefined) {
   if (f === "read") return requireJson(result);
+  if (listsKeys) return Object.keys(result as JsonObject);
   if (f === "dump") return (result as JsonObject)[of.key];
   const [step = null] = f === "transact" ? (result as readonly Json[]) : [];
   return isArray(step) ? step[2] : null;

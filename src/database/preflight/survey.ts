@@ -34,13 +34,15 @@ export interface Results {
     readonly isStale?: boolean;
   };
   dumps: Attempts;
+  /** The nodes that hold each of some keys. Empty if a key is on all, or a request has failed. */
+  holders: readonly (readonly string[])[];
   cas: Change;
   casAtFollowers: IdleRequests;
   wrongCas: Attempt;
   deletion: Required<Change>;
   secondDeletion: Attempt;
   deletionAtFollowers: IdleRequests;
-  dumpAfterDeletion: Attempt;
+  dumpAfterDeletion: Attempts;
   shapes: TriedShapes;
   transactions: Attempts;
 }
@@ -218,6 +220,11 @@ export class Survey {
   chooseReader(writer: string) {
     const nodes = listNodes(this.shown.filter(({ of }) => of.writer === writer));
     return nodes.includes(writer) ? writer : nodes[0]!;
+  }
+
+  /** The nodes in whose dumps to look for a key that `reader` has returned. */
+  listPossibleHolders(reader: string) {
+    return typeof this.definition.copies === "number" ? this.nodes : [reader];
   }
 
   /**

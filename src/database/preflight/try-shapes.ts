@@ -216,8 +216,11 @@ async function tryShape(
     if (!hasSucceeded(cas)) return explainFailure(cas);
   }
   if (operations.includes("dump")) {
-    const dump = await sender.retry(ask("dump", entry, reader), showsAsText);
-    if (!showsAsText(dump)) return untested("the dump does not show them as they were written");
+    const requests = survey.listPossibleHolders(reader).map((node) => ask("dump", entry, node));
+    const dumps = await sender.repeat(requests, { isDone: showsAsText, waitMs: GRACE_MS });
+    if (!dumps.some(showsAsText)) {
+      return untested("the dump does not show them as they were written");
+    }
   }
 
   if (!operations.includes("delete") || shape.pads === undefined) return null;

@@ -54,6 +54,7 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   ),
   clientNodes: "The nodes that answer reads. leader: clients read only at the current leader.",
   writeNodes: "The nodes that get the writes. leader: those that accept them at the time.",
+  copies: "The number of nodes that hold each key. A key with fewer copies is a violation.",
   promises:
     "What a run requires: linearizable (no stale read), sequential, causal, monotonic-reads, ... or null. In any case\n" +
     "the replicas that clients can read must agree in the end and lose no acknowledged write. One run can differ: --expect converges",

@@ -21,7 +21,7 @@ import {
 } from "./node-roles.js";
 
 /** The fields of a definition that depend on replies. */
-type Learned = ServingNodes & TemplateFields;
+type Learned = ServingNodes & TemplateFields & Pick<DatabaseDefinition, "copies">;
 
 interface Lesson {
   readonly learned: Learned;
