@@ -76,6 +76,9 @@ type MountLine = readonly [source: string, target: string, type: string, options
  * All mounts are made read-only first, so that no mistake and no link of an image can change
  * anything outside. Some file systems take no overlay, such as FAT and those that this user may not
  * enter. They have no sockets that the program could reach.
+ *
+ * A mount that another one covers stays writable, but cannot be reached. So the script tests the
+ * path. That test leaves out devices, pipes and sockets, which can be written on any mount.
  */
 const ENTER = `
 folder=$1
@@ -83,7 +86,9 @@ shift
 mount -n --all --types noproc -o remount,bind,ro 2>/dev/null || true
 while read -r _ _ _ _ path options rest; do
   case $options:$path:$rest in ro* | *:/proc/* | *"- proc "*) continue ;; esac
-  [ ! -w "$(printf %b "$path")" ] || { echo "kvtest: cannot make $path read-only" >&2; exit 1; }
+  path=$(printf %b "$path")
+  [ -f "$path" ] || [ -d "$path" ] || continue
+  [ ! -w "$path" ] || { echo "kvtest: cannot make $path read-only" >&2; exit 1; }
 done </proc/self/mountinfo
 while [ "$1" != -- ]; do mount -n --rbind "$1" "$1"; mount -n -o remount,bind,rw "$1"; shift; done
 shift

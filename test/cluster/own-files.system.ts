@@ -4,13 +4,13 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { listOwnFiles } from "../../nemesis/host/files.js";
 import { freshDir, kvtest, kvtestHere, program } from "../cli/kvtest.js";
-import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
+import { HAS_NAMESPACES, kvtestAsUser, shellAsUser } from "../cli/ordinary-user.js";
 
 function createHome(files: { readonly [path: string]: string }): string {
   const home = freshDir();
@@ -61,6 +61,20 @@ test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
       execFileSync("find", ["-L", "runs", "-name", "store.mjs"], { cwd: home, encoding: "utf8" }),
     ).toBe("");
     expect(listOwnFiles(join(home, "data"))).toEqual([join(home, "data/customer")]);
+  },
+);
+
+test.runIf(HAS_NAMESPACES)(
+  "the boundary holds where a device, a pipe or a folder is mounted twice",
+  async () => {
+    const home = createHome({ "db.yaml": `name: db\n${START}\n${HTTP}`, "other/file": "mine" });
+    const script = `mkfifo pipe
+    for path in /dev/null /dev/null pipe pipe other other; do mount --bind $path $path; done
+    node ${program} ${RUN.join(" ")} --nodes 1`;
+    const { stdout, stderr } = await shellAsUser(`unshare -Urm sh -ec '${script}'`, home, []);
+    expect(stdout, stderr).toMatch(/^(?:VALID|UNKNOWN) /);
+    expect(stderr).not.toContain("no file boundary");
+    expect(readdirSync(home)).not.toContain("data");
   },
 );
 
