@@ -782,6 +782,35 @@ test.each<[string, Follower]>([
   ]);
 });
 
+test.each<[string, (count: number) => boolean]>([
+  ["three of four writes", (count) => count % 4 !== 0],
+  ["every other write", (count) => count % 2 === 0],
+  ["eight writes in a row", (count) => count % 12 >= 4],
+  ["seconds after its first write", (count) => count > 0 && count < 16],
+])(
+  "a store that is busy for %s gets every shape, and its cut values are found",
+  async (_, isBusy) => {
+    const store = keepTexts((text) => text.slice(0, 255));
+    let count = 0;
+    const node: Follower = (data, request) =>
+      request.method === "PUT" && isBusy(count++) ? [503, "locked"] : store(data, request);
+    const { status, because, history } = await runStore(onBoth(node));
+    expect([status, because]).toEqual(["invalid", expect.stringMatching(/(?:long|large) values/i)]);
+    expect(Object.keys(readCoverage(history).untested)).toEqual([
+      "deletes",
+      "compare-and-set operations",
+    ]);
+  },
+);
+
+test("a refusal that differs only in its id says what the store cannot do", async () => {
+  let id = 0;
+  const node: Follower = (data, request) =>
+    request.body.includes("😀") ? [400, `request a${id++}f: no`] : keepTexts()(data, request);
+  const { history } = await runStore(onBoth(node));
+  expect(readCoverage(history).untested).toHaveProperty("Unicode values");
+});
+
 test("a value that only a follower changes is a violation, also of the weakest model", async () => {
   const cuts: Follower = (data, request) =>
     keepTexts()(new Map([...data].map(([key, text]) => [key, text.slice(0, 255)])), request);

@@ -130,10 +130,12 @@ const PROBES: readonly Probe[] = [
   {
     name: "overwrite",
     applies: ({ kept }) => kept.length > 0,
-    async send(sender, { shown }) {
+    async send(sender, { shown, waitMs }) {
       const first = shown[0]!.of;
       const second = { ...first, value: VALUES.second };
-      const request = await sender.retry(ask("write", second), hasSucceeded);
+      // All later probes depend on this write, so a store that is busy or slow gets more time.
+      const soon = await sender.retry(ask("write", second), hasSucceeded);
+      const request = await sender.retry(soon, isAnswered, waitMs);
       if (!hasSucceeded(request) && !looksOk(request)) return { request };
 
       const readers = listNodes(shown.filter(({ of }) => of === first));
@@ -202,7 +204,10 @@ const PROBES: readonly Probe[] = [
     applies: (survey) => canTry(survey, "delete"),
     async send(sender, survey) {
       const entry = survey.overwritten!;
-      const request = await sender.retry(ask("delete", entry), isAnswered);
+      const request = await sender.retry(
+        ask("delete", entry),
+        (sent) => hasSucceeded(sent) || looksOk(sent) || isFinal(sent) || isMismatch(sent.error),
+      );
       const read = ask("read", entry, survey.chooseReader(entry.writer));
       return { request, read: await sender.retry(read, isAbsent) };
     },
@@ -297,8 +302,13 @@ async function writeUntilStored(sender: Sender, survey: Survey): Promise<FirstWr
 
   for (;;) {
     const limits = { isDone: hasSucceeded, waitMs: WRITE_ROUND_MS, graceMs };
-    const writes = await sender.repeat(requests, limits);
+    const writes = [...(await sender.repeat(requests, limits))];
     if (writes.some(hasSucceeded)) {
+      // A node may have refused only because the write of another node held a lock.
+      for (const [i, write] of writes.entries()) {
+        if (!hasSucceeded(write) && write.reply !== null) writes[i] = await sender.send(write);
+      }
+
       const everywhere = askEverywhere(survey, writes.filter(hasSucceeded));
       const reads = await sender.repeat(everywhere, { isDone: hasValue, waitMs: GRACE_MS });
       if (reads.some(hasValue) || reads.every(isFinal)) return { writes, reads };

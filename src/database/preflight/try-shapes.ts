@@ -16,7 +16,16 @@ import { formatText, previewValue } from "../encoding.js";
 import { AbsentOrFailed, readValue } from "../templates/template-client.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
 import { isOk, isSuccess } from "../templates/template.js";
-import { ask, type Attempt, type Entry, hasSucceeded, isAbsent, listNodes } from "./attempt.js";
+import {
+  ask,
+  type Attempt,
+  type Entry,
+  hasSameReply,
+  hasSucceeded,
+  isAbsent,
+  listNodes,
+  type Request,
+} from "./attempt.js";
 import { GRACE_MS, type Sender } from "./sender.js";
 import type { Survey, TriedShapes } from "./survey.js";
 
@@ -24,33 +33,42 @@ import type { Survey, TriedShapes } from "./survey.js";
  * - untested: the store or a request cannot carry the shape.
  * - changed: the store has returned another value than it got.
  * - missing: the store has lost the value, unless the reads were stale.
+ * - unsettled: a request has failed, but perhaps only because the store was busy.
  */
-type Problem = { readonly kind: "untested" | "changed" | "missing"; readonly why: string };
+type Problem = {
+  readonly kind: "untested" | "changed" | "missing" | "unsettled";
+  readonly why: string;
+};
 
 const untested = (why: string): Problem => ({ kind: "untested", why });
 
 /** The number of concurrent clients. It is small, because small servers queue few connections. */
 const CLIENTS = 4;
-/** No shape is begun after this time. */
+/** No shape is begun after the store has kept none for so long. */
 const WAIT_MS = 20_000;
 /** How long it may take until a value has reached a follower and its exit is seen. */
 const EXIT_MS = 150;
 /** A key or value has blocked a store if it then accepts no write for so long. */
 const WEDGED_MS = 30_000;
+/** The pauses between the repetitions of a write that was refused. */
+const REPEAT_PAUSES_MS = [10, 20, 40, 80];
 
 /** Tries the shapes on a store whose requests work with plain keys and numbers. */
 export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedShapes> {
   const { shapes: names = [], isOneByOne = false, isFresh = false } = survey.options;
   const { time } = survey.cluster;
-  const deadlineMs = time.nowMs() + WAIT_MS;
+  let deadlineMs = time.nowMs() + WAIT_MS;
+  let isAlone = isOneByOne;
   let count = 0;
-  // A problem counts only if it repeats with other keys.
+  // A wrong value counts only if it repeats with other keys.
   const tryTwice = async (shape: Shape, writer: string): Promise<Problem | null> => {
     const tryOnce = () => {
       const entries = listEntries(shape, writer, `${survey.keyPrefix}${count++}s`);
-      return tryShape(sender, survey, { shape, entries });
+      return tryShape(sender, survey, { shape, entries, isAlone });
     };
-    return (await tryOnce()) && tryOnce();
+    const problem = await tryOnce();
+    if (problem === null) deadlineMs = time.nowMs() + WAIT_MS;
+    return problem?.kind === "changed" || problem?.kind === "missing" ? tryOnce() : problem;
   };
 
   const controls = new Map<string, Promise<Problem | null>>();
@@ -68,13 +86,13 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
       type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
     if (!controls.has(type)) controls.set(type, tryTwice(control, writer));
     const failed = await controls.get(type)!;
-    return failed === null
+    if (failed?.kind === "unsettled" && !isAlone) return failed;
+    return failed === null || failed.kind === "unsettled"
       ? tryTwice(shape, writer)
       : untested(`the store does not keep a plain ${type}: ${failed.why}`);
   };
 
   const problems = new Map<ShapeName, Problem | null>();
-  const pending = names.values();
   let harm = null as TriedShapes["harm"];
   const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
     const damage = await findHarm(sender, survey);
@@ -86,7 +104,7 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
 
   // The clients take turns among the writers, which saves time if each node is slow.
   const writers = listNodes(survey.kept);
-  const work = async (_: unknown, client: number): Promise<void> => {
+  const work = async (pending: Iterable<ShapeName>, client: number): Promise<void> => {
     const writer = writers[client % writers.length]!;
     for (const name of pending) {
       problems.set(
@@ -98,7 +116,19 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
       }
     }
   };
-  await Promise.all(Array.from({ length: isOneByOne ? 1 : CLIENTS }, work));
+  const queue = names.values();
+  await Promise.all(Array.from({ length: isAlone ? 1 : CLIENTS }, (_, i) => work(queue, i)));
+
+  // The clients may have been in each other's way, so what has failed is tried again alone. A shape
+  // that stays unsettled even then is left to the run.
+  if (!isAlone) {
+    isAlone = true;
+    controls.clear();
+    await work(
+      names.filter((name) => problems.get(name)?.kind === "unsettled"),
+      0,
+    );
+  }
   if (harm === null && names.length > 0) await lookForHarm(null);
 
   const list = (...kinds: readonly (Problem["kind"] | false)[]) =>
@@ -180,18 +210,65 @@ function listEntries(shape: Shape, writer: string, prefix: string): readonly Ent
   return names.map((name, i) => ({ writer, key: prefix + name, value: FIRST_KEY_VALUE + i }));
 }
 
+/**
+ * Repeats a change that has failed, while no other request is open. Resolves with null as soon as
+ * it succeeds. The store is unable to do it only if its reply stays the same, although it accepts a
+ * plain write meanwhile.
+ */
+async function repeatAlone(
+  sender: Sender,
+  survey: Survey,
+  failed: Attempt,
+): Promise<Problem | null> {
+  // Without a reply there is nothing to compare, and each repetition could take a whole timeout.
+  if (failed.reply === null) {
+    const again = await sender.send(failed);
+    if (hasSucceeded(again)) return null;
+    if (again.reply === null) return explainFailure(again, true);
+  }
+
+  const plain = ask("write", survey.entryOf(failed.node, "z"));
+  const isServing = hasSucceeded(await sender.retry(plain, hasSucceeded));
+  const earlier = [failed];
+  for (const pauseMs of REPEAT_PAUSES_MS) {
+    await sleep(pauseMs, survey.cluster.time);
+    const again = await sender.send(failed);
+    if (hasSucceeded(again)) return null;
+    earlier.push(again);
+  }
+
+  // A store that limits its rate may have been busy ever since the plain write.
+  const control = await sender.send(plain);
+  const last = await sender.retry(failed, hasSucceeded, hasSucceeded(control) ? 0 : GRACE_MS);
+  if (hasSucceeded(last)) return null;
+  return explainFailure(last, isServing && hasSameReply(omitIds(last), earlier.map(omitIds)));
+}
+
+/** Removes the words with digits from a reply, because ids and times differ in every reply. */
+function omitIds(attempt: Attempt): Attempt {
+  const { reply } = attempt;
+  if (reply === null) return attempt;
+  const words = reply.text.split(/[^\w-]+/).filter((word) => !/\d/.test(word));
+  return { ...attempt, reply: { ...reply, text: words.join(" ") } };
+}
+
 /** Sends every request with a shape. Resolves with null if all is well. */
 async function tryShape(
   sender: Sender,
   survey: Survey,
-  { shape, entries }: { shape: Shape; entries: readonly Entry[] },
-) {
+  { shape, entries, isAlone }: { shape: Shape; entries: readonly Entry[]; isAlone: boolean },
+): Promise<Problem | null> {
   const { templates, operations } = survey;
   const reader = survey.chooseReader(entries[0]!.writer);
+  const change = async (request: Request): Promise<Problem | null> => {
+    const attempt = await sender.send(request);
+    if (hasSucceeded(attempt)) return null;
+    return isAlone ? repeatAlone(sender, survey, attempt) : explainFailure(attempt, false);
+  };
 
   for (const entry of entries) {
-    const write = await sender.send(ask("write", entry));
-    if (!hasSucceeded(write)) return explainFailure(write);
+    const problem = await change(ask("write", entry));
+    if (problem !== null) return problem;
   }
 
   for (const entry of entries) {
@@ -203,7 +280,7 @@ async function tryShape(
       read.reply.code === undefined &&
       isOk(survey.rules("read"), read.reply, entry.key);
     if (!hasSucceeded(read) && (!isAnswer || read.error instanceof AbsentOrFailed)) {
-      return explainFailure(read);
+      return explainFailure(read, isAlone);
     }
     if (!showsAsText(read)) return explainRead(shape, read, templates);
   }
@@ -212,20 +289,22 @@ async function tryShape(
   // compare-and-set would be blamed on the store, so the other operations are tried too.
   const entry = entries[0]!;
   if (operations.includes("cas")) {
-    const cas = await sender.send(ask("cas", entry));
-    if (!hasSucceeded(cas)) return explainFailure(cas);
+    const problem = await change(ask("cas", entry));
+    if (problem !== null) return problem;
   }
   if (operations.includes("dump")) {
     const requests = survey.listPossibleHolders(reader).map((node) => ask("dump", entry, node));
     const dumps = await sender.repeat(requests, { isDone: showsAsText, waitMs: GRACE_MS });
     if (!dumps.some(showsAsText)) {
+      const failed = dumps.find((dump) => !hasSucceeded(dump));
+      if (failed !== undefined) return explainFailure(failed, isAlone);
       return untested("the dump does not show them as they were written");
     }
   }
 
   if (!operations.includes("delete") || shape.pads === undefined) return null;
-  const deleted = await sender.send(ask("delete", entry));
-  if (!hasSucceeded(deleted)) return explainFailure(deleted);
+  const problem = await change(ask("delete", entry));
+  if (problem !== null) return problem;
   if (templates === null || new Set(listPlaces(templates, "key")).size === 1) return null;
   const read = await sender.retry(ask("read", entry, reader), isAbsent);
   return isAbsent(read)
@@ -244,9 +323,10 @@ const ERROR_LENGTH = 80;
 
 const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), ERROR_LENGTH);
 
-function explainFailure(attempt: Attempt): Problem {
+function explainFailure(attempt: Attempt, isSettled: boolean): Problem {
   const name = attempt.f === "cas" ? "compare-and-set" : attempt.f;
-  return untested(`the ${name} failed: ${describeFailure(attempt)}`);
+  const why = `the ${name} failed: ${describeFailure(attempt)}`;
+  return { kind: isSettled ? "untested" : "unsettled", why };
 }
 
 /** Explains a read that was answered, but not with the value that was sent. */
