@@ -8,6 +8,7 @@ export {
   type ClientProgram,
   type OperationOptions,
   type HardwareFaultConfig,
+  type TlsSettings,
   type ChangeBatch,
   type LockOptions,
   type LogEntry,

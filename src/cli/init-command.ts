@@ -235,6 +235,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     dump: flags.dump,
   });
   let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted.port);
+  if (pasted.tls !== undefined) draft = { ...draft, tls: pasted.tls };
   const countNodes = () =>
     (draft.compose ?? draft.nodes) === undefined ? Number(flags.nodes ?? 3) : null;
   let adoptions = 0;

@@ -21,6 +21,7 @@ import {
 import { fillLaunchTemplate, resolveNode } from "../cluster/node-definition.js";
 import { shorten } from "../core/exchange-text.js";
 import type { Log } from "../core/log.js";
+import { openSocket, type TlsSettings } from "./tls.js";
 
 /** The pause between attempts doubles from the first to the longest. */
 const PAUSE_MS = { first: 100, longest: 2000 };
@@ -47,6 +48,8 @@ export interface AfterStartOptions {
   readonly signal: AbortSignal;
   readonly withinMs: number;
   readonly log?: Log;
+  /** How a request to this node is encrypted, if it is. */
+  readonly findTls: (node: string) => TlsSettings | undefined;
   /**
    * Called once, with the problem, if the step has not succeeded within `withinMs`. The attempts go
    * on unless this throws.
@@ -61,7 +64,7 @@ export interface AfterStartOptions {
 export async function runAfterStart(
   definition: ClusterDefinition,
   node: NodeSpec,
-  { cwd, boundary, signal, withinMs, log, onLate }: AfterStartOptions,
+  { cwd, boundary, signal, withinMs, log, findTls, onLate }: AfterStartOptions,
 ): Promise<void> {
   const { afterStart: step, start } = resolveNode(definition, node.name);
   if (step === undefined) return;
@@ -75,7 +78,7 @@ export async function runAfterStart(
     const attempt =
       "command" in step
         ? runCommand({ ...filled, cwd: resolve(cwd, filled.cwd ?? ".") }, boundary, limit)
-        : send(step, filled, node, limit);
+        : send(step, filled, node, { signal: limit, findTls });
     const problem = await attempt.catch(errorMessage);
     if (problem === null) log?.(`afterStart of ${node.name} succeeded`);
     // The signal is aborted when the node has ended, for example by a fault. That is no failure.
@@ -131,15 +134,16 @@ async function send(
   { method = "POST", to }: Exclude<AfterStart, LaunchCommand>,
   { args: [path, body = ""] = [], env = {} }: LaunchCommand,
   node: NodeSpec,
-  signal: AbortSignal,
+  { signal, findTls }: Pick<AfterStartOptions, "signal" | "findTls">,
 ): Promise<string | null> {
   const { host, port } = node.peers.find(({ name }) => name === to) ?? node;
   const type =
     parseJson(body) === undefined ? "application/x-www-form-urlencoded" : "application/json";
   const headers = { "content-type": type, "content-length": Buffer.byteLength(body), ...env };
 
+  const createConnection = () => openSocket({ host, port }, findTls(to ?? node.name));
   const reply = await new Promise<IncomingMessage>((onReply, onError) => {
-    request({ host, port, method, path, headers, signal, agent: false }, onReply)
+    request({ host, port, method, path, headers, signal, createConnection }, onReply)
       .on("error", onError)
       .end(body);
   });

@@ -72,7 +72,7 @@ export class AttachedCluster implements TestCluster {
       nodes.map(async ({ host, port }) => {
         const problem = await explainNotReady(
           database.ready ?? "tcp",
-          { host, port },
+          { host, port, tls: database.tls },
           READY_TIMEOUT_MS,
         );
         return problem === null ? [] : [`${host}:${port}: ${problem}`];
@@ -102,7 +102,8 @@ export class AttachedCluster implements TestCluster {
   }
 
   isResponding(node: string, timeoutMs: number): Promise<boolean> {
-    return isReady(this.#database.ready ?? "tcp", this.#nodeNamed(node), timeoutMs);
+    const { ready = "tcp", tls } = this.#database;
+    return isReady(ready, { ...this.#nodeNamed(node), tls }, timeoutMs);
   }
 
   isFormed(): Promise<boolean> {
@@ -157,7 +158,8 @@ export class AttachedCluster implements TestCluster {
       // fault counts as running as long as it accepts connections.
       state: async () => {
         const check = lastAction === "kill" || lastAction === "pause" ? ready : "tcp";
-        if (await isReady(check, { host, port }, STATE_TIMEOUT_MS)) return "running";
+        const address = { host, port, tls: this.#database.tls };
+        if (await isReady(check, address, STATE_TIMEOUT_MS)) return "running";
         return lastAction === "pause" ? "stopped" : "gone";
       },
     };

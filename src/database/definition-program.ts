@@ -28,8 +28,9 @@ import {
 import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import { createTemplateClient } from "./templates/template-client.js";
 import { findTemplates } from "./templates/protocols.js";
-import { resolveLaunchCommand, resolveNode } from "../cluster/node-definition.js";
+import { listNodes, resolveLaunchCommand, resolveNode } from "../cluster/node-definition.js";
 import { compileProbes } from "./templates/probe.js";
+import { openSocket, type TlsSettings } from "./tls.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;
@@ -78,7 +79,13 @@ export function createExternalProgram({
 }: ExternalProgramOptions): NodeProgram {
   const { leader, formed, prepare, maintain, membership } = database;
   const boundary = clientFiles?.boundary;
-  const config = compileProbes(database.hardware);
+  const config = compileProbes(database.hardware, database.tls);
+  // TLS belongs to the nodes that serve clients. The preflight checks their certificates, because
+  // it can explain a failure better than a node that never seems to get ready.
+  const servingRole = listNodes(database, "router").length > 0 ? "router" : "replica";
+  const uncheckedTls = database.tls && { ...database.tls, insecure: true };
+  const findTls = (node: string) =>
+    (resolveNode(database, node).role ?? "replica") === servingRole ? uncheckedTls : undefined;
   // The programs of an image are not trusted, so they do not run as root.
   const withoutRoot =
     database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
@@ -144,6 +151,7 @@ export function createExternalProgram({
         signal,
         withinMs: readyTimeoutMs,
         log,
+        findTls,
         onLate: spec.isRestart === true ? warn : refuse,
       }),
     files,
@@ -157,7 +165,7 @@ export function createExternalProgram({
     isReady: async ({ name, nodeAddress }, timeoutMs) => {
       const { role, port, ready } = resolveNode(database, name);
       const listens = role !== "helper" || (port ?? ready) !== undefined;
-      return !listens || isReady(ready ?? "tcp", nodeAddress, timeoutMs);
+      return !listens || isReady(ready ?? "tcp", { ...nodeAddress, tls: findTls(name) }, timeoutMs);
     },
     isJoinable: async (at) => {
       const { role = "replica", container } = resolveNode(database, at.name);
@@ -208,7 +216,11 @@ type Store = {
 
 /** Whether the node accepts a write itself, without a redirect. Never rejects. */
 function acceptsWrite({ database, cwd, boundary }: Store, at: Endpoint): Promise<boolean> {
-  const client = createTemplateClient(findTemplates(database)!, at, { cwd, boundary });
+  const client = createTemplateClient(findTemplates(database)!, at, {
+    cwd,
+    boundary,
+    tls: database.tls,
+  });
   const signal = AbortSignal.timeout(FORMED_REQUEST_TIMEOUT_MS);
   const write = () => client.write(`${OWN_PREFIX}leader`, 1, { signal }).then(() => true);
   const run = hasOwnClient(database) ? runOwnCode : runForeignCode;
@@ -266,16 +278,18 @@ async function retry<T>(what: string, request: () => Promise<T | null>): Promise
  */
 export const ignoreLaterErrors = (): void => undefined;
 
+type SecuredAddress = Address & { readonly tls?: TlsSettings };
+
 export const isReady = async (
   ready: ReadyCheck,
-  address: Address,
+  address: SecuredAddress,
   timeoutMs: number,
 ): Promise<boolean> => (await explainNotReady(ready, address, timeoutMs)) === null;
 
 /** Says why the node is not ready, or resolves with null if it is. */
 export async function explainNotReady(
   ready: ReadyCheck,
-  address: Address,
+  { tls, ...address }: SecuredAddress,
   timeoutMs: number,
 ): Promise<string | null> {
   if (ready === "tcp") {
@@ -293,16 +307,16 @@ export async function explainNotReady(
   }
 
   return new Promise((resolve) => {
+    const signal = AbortSignal.timeout(Math.ceil(timeoutMs));
     const request = get(
-      { ...address, path: ready.http, timeout: timeoutMs, agent: false },
+      { ...address, path: ready.http, signal, createConnection: () => openSocket(address, tls) },
       (response) => {
         response.resume();
         const { statusCode = 500 } = response;
         resolve(statusCode < 400 ? null : `HTTP ${statusCode} for ${ready.http}`);
       },
     );
-    request.on("timeout", () => request.destroy(new Error("no answer")));
-    request.on("error", (error) => resolve(error.message));
+    request.on("error", (error) => resolve(signal.aborted ? "no answer" : error.message));
   });
 }
 

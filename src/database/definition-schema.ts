@@ -26,6 +26,7 @@ import type {
   HardwareFaultConfig,
   Membership,
   Promises,
+  TlsSettings,
 } from "./definition.js";
 import { explainDaemonClient } from "../cluster/node-definition.js";
 import { CLIENT_OPERATIONS } from "./program-client.js";
@@ -200,6 +201,23 @@ const clientProgram = z.strictObject({
   operations: z.array(z.enum(CLIENT_OPERATIONS)).min(1).exactOptional(),
 } satisfies FieldsOf<ClientProgram>);
 
+const pemFile = z
+  .string()
+  .regex(/^(?!\s*-----).+$/, "expected the path of a PEM file")
+  .exactOptional();
+const tls = z
+  .strictObject({
+    ca: pemFile,
+    insecure: z.boolean().exactOptional(),
+    cert: pemFile,
+    key: pemFile,
+    serverName: z
+      .string()
+      .regex(/^(?![\d.]+$)[\w.-]+$/, "expected a host name")
+      .exactOptional(),
+  } satisfies FieldsOf<TlsSettings>)
+  .refine(({ cert, key }) => key === undefined || cert !== undefined, "expected cert with key");
+
 const port = z.int().min(1).max(65_535);
 const nodeName = z
   .string()
@@ -331,6 +349,7 @@ export const databaseDefinition = z
         "expected { command, args, env, cwd, operations } or a function",
       )
       .exactOptional(),
+    tls: tls.exactOptional(),
     http: z
       .strictObject({
         ...requestsOf(request),

@@ -15,11 +15,12 @@ import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-c
 import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
 import { findTemplates, type TemplateFields } from "./templates/protocols.js";
 import { type ClientFiles, OPERATIONS } from "./templates/template.js";
+import type { TlsSettings } from "./tls.js";
 import { decodeValues, WrittenValues } from "./written-values.js";
 import type { Probe } from "./templates/probe.js";
 import { type ClientProcesses, type ClientProgram, createProgramClient } from "./program-client.js";
 
-export type { ClientProgram, Probe };
+export type { ClientProgram, Probe, TlsSettings };
 
 export {
   type ChangeBatch,
@@ -126,6 +127,11 @@ export interface DatabaseDefinition<F extends string = never>
    * `redis`, `tcp` or `shell`. `at` is the client's own node, and `nodes` are all.
    */
   readonly client?: ((at: Endpoint, nodes: readonly Endpoint[]) => ClientWith<F>) | ClientProgram;
+  /**
+   * Encrypts the requests of `http`, `grpc`, `redis` and `tcp`, such as { ca: certs/ca.pem }. It
+   * also applies to `ready` and `afterStart` of the routers, or without routers of the replicas.
+   */
+  readonly tls?: TlsSettings;
   /**
    * Gives each endpoint of a `client` its `url`, so that a definition which replaces the client can
    * log in.
@@ -291,7 +297,7 @@ export function createDatabaseClient(
   node: string,
   { endpoints, cwd, boundary, findEndpoint, processes }: ClientContext,
 ): DatabaseClient {
-  const { name, client, url } = definition;
+  const { name, client, url, tls } = definition;
   const nodes =
     url === undefined
       ? endpoints
@@ -300,7 +306,7 @@ export function createDatabaseClient(
 
   const templates = findTemplates(definition);
   if (templates !== null) {
-    return createTemplateClient(templates, at, { cwd, boundary, nodes, findEndpoint });
+    return createTemplateClient(templates, at, { cwd, boundary, nodes, tls, findEndpoint });
   }
 
   if (client === undefined) {

@@ -26,6 +26,7 @@ import { translateCompose } from "./compose/compose.js";
 import type { HttpRequest } from "./templates/http.js";
 import { findTemplates } from "./templates/protocols.js";
 import { OPERATIONS } from "./templates/template.js";
+import { loadTls } from "./tls.js";
 
 type Variables = { readonly [name: string]: string };
 
@@ -85,6 +86,9 @@ export function expandDefinition(
     imageVariables = [],
     notes = [],
   } = translated?.value ?? {};
+
+  const tls = definition.tls && loadTls(definition.tls, cwd);
+  if (tls?.ok === false) return tls;
 
   const parts = [definition, ...Object.values(definition.nodes ?? {})];
   const envs = parts.map(({ start }) => (typeof start === "object" ? start.env : undefined));
@@ -155,6 +159,7 @@ export function expandDefinition(
     // A replica named "leader" must be the leader, because schedules of faults use that word.
     ...(replicas.includes("leader") && { leader: "leader" }),
     ...setVariables(definition, true),
+    ...(tls && { tls: tls.value }),
     ...(allNotes.length > 0 && { notes: allNotes }),
     ...(nodes.length > 0 && { nodes: Object.fromEntries(nodes) }),
   };

@@ -28,7 +28,7 @@ export function findEndpoint(
   url: URL,
   client?: string,
 ): Endpoint | null {
-  const port = Number(url.port || 80);
+  const port = Number(url.port || (url.protocol === "https:" ? 443 : 80));
   const named = findNodeAt(definition, url.hostname, port);
   const isLocal = ["localhost", "127.0.0.1", "0.0.0.0"].includes(url.hostname);
   const matches = cluster.nodes.filter(({ name }) => {

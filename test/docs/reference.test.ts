@@ -127,6 +127,7 @@ const TYPES = {
   Start: "LaunchTemplate",
   Nodes: "NodeDefinition",
   Requests: "HttpRequest",
+  TLS: "TlsSettings",
   Promises: "Promises",
   Hardware: "HardwareFaultConfig",
   Client: "DatabaseClient",

@@ -8,6 +8,7 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { createServer as createSecureServer } from "node:tls";
 import {
   type handleBidiStreamingCall,
   type handleUnaryCall,
@@ -16,7 +17,7 @@ import {
 } from "@grpc/grpc-js";
 import protobuf from "protobufjs";
 import descriptor from "protobufjs/ext/descriptor/index.js";
-import { expect, onTestFinished, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
 import { SHAPE_NAMES } from "../../checker/shapes.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
@@ -29,13 +30,16 @@ import {
 } from "../../src/database/definition.js";
 import { inspectCluster } from "../../src/database/preflight/check-definition.js";
 import { findEndpoint, type ReachableCluster } from "../../src/database/reachable-cluster.js";
+import { loadTls } from "../../src/database/tls.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import type { Pasted } from "../../src/setup/init/curl.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
 import { freshDir, isDecided, kvtest, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { createCertificates } from "../database/certificates.js";
 import { serve } from "../database/http-store.js";
 
 const cwd = join(repoRoot, "test/database/fixture");
+const certificates = createCertificates();
 const { signal } = new AbortController();
 
 /** As `kvtest init` does with nodes n1, n2, ... on these ports. */
@@ -58,12 +62,16 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
       shapes,
       isFresh: true,
     });
+  const { templates, tls } = readCommands(lines);
+  const loaded = tls && loadTls(tls, certificates);
+  if (loaded?.ok === false) throw new Error(loaded.problems.join());
   const draft = {
     name: "notes",
+    ...(loaded && { tls: loaded.value }),
     ...(clientNodes && { clientNodes }),
     attach: { endpoints: ports.map((port) => `127.0.0.1:${port}`) },
   };
-  const { learned } = await learnReplies(preflight, draft, readCommands(lines).templates);
+  const { learned } = await learnReplies(preflight, draft, templates);
   const definition = { ...draft, ...learned };
   expect(parseDefinition(definition)).toMatchObject({ ok: true });
   const open = (node: string, given: DatabaseDefinition = definition) => {
@@ -385,6 +393,114 @@ test.each([
   ],
 ])("gRPC: mistake %# is named", async (lines, says) => {
   await expect(learn([await serveGrpc(new Map())], lines)).rejects.toThrow(says);
+});
+
+/** Puts TLS in front of a server, with a certificate for localhost. Clients need one too. */
+async function encrypt(port: number): Promise<number> {
+  const [ca, cert, key] = ["ca.pem", "localhost.pem", "localhost.key"].map((file) =>
+    readFileSync(join(certificates, file)),
+  );
+  const options = { ca, cert, key, requestCert: true, ALPNProtocols: ["h2"] };
+  const server = createSecureServer(options, (outer) => {
+    const inner = connect(port, "127.0.0.1").on("error", () => outer.destroy());
+    outer
+      .on("error", () => inner.destroy())
+      .pipe(inner)
+      .pipe(outer);
+  });
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+async function serveHttp(): Promise<number> {
+  const data = new Map<string, string>();
+  const { port } = await serve(({ method, path, body }) => {
+    if (method !== "GET") data.set(path, body);
+    return data.has(path) ? [200, data.get(path)] : [404];
+  });
+  return port;
+}
+
+/** Answers SET and GET, in the protocol of Redis or in lines. Each request is one packet. */
+async function serveWords(): Promise<number> {
+  const data = new Map<string, string>();
+  const server = createServer((socket) => {
+    socket.on("error", () => undefined).setEncoding("utf8");
+    socket.on("data", (request: string) => {
+      const [, key = "", value] = request.split(/\s+/).filter((word) => /^\w/.test(word));
+      if (value !== undefined) data.set(key, value);
+      const reply = value === undefined ? data.get(key) : "OK";
+      if (request.startsWith("*")) socket.write(reply === undefined ? "$-1\r\n" : `+${reply}\r\n`);
+      else socket.write(`${reply ?? "NOT_FOUND"}\n`);
+    });
+  });
+  onTestFinished(() => void server.close());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+describe.each([
+  {
+    line: "curl TRUST --cert client.pem --key client.key https://localhost/kv/a REQUEST",
+    requests: ["-d b", ""],
+    flags: { ca: "--cacert", any: "-sk" },
+    start: serveHttp,
+  },
+  {
+    line: "grpcurl TRUST -cert=client.pem -key client.key -proto kv.proto REQUEST",
+    requests: [
+      `-d '{"key":"a","value":"b"}' db:1 kv.Store/Put`,
+      `-d '{"key":"a"}' db:1 kv.Store/Get`,
+    ],
+    flags: { ca: "-cacert", any: "-insecure" },
+    start: () => serveGrpc(new Map()),
+  },
+  {
+    line: "redis-cli --tls TRUST --cert client.pem --key client.key REQUEST",
+    requests: ["SET a b", "GET a"],
+    flags: { ca: "--cacert", any: "--insecure" },
+    start: serveWords,
+  },
+  {
+    line: "echo REQUEST | ncat --ssl TRUST --ssl-cert client.pem --ssl-key client.key db 7000",
+    requests: ["SET a b", "GET a"],
+    flags: { ca: "--ssl-trustfile", any: "" },
+    start: serveWords,
+  },
+  {
+    line: "echo REQUEST | openssl s_client -quiet TRUST -cert client.pem -key client.key db:7000",
+    requests: ["SET a b", "GET a"],
+    flags: { ca: "-CAfile", any: "" },
+    start: serveWords,
+  },
+])("TLS from $line", ({ line, requests, flags, start }) => {
+  async function learnWith(trust: string, template = line) {
+    const [write = "", read = ""] = requests.map((request) =>
+      template.replace("TRUST", trust).replace("REQUEST", request),
+    );
+    return learn([await encrypt(await start())], { write, read });
+  }
+
+  test.each([`${flags.ca} ca.pem`, flags.any])("works with %j", async (trust) => {
+    const { open, definition } = await learnWith(trust);
+    await open("n1").write!("k", 5, { signal });
+    expect(await open("n1").read!("k", { signal })).toBe(5);
+
+    const endpoints = [{ name: "n2", host: "127.0.0.1", port: 1, connect: () => connect(1) }];
+    const down = createDatabaseClient(definition, "n2", { endpoints, cwd });
+    onTestFinished(() => down.close?.());
+    expect(await findOutcome(down.write!("k", 1, { signal }))).toBe("unreachable");
+  });
+
+  test("names a wrong authority, a missing file and a missing client certificate", async () => {
+    await expect(learnWith(`${flags.ca} stranger.pem`)).rejects.toThrow(
+      "tls: no encrypted connection",
+    );
+    await expect(learnWith(`${flags.ca} none.pem`)).rejects.toThrow(/none.pem.*expected PEM files/);
+    const anonymous = line.replaceAll(/ -\S+[ =]client\.\w+/g, "");
+    await expect(learnWith(flags.any, anonymous)).rejects.toThrow("wants a client certificate");
+  });
 });
 
 async function initAndRun(dir: string, flags: readonly string[]) {

@@ -65,8 +65,8 @@ test.each<[string, string, object, object]>([
 });
 
 test.each([
-  ["wget localhost/a", "expected a request over plain HTTP"],
-  ["curl https://localhost/kv/foo -d 1", "expected a request over plain HTTP"],
+  ["wget localhost/a", "expected a request over HTTP or HTTPS"],
+  ["curl ftp://localhost/kv/foo -d 1", "expected a request over HTTP or HTTPS"],
   ["curl localhost/kv/foo -d @file", "expected the body as text"],
   ["curl localhost/kv/foo -d 'open", "--write"],
   [
@@ -189,11 +189,7 @@ test.each([
   ["redis-cli SET a b", "curl localhost/a", "expected the same kind of command"],
   ["redis-cli -a secret SET a b", "redis-cli GET a", "REDISCLI_AUTH"],
   ["redis-cli SET a b", "redis-cli GET c", "cannot tell which part is the key"],
-  [
-    "grpcurl -d {} localhost:1 a.B/C",
-    "grpcurl -d {} localhost:1 a.B/D",
-    "expected a call without TLS",
-  ],
+  ["grpcurl -d @ localhost:1 a.B/C", "grpcurl -d @ localhost:1 a.B/D", "expected a call with JSON"],
 ])("%s with %s is refused", (write, read, says) => {
   expect(() => readCommands({ write, read })).toThrow(says);
 });

@@ -370,10 +370,11 @@ function readHealthCheck({ healthcheck, environment }: Service, stage: Stage | n
   if (text === "" || text === "NONE" || healthcheck?.disable === "true") return undefined;
   const expanded = expandVariables(text, (name) => environment[name] ?? stage?.env[name]);
   const url =
-    /(?:http:\/\/[\w.-]+|(?<=(?:curl|wget) .*)(?:localhost|127\.0\.0\.1))(?::(\d+))?(\/[^\s'"\\)]*)?(?=[\s'"\\)]|$)/.exec(
+    /(?:https?:\/\/[\w.-]+|(?<=(?:curl|wget) .*)(?:localhost|127\.0\.0\.1))(?::(\d+))?(\/[^\s'"\\)]*)?(?=[\s'"\\)]|$)/.exec(
       expanded,
     );
-  return url && { port: Number(url[1] ?? 80), path: url[2] ?? "/" };
+  const usualPort = expanded.includes("https://") ? 443 : 80;
+  return url && { port: Number(url[1] ?? usualPort), path: url[2] ?? "/" };
 }
 
 /** The entrypoint and the command of a service, or else those of its Dockerfile. */

@@ -6,6 +6,7 @@
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Address } from "../../core/endpoint.js";
 import { DefiniteError } from "../database-client.js";
+import { createTlsOptions, type TlsSettings } from "../tls.js";
 
 export type RedisReply = string | number | null | Error | readonly RedisReply[];
 
@@ -53,11 +54,12 @@ export class RedisConnection {
    */
   static async connect(
     { host, port }: Address,
-    { password = process.env["REDISCLI_AUTH"], signal }: Login = {},
+    { password = process.env["REDISCLI_AUTH"], signal, tls }: Login = {},
   ): Promise<RedisConnection> {
     const { template, ErrorReply } = await loadRedisClient();
+    const socket = { host, port, reconnectStrategy: false, connectTimeout: 0, signal } as const;
     const client = template.duplicate({
-      socket: { host, port, reconnectStrategy: false, connectTimeout: 0, signal },
+      socket: tls === undefined ? socket : { ...socket, ...createTlsOptions(tls, host), tls: true },
     });
     // The commands are rejected with the same errors.
     client.on("error", () => undefined);
@@ -116,6 +118,8 @@ interface Login {
   readonly password?: string;
   /** Closes the connection when it is aborted. */
   readonly signal?: AbortSignal;
+  /** Default: the connection is not encrypted. */
+  readonly tls?: TlsSettings;
 }
 
 /** Replies after which the command certainly had no effect, and what they mean. */

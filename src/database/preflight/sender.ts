@@ -16,6 +16,7 @@ import {
 } from "../definition.js";
 import { findEndpoint, listEndpoints } from "../reachable-cluster.js";
 import { parseReply, TemplateError } from "../templates/template.js";
+import { TLS_ADVICE, TLS_MISTAKE } from "../tls.js";
 import { type Attempt, type Attempts, type Request, shows } from "./attempt.js";
 import type { Mistake } from "./mistake.js";
 import type { Survey } from "./survey.js";
@@ -122,6 +123,13 @@ export class Sender {
       const { message: problem, correction } = error;
       const field = [survey.templates!.name, ...error.field];
       const cause = { field, problem, correction, evidence: lines.slice(0, 1) };
+      throw new UnusableTemplate(problem, { cause });
+    }
+
+    const isFirstContact = !survey.hasWorked && survey.clientNodes.includes(node);
+    if (isFirstContact && this.#definition.tls && TLS_MISTAKE.test(last?.error ?? "")) {
+      const problem = `no encrypted connection to ${node}`;
+      const cause = { field: ["tls"], problem, evidence: lines, advice: TLS_ADVICE };
       throw new UnusableTemplate(problem, { cause });
     }
     return attempt;

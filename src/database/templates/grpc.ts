@@ -1,4 +1,4 @@
-/** Request templates for gRPC without TLS. Messages are written and read as JSON. */
+/** Request templates for gRPC. Messages are written and read as JSON. */
 
 import { once } from "node:events";
 import { existsSync } from "node:fs";
@@ -10,6 +10,7 @@ import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import { DefiniteError } from "../database-client.js";
 import { formatText } from "../encoding.js";
+import { createTlsOptions } from "../tls.js";
 import {
   createErrorReply,
   fillJson,
@@ -82,7 +83,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
     ),
     body: fillJson(body, operands),
   }),
-  open({ host, port }, template, { cwd }) {
+  open({ host, port }, template, { cwd, tls }) {
     const methods = METHODS.get(template) ?? new Map<string, Method>();
     METHODS.set(template, methods);
     let client: Client | null = null;
@@ -93,8 +94,15 @@ export const GRPC: Protocol<GrpcTemplate> = {
         if (client?.getChannel().getConnectivityState(false) !== connectivityState.READY) {
           // The channel is replaced, because a new channel connects at once, without a back-off.
           client?.close();
-          const options = { ...CHANNEL, "grpc.max_receive_message_length": bytesMax };
-          client = new Channel(`${host}:${port}`, credentials.createInsecure(), options);
+          const secure = tls && createTlsOptions(tls, host);
+          const trust = secure
+            ? credentials.createFromSecureContext(secure.secureContext, secure)
+            : credentials.createInsecure();
+          client = new Channel(`${host}:${port}`, trust, {
+            ...CHANNEL,
+            "grpc.max_receive_message_length": bytesMax,
+            "grpc.ssl_target_name_override": secure?.servername,
+          });
           await awaitReady(client);
         }
 
@@ -120,7 +128,12 @@ async function awaitReady(client: Client): Promise<void> {
     const state = channel.getConnectivityState(true);
     if (state === READY) return;
     if (state !== IDLE && state !== CONNECTING) {
-      throw new DefiniteError("unreachable", "no gRPC connection");
+      // The library gives the reason, such as a bad certificate, only in the error of a call.
+      const error = await new Promise<ServiceError | null>((done) => {
+        client.makeUnaryRequest("/grpc.health.v1.Health/Check", keep, keep, Buffer.alloc(0), done);
+      });
+      const reason = error?.details.replace(/^.*Last error: /, "") ?? "it was lost";
+      throw new DefiniteError("unreachable", `no gRPC connection: ${reason}`);
     }
     await new Promise((changed) =>
       channel.watchConnectivityState(state, Number.POSITIVE_INFINITY, changed),

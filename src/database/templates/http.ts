@@ -5,6 +5,7 @@ import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Address } from "../../core/endpoint.js";
 import { DefiniteError } from "../database-client.js";
+import { openSocket, type TlsSettings } from "../tls.js";
 import {
   describeExcess,
   fillJson,
@@ -63,9 +64,9 @@ export const HTTP: Protocol<HttpTemplate> = {
     ];
   },
   buildRequest: (f, spec, operands) => buildRequest(addDefaults(f, spec), operands),
-  open(at, { greet }) {
+  open(at, { greet }, { tls }) {
     const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-    agent.createConnection = () => at.connect();
+    agent.createConnection = () => openSocket(at, tls);
     // These requests need no signal, because their connection is closed when they time out.
     const target = { host: at.host, port: at.port, agent };
     let isGreeted = false;
@@ -92,9 +93,10 @@ export const HTTP: Protocol<HttpTemplate> = {
 export function fetchReply(
   spec: HttpRequest,
   { host, port }: Address,
-  limits: Limits,
+  { tls, ...limits }: Limits & { readonly tls?: TlsSettings },
 ): Promise<Reply> {
   const agent = new Agent();
+  agent.createConnection = () => openSocket({ host, port }, tls);
   return sendRequest(
     buildRequest(spec, {}),
     { host, port, agent, signal: limits.signal },

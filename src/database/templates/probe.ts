@@ -3,6 +3,7 @@
 import type { Json } from "../../../checker/history/event.js";
 import type { HardwareAccess } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
+import type { TlsSettings } from "../tls.js";
 import { requestJson } from "./template-client.js";
 
 /**
@@ -13,23 +14,27 @@ export type Probe =
   { readonly http: string; readonly value?: string } | ((at: Address) => Promise<number>);
 
 /** The same configuration, with a function for each probe. */
-export const compileProbes = ({
-  readClock,
-  ...rest
-}: HardwareAccess<Probe> = {}): HardwareAccess => ({
+export const compileProbes = (
+  { readClock, ...rest }: HardwareAccess<Probe> = {},
+  tls?: TlsSettings,
+): HardwareAccess => ({
   ...rest,
   ...(readClock !== undefined && {
-    readClock: (at, timeoutMs) => readProbe(readClock, at, timeoutMs),
+    readClock: (at, timeoutMs) => readProbe(readClock, at, { timeoutMs, tls }),
   }),
 });
 
 /** @throws when the node does not answer in time, or the answer is no number */
-async function readProbe(probe: Probe, at: Address, timeoutMs: number): Promise<number> {
+async function readProbe(
+  probe: Probe,
+  at: Address,
+  { timeoutMs, tls }: { timeoutMs: number; tls?: TlsSettings },
+): Promise<number> {
   const signal = AbortSignal.timeout(timeoutMs);
   const answer =
     typeof probe === "function"
       ? await Promise.race([probe(at), rejectOnAbort(signal)])
-      : await requestJson({ path: probe.http, value: probe.value }, at, { signal });
+      : await requestJson({ path: probe.http, value: probe.value }, at, { signal, tls });
   const number = parseNumber(answer);
   if (Number.isFinite(number)) return number;
 

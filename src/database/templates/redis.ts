@@ -27,9 +27,9 @@ export const REDIS: Protocol<RedisTemplate> = {
     const words = split(send).map((word) => fillText(word, operands));
     return { method: "", path: "", headers: {}, body: JSON.stringify(words) };
   },
-  open(at) {
+  open(at, _, { tls }) {
     // The connection sends no PING, because many such stores know only a few commands.
-    const connection = new ReusedConnection(() => RedisConnection.connect(at));
+    const connection = new ReusedConnection(() => RedisConnection.connect(at, { tls }));
     return {
       async send({ body }): Promise<Reply & { readonly location?: string }> {
         try {

@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import type { Reply } from "../../core/client.js";
 import { shorten } from "../../core/exchange-text.js";
 import { DefiniteError } from "../database-client.js";
+import { openSocket } from "../tls.js";
 import {
   createTextReply,
   describeExcess,
@@ -43,7 +44,7 @@ export const TCP: Protocol<TcpTemplate> = {
       : fillText(send, operands, requireLine);
     return { method: "", path: "", headers: {}, body: line.endsWith("\n") ? line : `${line}\n` };
   },
-  open(at, { replies = "line" }) {
+  open(at, { replies = "line" }, { tls }) {
     let socket: Duplex | null = null;
     return {
       // Each request gets its own connection, as with nc. So a second line can never pass for the
@@ -55,7 +56,7 @@ export const TCP: Protocol<TcpTemplate> = {
             `a reply without a line break can have ${PACKET_BYTES} bytes`,
           );
         }
-        socket = at.connect();
+        socket = openSocket(at, tls);
         socket.write(body);
         return receive(socket, replies, limits);
       },

@@ -71,9 +71,9 @@ interface Context extends ClientFiles {
 export function createTemplateClient(
   templates: Templates,
   at: Endpoint,
-  { cwd = ".", boundary, nodes, findEndpoint = () => null }: Partial<Context> = {},
+  { cwd = ".", boundary, nodes, tls, findEndpoint = () => null }: Partial<Context> = {},
 ): DatabaseClient & Required<Pick<DatabaseClient, "read" | "write" | "close">> {
-  const connections = new Connections(templates, at, { cwd, boundary, nodes, findEndpoint });
+  const connections = new Connections(templates, at, { cwd, boundary, nodes, tls, findEndpoint });
   const send = connections.send.bind(connections);
   const values = WrittenValues.of(templates.requests);
   const { read, write, delete: remove, cas, dump } = templates.requests;
@@ -152,9 +152,9 @@ export function createTemplateClient(
 export async function requestJson(
   spec: HttpRequest,
   at: Address,
-  { signal }: OperationOptions,
+  { signal, tls }: OperationOptions & Pick<ClientFiles, "tls">,
 ): Promise<Json> {
-  const reply = await fetchReply(spec, at, { signal, bytesMax: REPLY_BYTES_MAX });
+  const reply = await fetchReply(spec, at, { signal, tls, bytesMax: REPLY_BYTES_MAX });
   return requireValue({ ...spec, absent: [] }, parseReply(reply), "");
 }
 
@@ -263,7 +263,8 @@ class Connections {
       const location = sentLocation ?? findRedirect(spec, reply, operands.key ?? "");
       if (location === null) return reply;
 
-      const base = `http://${at.host}:${at.port}`;
+      const scheme = this.#context.tls === undefined ? "http" : "https";
+      const base = `${scheme}://${at.host}:${at.port}`;
       const url = URL.canParse(location, base) ? new URL(location, base) : null;
       let next: Endpoint | null;
       if (url === null) next = null;

@@ -10,6 +10,7 @@ import type { Exchange, Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../../core/nesting.js";
 import { fillTemplate } from "../database-client.js";
+import type { TlsSettings } from "../tls.js";
 
 /**
  * A kind of reply: a status; a text that the body contains; or an object whose entries must all
@@ -119,6 +120,8 @@ export interface ClientFiles {
   readonly boundary?: SharedBoundary;
   /** All nodes, for a program that wants their addresses. Default: only its own. */
   readonly nodes?: readonly Endpoint[];
+  /** Default: connections are not encrypted. */
+  readonly tls?: TlsSettings;
 }
 
 export interface Limits {

@@ -5,6 +5,7 @@ import { parseArgs } from "node:util";
 import { quote } from "shlex";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import { isJsonTemplate } from "../../database/templates/template.js";
+import type { TlsSettings } from "../../database/tls.js";
 import {
   type CurlRequest,
   mapPasted,
@@ -18,11 +19,14 @@ import {
   TEXTS,
   UnclearRequest,
 } from "./curl.js";
+import { nameServer, takeTlsFlags } from "./tls-flags.js";
 
 export interface PastedTemplates {
   readonly templates: TemplateFields;
   /** The port of the write, or null if it names none. */
   readonly port: number | null;
+  /** How the write is encrypted, if it is. */
+  readonly tls?: TlsSettings;
 }
 
 /**
@@ -32,7 +36,7 @@ const READERS: readonly (readonly [RegExp, (lines: Pasted<string>) => PastedTemp
   [/^curl(?:\.exe)?$/, readCurl],
   [/^grpcurl$/, readGrpcurl],
   [/^(?:redis|valkey)-cli$/, readRedisCli],
-  [/^(?:nc|ncat|netcat|telnet)$/, readNetcat],
+  [/^(?:nc|ncat|netcat|telnet|openssl)$/, readNetcat],
 ];
 
 /**
@@ -58,8 +62,8 @@ export function readCommands(lines: Pasted<string>): PastedTemplates {
 }
 
 function readCurl({ write, read, ...others }: Pasted<string>): PastedTemplates {
-  const { http, port } = readCurlLines(write, read, others);
-  return { templates: { http }, port };
+  const { http, port, tls } = readCurlLines(write, read, others);
+  return { templates: { http }, port, tls };
 }
 
 /** The arguments of the first program of a pipeline. */
@@ -82,7 +86,8 @@ const GRPCURL_TEXTS = [
 ];
 
 function parseGrpcurl(f: Operation, line: string) {
-  const args = listArguments(f, line).map((word) => word.replace(/^-(?=[a-z])/i, "--"));
+  const { tls, others } = takeTlsFlags(listArguments(f, line));
+  const args = others.map((word) => word.replace(/^-(?=[a-z])/i, "--"));
   const options = Object.fromEntries(GRPCURL_TEXTS.map((name) => [name, TEXTS]));
   const { values, positionals } = parseArgs({
     args,
@@ -95,12 +100,8 @@ function parseGrpcurl(f: Operation, line: string) {
   const [address = "", symbol = ""] = positionals;
   const method = /^([\w.]+)[./](\w+)$/.exec(symbol)?.slice(1).join("/");
   const body = listValues("d").at(-1) ?? "{}";
-  if (method === undefined || values["plaintext"] === undefined || !isJsonTemplate(body)) {
-    throw refuse(
-      f,
-      line,
-      `expected a call without TLS and with JSON after -d, such as ${GRPCURL_EXAMPLE}`,
-    );
+  if (method === undefined || !isJsonTemplate(body)) {
+    throw refuse(f, line, `expected a call with JSON after -d, such as ${GRPCURL_EXAMPLE}`);
   }
   if (listValues("protoset").length > 0) {
     throw refuse(f, line, "expected -proto or reflection instead of -protoset");
@@ -115,6 +116,7 @@ function parseGrpcurl(f: Operation, line: string) {
     path: "",
     headers,
     body,
+    tls: values["plaintext"] === undefined ? nameServer(tls, address.split(":")[0]!) : undefined,
     all: listValues,
   };
 }
@@ -137,22 +139,23 @@ function readGrpcurl(lines: Pasted<string>): PastedTemplates {
       ...(Object.keys(headers).length > 0 && { headers }),
     })),
   };
-  return { templates: { grpc }, port: requests.write.port || null };
+  return { templates: { grpc }, port: requests.write.port || null, tls: requests.write.tls };
 }
 
 function readRedisCli(lines: Pasted<string>): PastedTemplates {
   const parsed = mapPasted(lines, (line, f) => {
-    const words = [...listArguments(f, line)];
+    const { tls, others: words } = takeTlsFlags(listArguments(f, line));
+    const isEncrypted = words.includes("--tls");
     let port = 6379;
     while (words[0]?.startsWith("-") === true) {
       const flag = words.shift()!;
       if (flag === "-p") port = Number(words.shift());
       else if (flag === "-h") words.shift();
-      else if (!["-c", "-2", "-e", "--raw", "--no-raw"].includes(flag)) {
+      else if (!["-c", "-2", "-e", "--raw", "--no-raw", "--tls"].includes(flag)) {
         throw refuse(
           f,
           line,
-          `expected no option but -h, -p and -c, found ${flag}; a password goes into REDISCLI_AUTH`,
+          `expected no option but -h, -p, -c and those for TLS, found ${flag}; a password goes into REDISCLI_AUTH`,
         );
       }
     }
@@ -162,6 +165,7 @@ function readRedisCli(lines: Pasted<string>): PastedTemplates {
     }
     return {
       port,
+      tls: isEncrypted ? tls : undefined,
       text: words.map((word) => (/^[\w{}:.-]+$/.test(word) ? word : quote(word))).join(" "),
     };
   });
@@ -172,6 +176,7 @@ function readRedisCli(lines: Pasted<string>): PastedTemplates {
   );
   return {
     templates: { redis: mapPasted(texts, (send) => ({ send })) },
+    tls: parsed.write.tls,
     port: parsed.write.port || null,
   };
 }
@@ -188,14 +193,25 @@ function parseNetcat(f: Operation, line: string): CurlRequest {
     .replaceAll("\\n", "\n")
     .replace(/(?<!\r)\n$/, "");
 
-  const receiver = /\|\s*\S*(?:nc|ncat|netcat|telnet)\s([^|]*)/.exec(line)?.[1];
-  if (receiver === undefined || body === "" || /(?:^|\s)-\w*[uU]/.test(receiver)) {
+  const receiver = /\|\s*\S*(?:nc|ncat|netcat|telnet|openssl)\s([^|]*)/.exec(line)?.[1];
+  if (receiver === undefined || body === "" || /(?:^|\s)-(?!quiet)\w*[uU]/.test(receiver)) {
     throw refuse(f, line, 'expected a line over TCP, such as echo "GET foo" | nc localhost 7000');
   }
 
-  const port = Number(/(?:^|\s)(\d{2,5})(?:\s+-.*)?\s*$/.exec(receiver)?.[1] ?? 0);
-  const needsReturn = /(?:^|\s)-C\b/.test(receiver) && !body.endsWith("\n");
-  return { method: "", port, path: "", headers: {}, body: needsReturn ? `${body}\r\n` : body };
+  // Unless they get an authority, ncat and openssl accept any certificate.
+  const { tls, others } = takeTlsFlags(splitWords(`--${f}`, receiver));
+  if (tls.ca === undefined && !others.includes("--ssl-verify")) tls.insecure = true;
+
+  const port = Number(/(?:^|[\s:])(\d{2,5})(?:\s+(?:-|2>).*)?\s*$/.exec(receiver)?.[1] ?? 0);
+  const needsReturn = /(?:^|\s)-(?:C|crlf)\b/.test(receiver) && !body.endsWith("\n");
+  return {
+    method: "",
+    port,
+    path: "",
+    headers: {},
+    body: needsReturn ? `${body}\r\n` : body,
+    tls: /--ssl|s_client/.test(receiver) ? tls : undefined,
+  };
 }
 
 function readNetcat(lines: Pasted<string>): PastedTemplates {
@@ -205,6 +221,7 @@ function readNetcat(lines: Pasted<string>): PastedTemplates {
   const texts = isJson ? bodies : markWords(lines, bodies);
   return {
     templates: { tcp: mapPasted(texts, (send) => ({ send })) },
+    tls: parsed.write.tls,
     port: parsed.write.port || null,
   };
 }

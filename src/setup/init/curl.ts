@@ -10,6 +10,8 @@ import { errorMessage, invalidValue } from "../../../checker/base/text.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { HttpRequest, HttpTemplate } from "../../database/templates/http.js";
 import { fromBase64 } from "../../database/templates/template.js";
+import type { TlsSettings } from "../../database/tls.js";
+import { nameServer, takeTlsFlags } from "./tls-flags.js";
 
 /** The names under which APIs take a key and a value. */
 const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;
@@ -43,6 +45,7 @@ export interface CurlRequest {
   readonly path: string;
   readonly headers: { readonly [name: string]: string };
   readonly body: string;
+  readonly tls?: TlsSettings;
 }
 
 export const refuse = (f: Operation, line: string, why: string): UsageError =>
@@ -60,7 +63,9 @@ export function splitWords(flag: string, line: string): readonly string[] {
 export const TEXTS = { type: "string", multiple: true } as const;
 const DATA = ["data", "data-raw", "data-binary", "data-ascii", "data-urlencode", "json"];
 const CURL_OPTIONS = {
-  ...Object.fromEntries([...DATA, "url", "connect-timeout", "retry"].map((name) => [name, TEXTS])),
+  ...Object.fromEntries(
+    [...DATA, "url", "connect-timeout", "retry", "resolve"].map((name) => [name, TEXTS]),
+  ),
   data: { ...TEXTS, short: "d" },
   request: { ...TEXTS, short: "X" },
   header: { ...TEXTS, short: "H" },
@@ -70,6 +75,7 @@ const CURL_OPTIONS = {
   "write-out": { ...TEXTS, short: "w" },
   "max-time": { ...TEXTS, short: "m" },
   get: { type: "boolean", short: "G" },
+  insecure: { type: "boolean", short: "k" },
 } as const;
 
 /** Splits `Name: value` into the name and the value. */
@@ -79,19 +85,20 @@ export const parseHeader = (header: string) =>
 function parseCurl(f: Operation, line: string): CurlRequest {
   const words = splitWords(`--${f}`, line);
   const args = words.slice(1, words.includes("|") ? words.indexOf("|") : undefined);
+  const { tls, others } = takeTlsFlags(args);
   const { values, positionals } = parseArgs({
-    args,
+    args: others,
     options: CURL_OPTIONS,
     strict: false,
     allowPositionals: true,
   });
   const listValues = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
 
-  const url = /^(?:http:\/\/)?[^/?:]+(?::(\d+|\{port\}))?([/?].*)?$/.exec(
+  const url = /^(?:(https?):\/\/)?([^/?:]+)(?::(\d+|\{port\}))?([/?].*)?$/.exec(
     [...listValues("url"), ...positionals][0] ?? "",
   );
   if (!/^curl(?:\.exe)?$/.test(words[0] ?? "") || url === null) {
-    throw refuse(f, line, `expected a request over plain HTTP, such as ${EXAMPLES[f]}`);
+    throw refuse(f, line, `expected a request over HTTP or HTTPS, such as ${EXAMPLES[f]}`);
   }
 
   const data = DATA.flatMap(listValues).join("&");
@@ -108,13 +115,16 @@ function parseCurl(f: Operation, line: string): CurlRequest {
     ([name, value]) => !/^content-(?:length:|type:application\/json$)/i.test(`${name}:${value}`),
   );
 
-  const path = (url[2] ?? "/").replace(/^\?/, "/?");
+  const [, scheme, host = "", port, target = "/"] = url;
+  if (values["insecure"] === true) tls.insecure = true;
+  const path = target.replace(/^\?/, "/?");
   const isQuery = values["get"] === true && data !== "";
   return {
     method: (
       listValues("request").at(-1) ?? (data === "" || isQuery ? "GET" : "POST")
     ).toUpperCase(),
-    port: Number(url[1]) || 80,
+    port: Number(port) || (scheme === "https" ? 443 : 80),
+    tls: scheme === "https" ? nameServer(tls, host) : undefined,
     path: isQuery ? `${path}${path.includes("?") ? "&" : "?"}${data}` : path,
     headers: Object.fromEntries(headers),
     body: isQuery ? "" : data,
@@ -251,7 +261,7 @@ export function readCurlLines(
   writeLine: string,
   readLine: string,
   others: Omit<Pasted<string>, "read" | "write"> = {},
-): { readonly http: HttpTemplate; readonly port: number } {
+): { readonly http: HttpTemplate; readonly port: number; readonly tls?: TlsSettings } {
   const encoded = new Set<string>();
   const lines = { ...others, write: writeLine, read: readLine };
   const requests = markRequests(lines, parseCurl, (name, example) => {
@@ -271,7 +281,7 @@ export function readCurlLines(
       ...(!has(request, "{key}") && { value: "/{key}" }),
     };
   });
-  return { http, port: requests.write.port };
+  return { http, port: requests.write.port, tls: requests.write.tls };
 }
 
 /** Whether an example is a word in base64, such as Zm9v for foo. */
