@@ -463,6 +463,7 @@ export class Cluster implements TestCluster {
     const hardware = await Promise.allSettled(this.#all.map((node) => node.hardware.close()));
     const network = await Promise.allSettled([this.#network.close()]);
     await Promise.all(this.#hosts.map((host) => host.close()));
+    this.#program.files?.keepData();
 
     const results = [...killed, ...hardware, ...network];
     const failed = results.find((result) => result.status === "rejected");

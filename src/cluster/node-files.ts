@@ -19,10 +19,12 @@ import {
   lstatSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   realpathSync,
   rmdirSync,
   rmSync,
   statSync,
+  writeFileSync,
 } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
@@ -40,6 +42,7 @@ import {
 } from "../../nemesis/host/file-boundary.js";
 import { findAll } from "../../nemesis/host/files.js";
 import { openSharedBoundary, type SharedBoundary } from "../../nemesis/host/shared-boundary.js";
+import { hidePrivateKeys } from "../core/secrets.js";
 import type { ClusterDefinition, LaunchCommand } from "./launch.js";
 
 export interface NodeFilesOptions extends Pick<ClusterDefinition, "writable" | "shared"> {
@@ -138,6 +141,16 @@ export class NodeFiles {
     attempt(() => rmSync(join(dir, SHARED_FOLDER), { recursive: true }), undefined);
     // The data folder is empty if the nodes run elsewhere.
     attempt(() => rmdirSync(join(dir, "data")), undefined);
+  }
+
+  /**
+   * Leaves the data of the nodes in the run directory, without the private keys that they have made
+   * or copied, because people share that directory. Call it when their disks are unmounted.
+   */
+  keepData(): void {
+    const data = join(this.#options.dir, "data");
+    for (const file of listFiles(data, () => true))
+      attempt(() => removePrivateKeys(file), undefined);
   }
 
   /** Creates the data directory of a node. With a boundary it is one part of the node's folder. */
@@ -373,6 +386,20 @@ function copyShared({ path, from }: Required<Mount>, runDir: string): void {
       cpSync(inner.path, inner.from, { recursive: true, verbatimSymlinks: true, filter });
     } else if (!isWithin(inner.path, dirname(runDir))) copyShared(inner, runDir);
   }
+}
+
+/** Files with keys or settings are smaller than this. Larger ones would take long to search. */
+const KEY_FILE_BYTES_MAX = 2 ** 20;
+
+function removePrivateKeys(file: string): void {
+  if (statSync(file).size > KEY_FILE_BYTES_MAX) return;
+  const text = readFileSync(file, "latin1");
+  const hidden = hidePrivateKeys(text);
+  if (hidden === text) return;
+
+  // The file may be read-only, or a hard link to the user's own key.
+  rmSync(file);
+  writeFileSync(file, hidden, { encoding: "latin1", flag: "wx" });
 }
 
 /** The most files that a finding lists. */

@@ -20,8 +20,12 @@ const SECRET_VARIABLE = new RegExp(`(?:${SECRET_NAME}|authorization|cookie)$`, "
 /** The pattern of user:password@host, which does not match image:tag@digest. */
 const CREDENTIALS =
   /((?:\/\/|^|[\s='",])[\w.%~+-]{0,100}:)(?!\/\/)([^\s@'"]{1,200})(?=@(?!sha256:))/g;
+/** A private key in PEM format, also if its end is cut off or its lines have prefixes. */
+const PRIVATE_KEY =
+  /(-----BEGIN [A-Z ]*PRIVATE KEY-----)(?:[^]{0,20000}?(?=-----END )|[\w+/=\s\\]+)/g;
 /** What looks like a secret. The first group of each pattern stays, and the rest is hidden. */
 const PATTERNS = [
+  PRIVATE_KEY,
   CREDENTIALS,
   new RegExp(String.raw`(${SECRET_NAME}=)(?!\*{3},)(?:"[^"\n]*"|'[^'\s]+'|[^\s&;'"]+)`, "gi"),
   new RegExp(String.raw`(${SECRET_NAME}" ?: ?")(?:[^"\\\n]|\\.)+`, "gi"),
@@ -150,6 +154,9 @@ function compile(): NonNullable<typeof compiled> {
     named: toPattern((_, isNamed) => isNamed),
   };
 }
+
+/** Hides the private keys in PEM format, and nothing else. */
+export const hidePrivateKeys = (text: string): string => text.replace(PRIVATE_KEY, `$1${HIDDEN}`);
 
 /** Hides the values that were added. */
 export const hideValues = (text: string): string =>
