@@ -57,6 +57,8 @@ export interface AdapterClientOptions {
   readonly isFresh?: boolean;
   /** Whether the client consists only of kvtest's own code. Default: no. */
   readonly isOwn?: boolean;
+  /** Whether to close the client after each operation, so that others can use it. Default: no. */
+  readonly isShared?: boolean;
   /** Whether to make sure that writes wait for their replies. Default: no. */
   readonly checksWaiting?: boolean;
   /**
@@ -76,12 +78,12 @@ export interface AdapterClientOptions {
  * pause their clients would take most operations from the clients of healthy nodes.
  * checker/run/samples.ts allows for this pause.
  */
-const REFUSED_DELAY_MS = 200;
+export const REFUSED_DELAY_MS = 200;
 const REFUSALS: ReadonlySet<ErrorName> = new Set(["not-leader", "unreachable", "reset", "error"]);
 const ERROR_LENGTH_MAX = 2_000;
 /** How much of an error message is searched for secrets, before it is cut to its final length. */
 const SEARCHED_LENGTH_MAX = 10_000;
-const CONNECT_TIMEOUT_MS = 10_000;
+export const CONNECT_TIMEOUT_MS = 10_000;
 const PLAIN = new Encoding();
 
 interface OpenedClient {
@@ -112,7 +114,12 @@ export class AdapterClient implements Client {
     return this.#options.home;
   }
 
-  async connect(): Promise<OpenedClient> {
+  async connect(): Promise<void> {
+    await this.#connect();
+    if (this.#options.isShared === true) this.close();
+  }
+
+  async #connect(): Promise<OpenedClient> {
     this.#opened ??= this.#open();
     const opened = this.#opened;
     if (opened.connected !== null) {
@@ -144,6 +151,7 @@ export class AdapterClient implements Client {
       operations,
       encoding = PLAIN,
       onExchange,
+      isShared = false,
     } = this.#options;
     const steps = mapping === null ? null : mapping.steps(op.f, op.value);
     // A read-only transaction has no effect, whatever its outcome.
@@ -153,7 +161,7 @@ export class AdapterClient implements Client {
     const { abort, options } = this.#createOptions(onExchange?.bind(null, operation), onRedirect);
     let cancelTimeout = (): void => undefined;
     try {
-      const { client, onError } = await this.connect();
+      const { client, onError } = await this.#connect();
       const send = (): Promise<Json | void> =>
         steps === null
           ? this.#perform(client, op, options)
@@ -194,7 +202,7 @@ export class AdapterClient implements Client {
       }
 
       // A late reply on this client could be taken for the reply to the next operation.
-      if (!(error instanceof DefiniteError)) this.close();
+      if (!(error instanceof DefiniteError) || isShared) this.close();
       if (REFUSALS.has(name)) await sleep(REFUSED_DELAY_MS, this.#time);
       const f = isRead ? "read" : op.f;
       return {
@@ -206,6 +214,7 @@ export class AdapterClient implements Client {
     } finally {
       cancelTimeout();
       this.#fail = null;
+      if (isShared) this.close();
     }
   }
 

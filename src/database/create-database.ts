@@ -10,6 +10,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { DUMP } from "../../checker/history/operation.js";
+import { levelNamed } from "../../checker/isolation/levels.js";
 import type { DataCoverage, NodeExit, Remark } from "../../checker/run/run-record.js";
 import { SHAPE_NAMES, type ShapeName } from "../../checker/shapes.js";
 import { describePlacement } from "../cluster/cluster.js";
@@ -24,7 +25,7 @@ import type {
   ConfiguredDatabase,
 } from "../core/database.js";
 import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
-import { isRegister } from "../core/test-spec.js";
+import { isRegister, type TestSpec } from "../core/test-spec.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { UsageError } from "../core/usage-error.js";
 import { recordInput } from "../core/inputs.js";
@@ -59,6 +60,7 @@ import {
 } from "./configure.js";
 import { HeldLocks } from "./held-locks.js";
 import { ClientProcesses } from "./program-client.js";
+import { ProgramPools } from "./program-pool.js";
 import { routeClients, forgetUnaddressedNodes } from "./routing.js";
 import { findTemplates } from "./templates/protocols.js";
 import { lacksAddress } from "./templates/shell.js";
@@ -176,8 +178,24 @@ function configure(
   };
 }
 
+/** Opens the nodes, and the pools for their client programs. */
+async function openCluster(
+  chosen: ChosenDatabase,
+  context: StartContext,
+): Promise<ReachableCluster> {
+  const cluster = await openNodes(chosen, context);
+  // One node may get the requests of all clients, and a probe.
+  const pools = new ProgramPools({ size: context.test.concurrency + 1 });
+  const stopNodes = cluster.stop.bind(cluster);
+  const stop = (): Promise<void> => {
+    pools.close();
+    return stopNodes();
+  };
+  return Object.assign(cluster, { pools, stop });
+}
+
 /** Starts the nodes of the definition, or attaches to them if they run already. */
-function openCluster(
+function openNodes(
   { definition, cwd }: ChosenDatabase,
   context: StartContext,
 ): Promise<ReachableCluster> {
@@ -334,6 +352,7 @@ export async function connectClients(
   };
 
   if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients, harm };
+  // A subscriber takes no program from the pools, because only its exit ends its stream.
   const open = (node: string) =>
     createDatabaseClient(definition, node, {
       endpoints: listEndpoints(cluster),
@@ -445,6 +464,17 @@ function listPromises({
   return registers === "linearizable" ? guaranteeAll(reason) : { durable: reason };
 }
 
+/** Whether the checks rely on each client having one connection for all its operations. */
+function needsSessions({ workload: { isBuiltIn, check }, claims }: TestSpec): boolean {
+  const levels = (check?.consistency ?? []).map((name) => levelNamed(name));
+  return (
+    !isBuiltIn ||
+    ["lock", "jobs", "watch", "log"].includes(check?.name ?? "") ||
+    claims.includes("consistency") ||
+    levels.some((named) => named.kind === "level" && named.level.order === "process")
+  );
+}
+
 /** Says how to open a client of each node. Requests are not routed to a leader here. */
 function describeClients(
   { test, needs, observer, onExchange }: StartContext,
@@ -459,6 +489,7 @@ function describeClients(
   const { clientNodes = test.nodes, copies = "all" } = definition;
   const reported = new Set<string>();
   const isOwn = hasOwnClient(definition);
+  const hasSession = needsSessions(test);
   const { check, options } = test.workload;
   const locks =
     check?.name === "lock" && options["renewal"] === "automatic"
@@ -484,6 +515,8 @@ function describeClients(
             findEndpoint: (url) =>
               followsRedirects ? findEndpoint(cluster, definition, url, name) : null,
             processes: programs.find(({ target }) => target.name === name),
+            pools: cluster.pools,
+            hasSession,
           }),
         timeoutMs: test.timeoutMs,
         time: cluster.time,
@@ -494,6 +527,7 @@ function describeClients(
         encoding,
         isFresh: test.claims.includes("linearizable"),
         isOwn,
+        isShared: typeof definition.client === "object" && !hasSession,
         checksWaiting: !isOwn && !test.database.isBuiltIn && definition.preflight !== false,
         onExchange,
         onUncaught: (message) => {

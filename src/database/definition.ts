@@ -18,7 +18,7 @@ import { type ClientFiles, OPERATIONS } from "./templates/template.js";
 import type { TlsSettings } from "./tls.js";
 import { decodeValues, WrittenValues } from "./written-values.js";
 import type { Probe } from "./templates/probe.js";
-import { type ClientProcesses, type ClientProgram, createProgramClient } from "./program-client.js";
+import { type ClientProgram, createProgramClient, type ProgramContext } from "./program-client.js";
 
 export type { ClientProgram, Probe, TlsSettings };
 
@@ -280,12 +280,10 @@ export function defineDatabase(
   return "define" in given ? createPreset(null, given.settings, given.define) : given;
 }
 
-interface ClientContext extends ClientFiles {
+interface ClientContext extends ClientFiles, Omit<ProgramContext, "nodes"> {
   /** The endpoints of all nodes. */
   readonly endpoints: readonly Endpoint[];
   readonly findEndpoint?: FindEndpoint;
-  /** The processes of a client program, if faults can pause it. */
-  readonly processes?: ClientProcesses;
 }
 
 /**
@@ -295,7 +293,7 @@ interface ClientContext extends ClientFiles {
 export function createDatabaseClient(
   definition: DatabaseDefinition,
   node: string,
-  { endpoints, cwd, boundary, findEndpoint, processes }: ClientContext,
+  { endpoints, cwd, boundary, findEndpoint, ...ofProgram }: ClientContext,
 ): DatabaseClient {
   const { name, client, url, tls } = definition;
   const nodes =
@@ -315,7 +313,7 @@ export function createDatabaseClient(
   const created =
     typeof client === "function"
       ? client(at, nodes)
-      : createProgramClient({ cwd, ...client }, at, { nodes, processes, boundary });
+      : createProgramClient({ cwd, ...client }, at, { ...ofProgram, nodes, boundary });
   return decodeValues(WrittenValues.of(client), created);
 }
 

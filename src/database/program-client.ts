@@ -10,30 +10,27 @@
  *     {"f":"dump"}                               {"type":"info","error":"connection lost"}
  *
  * `fail` means that the operation had no effect and never will, `info` that this is unknown.
- * `connect` is always the first operation. A program that does not connect in advance answers `ok`.
+ * `connect` is the first operation, and comes again after `info`. A program that does not connect
+ * in advance answers `ok`.
  */
 
-import { createInterface } from "node:readline";
-import { execa, type Subprocess } from "execa";
+import { randomUUID } from "node:crypto";
+import type { Subprocess } from "execa";
 import type { Json } from "../../checker/history/event.js";
 import { createProcessTarget } from "../../nemesis/host/process-group.js";
 import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/processes.js";
-import { describeEnd, killChild } from "../../nemesis/host/run-program.js";
-import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
+import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { sendSignal } from "../../nemesis/host/signal.js";
 import type { ProcessId, Target } from "../../nemesis/system.js";
-import { isObject } from "../../checker/base/json.js";
-import { labelCommand } from "../cluster/commands.js";
 import type { Address } from "../core/endpoint.js";
 import {
   type ChangeBatch,
   type DatabaseClient,
   DefiniteError,
-  type DefiniteErrorName,
   fillTemplate,
   type LogEntry,
 } from "./database-client.js";
-import { ERRORS } from "../../checker/history/outcome.js";
+import { ProgramPools, type ProgramRequest, RunningProgram } from "./program-pool.js";
 
 export const CLIENT_OPERATIONS = [
   "read",
@@ -78,6 +75,7 @@ export interface ClientProgram {
  * starts only when the pause ends.
  */
 export class ClientProcesses {
+  readonly id = randomUUID();
   readonly target: Target;
   readonly running = new Set<Subprocess>();
   resumed: Promise<void> = Promise.resolve();
@@ -116,37 +114,47 @@ export class ClientProcesses {
   }
 }
 
-interface ProgramContext {
+export interface ProgramContext {
   /** The addresses of all nodes. Default: only the client's own. */
   readonly nodes?: readonly Address[];
+  /** The processes of this client, if faults can pause them. No other client gets those. */
   readonly processes?: ClientProcesses;
   readonly boundary?: SharedBoundary;
+  /** Default: the client has a program of its own, which `close` kills. */
+  readonly pools?: ProgramPools;
+  /** Whether the client stays open for many operations. Default: no. */
+  readonly hasSession?: boolean;
 }
 
-/** The program is started by `connect` and killed by `close`. */
+/** `connect` borrows a process of the program, and `close` gives it back. */
 export function createProgramClient(
   program: ClientProgram,
   at: Address,
   context: ProgramContext = {},
 ): DatabaseClient {
+  const { processes, pools = new ProgramPools({ size: 1 }), hasSession = false } = context;
   let isClosed = false;
   let running: RunningProgram | null = null;
-  const send = async (request: {
-    readonly f: string;
-    readonly [field: string]: unknown;
-  }): Promise<Json> => {
+  let giveBack = (): void => undefined;
+  const send = async (request: ProgramRequest): Promise<Json> => {
     if (running === null) {
       throw new DefiniteError("unreachable", "the client program was not started");
     }
-    return parseResult(await running.ask(JSON.stringify(request)));
+    return running.ask(request);
   };
 
   const { operations = ["read", "write"] } = program;
   const client: Required<Omit<DatabaseClient, "withLock">> = {
     connect: async () => {
-      if (context.processes !== undefined) await context.processes.resumed;
-      if (!isClosed) running = new RunningProgram(program, at, context);
-      await send({ f: "connect" });
+      await processes?.resumed;
+      if (isClosed) return;
+
+      const key = [at.host, at.port, processes?.id].join();
+      const pool = pools.find(key, () => startProgram(program, at, context));
+      const borrowed = await new Promise<RunningProgram>((resolve, reject) => {
+        giveBack = pool.lend({ hasSession, resolve, reject });
+      });
+      if (!isClosed) running = borrowed;
     },
     read: (key) => send({ f: "read", key }),
     write: async (key, value) => void (await send({ f: "write", key, value })),
@@ -182,7 +190,9 @@ export function createProgramClient(
     },
     close: () => {
       isClosed = true;
-      running?.kill();
+      running = null;
+      giveBack();
+      if (context.pools === undefined) pools.close();
     },
   };
 
@@ -190,96 +200,22 @@ export function createProgramClient(
   return Object.fromEntries(Object.entries(client).filter(([name]) => offered.includes(name)));
 }
 
-/** The process of a client program. It has at most one request open at a time. */
-class RunningProgram {
-  readonly #child: Subprocess;
-  #pending: {
-    readonly resolve: (line: string) => void;
-    readonly reject: (error: Error) => void;
-  } | null = null;
-  #errorOutput = "";
-  /** Why the program ended, or null while it runs. */
-  #ended: Error | null = null;
-
-  constructor(
-    { command, args = [], env, cwd }: ClientProgram,
-    at: Address,
-    { nodes = [at], processes, boundary }: ProgramContext,
-  ) {
-    const addresses = nodes.map(({ host, port }) => `${host}:${port}`).join();
-    const fill = (word: string): string =>
-      fillTemplate(word, { host: at.host, port: String(at.port), nodes: addresses });
-    const filled = { command: fill(command), args: args.map(fill), env, cwd };
-    const { file, words, options } = wrapCommand(filled, boundary);
-
-    // The program ends with this process anyway, so execa need not handle signals for it.
-    const child = execa(file, words, {
-      ...options,
-      extendEnv: false,
-      buffer: false,
-      reject: false,
-      cleanup: false,
-    });
-    this.#child = child;
-    labelCommand(child, [filled.command, ...filled.args]);
-    processes?.running.add(child);
-    child.on("exit", () => processes?.running.delete(child));
-    void child.then((result) => this.#end(`the client program ended (${describeEnd(result)})`));
-
-    child.stderr.on("data", (chunk: Buffer) => {
-      this.#errorOutput = (this.#errorOutput + chunk.toString()).slice(-ERROR_OUTPUT_MAX);
-    });
-    createInterface({ input: child.stdout }).on("line", (line) => {
-      this.#pending?.resolve(line);
-      this.#pending = null;
-    });
-  }
-
-  ask(line: string): Promise<string> {
-    return new Promise((resolve, reject) => {
-      if (this.#ended !== null) throw this.#ended;
-      this.#pending = { resolve, reject };
-      this.#child.stdin?.write(`${line}\n`);
-    });
-  }
-
-  kill(): void {
-    killChild(this.#child);
-  }
-
-  #end(reason: string): void {
-    this.#ended = new Error(`${reason} ${this.#errorOutput.trim()}`.trim());
-    this.#pending?.reject(this.#ended);
-    this.#pending = null;
-  }
-}
-
-/** When a program ends, its error quotes this many of the last characters of its stderr. */
-const ERROR_OUTPUT_MAX = 500;
-
-/**
- * Returns the value in a line that the program has written.
- * @throws DefiniteError for the result `fail`, and Error for `info` or an invalid line
- */
-function parseResult(line: string): Json {
-  const invalid = new Error(
-    `invalid result of the client program: ${line.slice(0, 200)} (expected type ok, fail or info)`,
+async function startProgram(
+  { command, args = [], env, cwd }: ClientProgram,
+  at: Address,
+  { nodes = [at], processes, boundary }: ProgramContext,
+): Promise<RunningProgram> {
+  await processes?.resumed;
+  const addresses = nodes.map(({ host, port }) => `${host}:${port}`).join();
+  const fill = (word: string): string =>
+    fillTemplate(word, { host: at.host, port: String(at.port), nodes: addresses });
+  const running = new RunningProgram(
+    { command: fill(command), args: args.map(fill), env, cwd },
+    boundary,
   );
-  let result: Json;
-  try {
-    result = JSON.parse(line) as Json;
-  } catch {
-    throw invalid;
-  }
-  if (!isObject(result)) throw invalid;
 
-  const { type, value = null, error = "" } = result;
-  if (type === "ok") return value;
-  if (type !== "fail" && type !== "info") throw invalid;
-  const message = typeof error === "string" ? error : JSON.stringify(error);
-  if (type === "info") throw new Error(message);
-  throw new DefiniteError(isDefiniteErrorName(message) ? message : "conflict", message);
+  const { child } = running;
+  processes?.running.add(child);
+  child.on("exit", () => processes?.running.delete(child));
+  return running;
 }
-
-const isDefiniteErrorName = (name: string): name is DefiniteErrorName =>
-  Object.entries(ERRORS).some(([known, { definite }]) => known === name && definite);

@@ -5,11 +5,14 @@ import { findNodeAt } from "../cluster/node-definition.js";
 import type { Endpoint } from "../core/endpoint.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import type { DatabaseDefinition } from "./definition.js";
+import type { ProgramPools } from "./program-pool.js";
 
 export type ReachableCluster = TestCluster & {
   endpointOf(node: string, client?: string): Endpoint;
   /** Limits the files that client programs can use. Without it they see all that kvtest sees. */
   readonly boundary?: SharedBoundary;
+  /** The client programs, which end with the cluster. */
+  readonly pools?: ProgramPools;
   /**
    * Says how the boundary or a full disk may have caused a failure with this message. Returns null
    * if nothing points to them.

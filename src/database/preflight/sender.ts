@@ -165,6 +165,7 @@ export class Sender {
             endpoints: listEndpoints(cluster),
             cwd: options.cwd,
             boundary: cluster.boundary,
+            pools: cluster.pools,
             findEndpoint: (url) => findEndpoint(cluster, definition, url),
           });
           close = () => run(reject, () => client.close?.());
