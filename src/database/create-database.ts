@@ -371,11 +371,11 @@ export async function connectClients(
 const UNREAD_NODES: Remark = { what: "reads at each node", why: "the client chooses its node" };
 
 /**
- * Whether the preflight tries all shapes by default. kvtest cannot know which keys and values a
- * `client` can carry, so a `client` gets only the shapes that its definition asks for.
+ * Whether the preflight tries all shapes by default. A `client` in code may be written for numbers
+ * alone, so it gets only the shapes that its definition asks for.
  */
 const triesShapes = ({ client, preflight = true }: DatabaseDefinition): boolean =>
-  client === undefined && preflight;
+  typeof client !== "function" && preflight;
 
 function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] {
   const { shapes = triesShapes(definition) ? SHAPE_NAMES : [] } = definition;

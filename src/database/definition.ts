@@ -182,7 +182,7 @@ export interface DatabaseDefinition<F extends string = never>
   /**
    * The shapes of keys and values that register workloads send, such as ["large values"] or
    * { except: ["very long keys"] }. Default: all that the store accepts in the preflight; none for
-   * a `client`, or without a preflight.
+   * a `client` in code, or without a preflight.
    */
   readonly shapes?: readonly ShapeName[] | { readonly except: readonly ShapeName[] };
   /** If false, the requests or the client are not tried out before a run. */

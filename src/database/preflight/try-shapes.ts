@@ -340,7 +340,9 @@ function explainRead(
     value === undefined ? `the reply ${previewValue(reply!.text)}` : previewValue(value);
   const pad = shape.pads?.[0];
   const to = pad === undefined ? "" : ` to one of three similar keys with ${previewValue(pad)}`;
-  const why = `${previewValue(sent)} was written${to}, but ${node} returned ${value === null ? "nothing" : returned}`;
+  // A client of the user may have changed the key or the value itself.
+  const source = templates === null ? `the client of ${node}` : node;
+  const why = `${previewValue(sent)} was written${to}, but ${source} returned ${value === null ? "nothing" : returned}`;
 
   const places = new Set(templates && listPlaces(templates, "key"));
   let isUndecided: boolean;
