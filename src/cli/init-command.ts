@@ -23,11 +23,12 @@ import { FAILOVER_PATIENCE_MS } from "../plan/scripts.js";
 import { describePreflight } from "../setup/doctor/try-database.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
 import { listShellLimits } from "../database/templates/shell.js";
-import { readCommands } from "../setup/init/commands.js";
+import { type PastedTemplates, readCommands } from "../setup/init/commands.js";
 import { EXAMPLES, UnclearRequest } from "../setup/init/curl.js";
 import {
   adoptPorts,
   type Answers,
+  CLIENT_EXAMPLE,
   draftDefinition,
   EXPECTATIONS,
   usesPeers,
@@ -71,7 +72,9 @@ interface InitFlags extends Answers {
   readonly workflow: boolean;
 }
 
-const RARE_OPTIONS = "programs first readyWithin writable shared writeNodes workflow".split(" ");
+const RARE_OPTIONS = "programs first router readyWithin writable shared writeNodes workflow".split(
+  " ",
+);
 
 export function initCommand(): Command {
   const command = new Command()
@@ -104,6 +107,7 @@ export function initCommand(): Command {
     .option("--delete <command>", "one that deletes it, if the store can")
     .option("--cas <command>", "one that does a compare-and-set, if it can")
     .option("--dump <command>", "one that returns the data of one node, as a JSON object")
+    .option("--client <command>", "or a program that takes requests as JSON lines")
     .option("--expect <models>", "what the store promises (default: linearizable)")
     .option("--in-memory", "it keeps no data on disk: never stop all nodes")
     .option("--failover <time>", "how soon it replaces its leader, or never (default: measure it)")
@@ -217,6 +221,12 @@ function findFlagProblems(flags: InitFlags): string[] {
     }
   }
 
+  if (flags.client !== undefined) {
+    const requests = (["write", "read", "delete", "cas", "dump"] as const).filter(
+      (f) => flags[f] !== undefined,
+    );
+    return [...problems, ...requests.map((f) => `--${f} cannot be combined with --client`)];
+  }
   for (const name of ["write", "read"] as const) {
     if (flags[name] !== undefined) continue;
     problems.push(`--${name} is missing (expected a command such as: ${EXAMPLES[name]})`);
@@ -227,13 +237,7 @@ function findFlagProblems(flags: InitFlags): string[] {
 /** Starts the user's store, learns its requests and its failover time, and drafts a suite. */
 async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const { flags, statedFailoverMs } = await completeFlags(dir, givenFlags);
-  const pasted = readCommands({
-    write: flags.write!,
-    read: flags.read!,
-    delete: flags.delete,
-    cas: flags.cas,
-    dump: flags.dump,
-  });
+  const pasted = readRequests(flags);
   let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted.port);
   if (pasted.tls !== undefined) draft = { ...draft, tls: pasted.tls };
   const countNodes = () =>
@@ -256,11 +260,11 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     return tryOut(
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
       async (started, { definition }) => {
-        process.stderr.write(`trying ${describeRequests(tried)}\n`);
+        process.stderr.write(`trying ${flags.client ?? describeRequests(tried)}\n`);
         // If the preflight fails, the error shows the requests as they have been corrected so far.
         const preflight: typeof started.preflight = (corrected) => {
-          const { name, requests } = findTemplates(corrected)!;
-          tried = { [name]: requests };
+          const templates = findTemplates(corrected);
+          if (templates !== null) tried = { [templates.name]: templates.requests };
           return started.preflight(corrected);
         };
         return learnReplies(preflight, definition, { ...intended, ...tried });
@@ -371,6 +375,12 @@ async function learnFailover(
   }
 }
 
+/** A client program needs no templates. */
+function readRequests(flags: InitFlags): PastedTemplates {
+  if (flags.client !== undefined) return { templates: {}, port: null };
+  return readCommands({ ...flags, write: flags.write!, read: flags.read! });
+}
+
 function describeRequests(fields: TemplateFields): string {
   const { protocol, requests } = findTemplates(fields)!;
   const describe = (f: "write" | "read"): string => {
@@ -387,7 +397,7 @@ function describeRequests(fields: TemplateFields): string {
  */
 function findUnclear(flags: InitFlags): UnclearRequest | null {
   try {
-    readCommands({ ...flags, write: flags.write!, read: flags.read! });
+    readRequests(flags);
     return null;
   } catch (error) {
     if (error instanceof UnclearRequest) return error;
@@ -440,12 +450,15 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
     }
   }
 
-  if (flags.write === undefined) {
+  if ((flags.write ?? flags.client) === undefined) {
     const message =
-      "Paste a command that writes a key (curl, grpcurl, redis-cli, nc, ...), on one line";
-    await keep("write", text({ message, placeholder: EXAMPLES.write, validate }));
+      "Paste a command that writes a key (curl, grpcurl, redis-cli, nc, ...), on one line. Enter: use a client program";
+    if ((await keep("write", text({ message, placeholder: EXAMPLES.write }))) === "") {
+      const question = "Which command starts the client program?";
+      await keep("client", text({ message: question, placeholder: CLIENT_EXAMPLE, validate }));
+    }
   }
-  if (flags.read === undefined) {
+  if ((flags.read ?? flags.client ?? answers["client"]) === undefined) {
     await keep(
       "read",
       text({ message: "And one that reads it", placeholder: EXAMPLES.read, validate }),

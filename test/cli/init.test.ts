@@ -12,6 +12,11 @@ test.each([
   [["--start", "x", "--expect", "strong!", ...REQUESTS], '--expect "strong!"'],
   [["--start", "x {prot}", ...REQUESTS], "unknown placeholder {prot}"],
   [["--start", "x", "--failover", "11m", ...REQUESTS], "expected 0.01 to 600 seconds"],
+  [["--start", "x", "--client", "./client"], "expected {host} and {port}, or {nodes}"],
+  [
+    ["--start", "x", "--client", "c {port}", ...REQUESTS],
+    "--read cannot be combined with --client",
+  ],
   [["--db", "redis", "--start", "x"], "--start has no effect with --db"],
 ])("kvtest init %j is refused before anything starts", async (args, says) => {
   const { exitCode, stderr } = await kvtestHere(["init", ...args], freshDir());

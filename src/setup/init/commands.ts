@@ -234,7 +234,7 @@ const PORT = new RegExp(String.raw`(?<=${LOCAL}[: ]|[ =]:|(?:\s-p|port)[ =])\d{2
  * Replaces the local addresses in a command with placeholders. A single address stands for the node
  * of each client. Several addresses stand for all nodes, in their order.
  */
-function markAddresses(line: string): string {
+export function markAddresses(line: string): string {
   const marked = line
     .replace(/^\s*\$ /, "")
     .replaceAll(PORT, "{port}")

@@ -9,10 +9,11 @@ import { listServices } from "../../database/compose/compose.js";
 import { readExpected } from "../../core/expectation.js";
 import { nameNodes, NODES_MAX } from "../../core/test-spec.js";
 import { UsageError } from "../../core/usage-error.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
+import type { ClientProgram, DatabaseDefinition } from "../../database/definition.js";
 import type { LaunchCommand, NodeDefinition } from "../../cluster/launch.js";
 import type { NodeStartError } from "../../cluster/node.js";
 import { duration, parseValue } from "../../option.js";
+import { markAddresses } from "./commands.js";
 import { splitWords } from "./curl.js";
 
 /** The options of `kvtest init` that it can also ask for. */
@@ -29,6 +30,7 @@ export type Answers = {
     | "ports"
     | "write"
     | "read"
+    | "client"
     | "expect"]?: string;
 } & { readonly programs?: "image" | "machine"; readonly inMemory?: boolean } & Pick<
     DatabaseDefinition,
@@ -42,6 +44,8 @@ export const EXPECTATIONS = {
   "monotonic-reads": "a client never sees a key go back to an older value",
   converges: "only that the replicas agree in the end and lose no acknowledged write",
 } as const;
+
+export const CLIENT_EXAMPLE = "python3 client.py {host} {port}";
 
 export const usesPeers = (command: string): boolean =>
   /\{(?:peers|nodes)(?:\.\.\.)?\}/.test(command);
@@ -80,12 +84,25 @@ export function draftDefinition(
       : draftServices({ file: compose, programs: answers.programs }, dir, port)),
     ...(readyWithinMs !== undefined && { readyWithinMs }),
     ...(afterStart !== undefined && { afterStart: parseCommand("--after-start", afterStart) }),
+    ...(answers.client !== undefined && { client: draftClient(answers.client) }),
     ...(writable && { writable }),
     ...(shared && { shared }),
     promises: { registers: isModel ? expect : null },
     ...(!isModel && expect !== "converges" && { run: { expect } }),
     ...(answers.inMemory === true && { campaign: { withoutFaults: ["kill-all"] } }),
   };
+}
+
+function draftClient(line: string): ClientProgram {
+  const marked = markAddresses(line);
+  if (!/\{(?:host|port|nodes)\}/.test(marked)) {
+    throw refuse(
+      "--client",
+      line,
+      `expected {host} and {port}, or {nodes}, as in: ${CLIENT_EXAMPLE}`,
+    );
+  }
+  return { ...parseCommand("--client", marked), operations: ["read", "write"] };
 }
 
 function draftServices(
