@@ -41,11 +41,12 @@ import {
   listOwnSteps,
   listSteps,
   OPEN,
+  SOURCE_VARIABLE,
   chooseRunDefaults,
 } from "../setup/init/files.js";
 import { learnReplies } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
-import { SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
+import { findNpmSource, SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
 import { EXIT, UsageError } from "./exit.js";
 import { allowOnly, hideUnlessAll } from "./given-options.js";
 import { handleShutdown } from "./signals.js";
@@ -70,11 +71,11 @@ interface InitFlags extends Answers {
   readonly writeNodes?: string;
   readonly failover?: string;
   readonly workflow: boolean;
+  readonly installFrom?: string;
 }
 
-const RARE_OPTIONS = "programs first router readyWithin writable shared writeNodes workflow".split(
-  " ",
-);
+const RARE_OPTIONS =
+  "programs first router readyWithin writable shared writeNodes workflow installFrom".split(" ");
 
 export function initCommand(): Command {
   const command = new Command()
@@ -114,6 +115,7 @@ export function initCommand(): Command {
     .option("--client-nodes <nodes>", "if only some serve clients: leader, or n1,n2")
     .option("--write-nodes <nodes>", "if only some take writes: leader, or n1,n2")
     .option("--database, --db <name>", "test a database that kvtest knows instead")
+    .option("--install-from <url>", "where the workflow gets the archive of kvtest")
     .option("--no-workflow", `do not write ${WORKFLOW}`)
     .addHelpText(
       "after",
@@ -128,7 +130,7 @@ Placeholders: {name} {index} {host} {port} {data} {peers} {ports.NAME} {n1.port}
 In a terminal it asks for what is missing. An earlier suite is renamed.`,
     )
     .action(async (dir: string, flags: InitFlags) => {
-      allowOnly(command, "db", ["workflow"]);
+      allowOnly(command, "db", ["workflow", "installFrom"]);
       const otherSuites = SUITE_FILES.filter((file) => file !== SUITE)
         .map((file) => join(dir, file))
         .filter(existsSync);
@@ -139,12 +141,15 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
         );
       }
 
+      const usesNpm = findNpmSource(dir) !== null;
+      const needsArchive = flags.workflow && !usesNpm;
+      const archive = await chooseArchive(flags.installFrom, needsArchive);
       const { suite, steps, next, isOpen } =
         flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
       const written = writeProject(
         dir,
         suite,
-        flags.workflow ? formatWorkflow(SUITE, steps) : null,
+        flags.workflow ? formatWorkflow(SUITE, steps, { usesNpm, archive }) : null,
       );
       process.stdout.write(`${written.done.join("\n")}\n`);
       if (isOpen) process.exitCode = EXIT.unknown;
@@ -155,10 +160,47 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
         "npx kvtest ci",
         ...written.next,
       ];
+      if (needsArchive && archive === undefined) {
+        commands.push(
+          `for the workflow: upload the archive of \`npm pack\`, and put its URL into the variable ${SOURCE_VARIABLE} of your GitHub repository`,
+        );
+      }
       const nextSteps = [...next, ...commands].map((step) => `  ${step}\n`);
       process.stdout.write(`\nNext:\n${nextSteps.join("")}`);
     });
   return hideUnlessAll(command, RARE_OPTIONS);
+}
+
+/** A command that has started again in another process has asked its questions before. */
+const canAsk = (): boolean => process.stdin.isTTY && process.stdout.isTTY && !HAS_PRIVATE_NETWORK;
+
+/**
+ * Finds where the workflow gets kvtest, in a terminal by asking. Returns undefined if that is open.
+ * @throws UsageError if the given place is invalid, or has no effect
+ */
+async function chooseArchive(
+  given: string | undefined,
+  isNeeded: boolean,
+): Promise<string | undefined> {
+  const validate = (place = ""): string | undefined =>
+    /^(?:https?:\/\/[^\s@/]+\/\S*|\/\S+|)$/.test(place)
+      ? undefined
+      : "expected the URL of the archive that `npm pack` makes, without a login, or its absolute path on the runner";
+  if (given !== undefined) {
+    const why = isNeeded
+      ? validate(given)
+      : "it has no effect with --no-workflow, or if package.json lists kvtest";
+    if (why === undefined) return given || undefined;
+    throw new UsageError("invalid options:", [invalidValue("--install-from", given, why)]);
+  }
+  if (!isNeeded || !canAsk()) return undefined;
+
+  const { text } = await import("@clack/prompts");
+  const message = "From which URL can your CI download the archive of kvtest? Enter: decide later";
+  const answer = await text({ message, validate });
+  if (typeof answer === "symbol") throw new UsageError("no file was written", []);
+  if (answer) process.argv.push(`--install-from=${answer}`);
+  return answer || undefined;
 }
 
 function describeBuiltIn(name: string) {
@@ -192,11 +234,10 @@ async function completeFlags(dir: string, givenFlags: InitFlags) {
   const composeFile = givenFlags.start === undefined ? findComposeFile(dir) : null;
   const compose =
     givenFlags.compose ?? (composeFile === null ? undefined : relative(dir, composeFile));
-  const canAsk = process.stdin.isTTY && process.stdout.isTTY && !HAS_PRIVATE_NETWORK;
   const flags = {
     ...givenFlags,
     compose,
-    ...(canAsk && (await askForMissing({ ...givenFlags, compose }))),
+    ...(canAsk() && (await askForMissing({ ...givenFlags, compose }))),
   };
 
   const problems = findFlagProblems(flags);

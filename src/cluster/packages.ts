@@ -3,6 +3,7 @@
 import type { ClusterDefinition } from "./launch.js";
 import { findMissingPackages, findMissingPrograms } from "./installed-program.js";
 import { existsSync, readFileSync } from "node:fs";
+import { packageFile } from "../../nemesis/host/package-file.js";
 import type { Obstacle } from "../cluster/private-network.js";
 
 export type PackageManager = "apt-get" | "dnf" | "apk" | "pacman" | "brew";
@@ -94,6 +95,13 @@ export function installHere(what: string): string {
   );
 }
 
+/** The command that installs npm packages where this installation of kvtest finds them. */
+export function installFromNpm(names: string): string {
+  const isInstalled = /node_modules.?$/.test(packageFile(".."));
+  const isGlobal = isInstalled && !existsSync(packageFile("../../package.json"));
+  return `npm install ${isGlobal ? "--global " : ""}${names}`;
+}
+
 /**
  * What must be installed to test the database, such as
  * `etcd not found: apt-get install -y etcd-server`.
@@ -109,7 +117,7 @@ export const listMissing = ({
     ({ command, package: name }) => `${command} not found: ${installHere(name)}, or use --db-image`,
   ),
   ...findMissingPackages(packages).map(
-    (name) => `npm package ${name} not found: npm install ${name}`,
+    (name) => `npm package ${name} not found: ${installFromNpm(name)}`,
   ),
 ];
 

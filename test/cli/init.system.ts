@@ -50,7 +50,7 @@ test.runIf(HAS_NAMESPACES)(
       promises: { registers: "linearizable" },
     });
     expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain(
-      "npx kvtest ci kvtest.config.yaml",
+      "run: kvtest ci kvtest.config.yaml",
     );
     const run = await repeatUntil(
       isInvalid,
@@ -96,7 +96,7 @@ test("a correct store with a second port, a join flag and failing followers pass
     0,
     expect.stringContaining("cd notes\n"),
   ]);
-  expect(readdirSync(dir)).toEqual([".gitignore", "kvtest.config.yaml", "store.mjs"]);
+  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "runs", "store.mjs"]);
   expect(readDefinition(dir)).toMatchObject({
     name: "notes",
     campaign: { failoverMs: null },
@@ -132,6 +132,7 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
       env: { NO_COLOR: "1" },
     });
     const dialogue = [
+      ["which URL", "https://example.com/kvtest.tgz"],
       ["starts a node", FIRST],
       ["another command", ""],
       ["writes a key", "curl localhost/set"],
@@ -147,6 +148,9 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
       }
     });
     expect((await running).exitCode, output).toBe(0);
+    expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain(
+      "npm install --global https://example.com/kvtest.tgz",
+    );
     expect(readDefinition(dir)).toMatchObject({
       start: { command: "node" },
       promises: { registers: null },
@@ -263,6 +267,6 @@ test("init measures how long the store takes to replace its leader, and writes t
   expect(readDefinition(dir)).toMatchObject({
     campaign: { failoverMs: expect.toSatisfy((ms: number) => ms >= 500) },
   });
-  expect(readdirSync(dir)).toEqual([".gitignore", "kvtest.config.yaml", "store.mjs"]);
+  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "runs", "store.mjs"]);
   expect(listProcesses(dir)).toEqual([]);
 });

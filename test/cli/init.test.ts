@@ -17,6 +17,7 @@ test.each([
     ["--start", "x", "--client", "c {port}", ...REQUESTS],
     "--read cannot be combined with --client",
   ],
+  [["--db", "redis", "--install-from", "kvtest"], "expected the URL of the archive"],
   [["--db", "redis", "--start", "x"], "--start has no effect with --db"],
 ])("kvtest init %j is refused before anything starts", async (args, says) => {
   const { exitCode, stderr } = await kvtestHere(["init", ...args], freshDir());
@@ -38,6 +39,7 @@ test("kvtest init can be run again, keeps what was changed, and ignores runs onc
   const dir = freshDir();
   const read = (file: string) => readFileSync(join(dir, file), "utf8");
   writeFileSync(join(dir, ".gitignore"), "build");
+  writeFileSync(join(dir, "package.json"), '{"devDependencies":{"kvtest":"1"}}');
   await kvtestHere(["init", "--db", "redis"], dir);
   for (const file of ["kvtest.config.yaml", ".github/workflows/kvtest.yml"]) {
     writeFileSync(join(dir, file), "mine");
@@ -47,7 +49,7 @@ test("kvtest init can be run again, keeps what was changed, and ignores runs onc
   }
   expect(
     ["kvtest.config.yaml.old1", ".github/workflows/kvtest.yml", ".gitignore"].map(read),
-  ).toEqual(["mine", "mine", "build\nruns/\n"]);
+  ).toEqual(["mine", "mine", "build\nruns/\nnode_modules/\n"]);
   expect([read("kvtest.config.yaml.old2"), read("kvtest.config.yaml")]).toEqual([
     expect.stringContaining("database: etcd"),
     expect.stringContaining("database: redis"),
@@ -82,7 +84,7 @@ test("kvtest init --db writes a suite that needs no changes", async () => {
   const workflow = readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8");
   expect(workflow).toContain("apt-get install -y redis-server\n");
   expect(workflow).toMatch(
-    /sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n[^]*- run: npx kvtest ci/,
+    /sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n[^]*--global "\$\{KVTEST_PACKAGE:.* @redis\/client\n[^]*- run: kvtest ci/,
   );
   expect((await kvtestHere(["ci", "--list"], dir)).stdout).toMatch(
     /^all trials\n.*  all nodes killed\n.*  long partition of leader\n/s,

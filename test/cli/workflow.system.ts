@@ -12,9 +12,26 @@ interface Workflow {
   readonly jobs: { readonly consistency: { readonly steps: readonly { readonly run?: string }[] } };
 }
 
-test.runIf(HAS_NAMESPACES)(
-  "the workflow of init passes in a fresh clone, without the folder of kvtest",
-  async () => {
+const FILES = [".github/workflows/kvtest.yml", ".gitignore", "kvtest.config.yaml", "store.mjs"];
+
+test.runIf(HAS_NAMESPACES).each([
+  {
+    how: "globally",
+    line: /^npm pack.*--global.*$/m,
+    flags: "--install-from ~/kvtest-1.0.0.tgz",
+    step: /^npm install --global \S+$/,
+    files: FILES,
+  },
+  {
+    how: "in the project",
+    line: /^npm pack.*\n.*npm install.*$/m,
+    flags: "",
+    step: /^npm ci$/,
+    files: [...FILES, "kvtest-1.0.0.tgz", "package-lock.json", "package.json"],
+  },
+])(
+  "installed $how, the workflow of init passes in a fresh clone, without the folder of kvtest",
+  async ({ line, flags, step, files }) => {
     const home = freshDir();
     const [source, store] = [join(home, "kvtest"), join(home, "my-store")];
     // A copy without scripts: they would build again while other tests use the build.
@@ -28,39 +45,46 @@ test.runIf(HAS_NAMESPACES)(
     const env = [
       `npm_config_registry=${registry}`,
       "npm_config_audit=false",
+      `npm_config_prefix=${home}/global`,
       "npm_config_update_notifier=false",
     ];
     for (const [name, value] of Object.entries(process.env)) {
       if (/^(?:NODE_EXTRA_CA_CERTS|\w+_proxy)$/i.test(name)) env.push(`${name}=${value}`);
     }
     const shell = async (script: string): Promise<string> => {
-      const { exitCode, stdout, stderr } = await shellAsUser(script, home, env);
+      const { exitCode, stdout, stderr } = await shellAsUser(
+        `PATH=~/global/bin:$PATH\n${script}`,
+        home,
+        env,
+      );
       expect(exitCode, `${script}\n${stdout}\n${stderr}`).toBe(0);
       return stdout;
     };
 
-    const [install] = /^npm pack.*\n.*npm install.*$/m.exec(
-      readFileSync(join(repoRoot, "README.md"), "utf8"),
-    )!;
+    const [install] = line.exec(readFileSync(join(repoRoot, "README.md"), "utf8"))!;
     await shell(`cd kvtest
     ${install}
-    npx kvtest init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
+    cp kvtest-1.0.0.tgz ~ && cd ~/my-store
+    npx kvtest init ${flags} --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
     # All trials would take minutes, and this store keeps its data in memory.
     sed -i 's/^run: { /&trials: no fault, /' kvtest.config.yaml
     git init --quiet && git add . && git -c user.name=user -c user.email=user@example.com commit --quiet -m store
     git clone --quiet . ../elsewhere/clone
-    cd .. && rm -rf kvtest my-store`);
+    cd .. && rm -rf kvtest my-store global`);
+    expect((await shell("git -C elsewhere/clone ls-files")).split("\n")).toEqual(files.toSorted());
 
     const text = readFileSync(join(home, "elsewhere/clone/.github/workflows/kvtest.yml"), "utf8");
     // This machine has what the step with sudo installs.
     const commands = (parse(text) as Workflow).jobs.consistency.steps.flatMap(({ run = "sudo" }) =>
       run.startsWith("sudo") ? [] : run,
     );
-    expect(commands).toEqual(["npm ci", expect.stringContaining("npx kvtest ci")]);
+    expect(commands).toEqual([expect.stringMatching(step), expect.stringContaining("kvtest ci")]);
     await shell(["cd elsewhere/clone", ...commands].join("\n"));
     expect(readFileSync(join(home, "elsewhere/clone/kvtest.xml"), "utf8")).toContain(
       'failures="0"',
     );
-    expect(await shell("cd elsewhere/clone && git status --porcelain")).toBe("?? kvtest.xml");
+    expect(await shell("cd elsewhere/clone && git status --porcelain")).toBe(
+      flags === "" ? "?? kvtest.xml" : "?? kvtest.xml\n?? runs/",
+    );
   },
 );

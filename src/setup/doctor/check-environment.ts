@@ -23,7 +23,7 @@ import { describeEnd, findExecutable, runWithin } from "../../../nemesis/host/ru
 import { explainNoSandbox, startProgram } from "../../../nemesis/host/sandbox.js";
 import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { poll } from "../../../nemesis/timeout.js";
-import { describeFix, installHere } from "../../cluster/packages.js";
+import { describeFix, installFromNpm, installHere } from "../../cluster/packages.js";
 import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
 import { DATABASES } from "../../database/known/catalogue.js";
 import { explainOfflineBuild } from "../../cluster/container/build-network.js";
@@ -212,7 +212,7 @@ async function findPrograms(database: KnownDatabase): Promise<Found> {
   const wanted = missingPrograms.length === 0 ? programs : missingPrograms;
   const install = [
     ...new Set(wanted.map((required) => installHere(required.package))),
-    ...findMissingPackages(packages).map((packageName) => `npm install ${packageName}`),
+    ...findMissingPackages(packages).map(installFromNpm),
   ].join(" && ");
 
   if (missing.length === 0) {

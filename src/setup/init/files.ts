@@ -1,5 +1,6 @@
 /** The files that `kvtest init` writes: a suite and a CI workflow. */
 
+import { quote } from "shlex";
 import { Document, visit } from "yaml";
 import { isObject } from "../../../checker/base/json.js";
 import { listWorkflowCommands } from "../../cluster/packages.js";
@@ -156,7 +157,7 @@ export function formatOwnSuite(
   });
 
   return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs all trials. After a change: \`npx kvtest doctor\`.
-# All fields: node_modules/kvtest/src/docs/reference/fields.md
+# All fields: reference/fields.md of the guide, which \`npx kvtest --help\` locates.
 database:
 ${lines.map((line) => `  ${line}\n`).join("")}
 run: ${formatFlow(nodes === null ? {} : { nodes })} # options of \`kvtest run\`
@@ -176,31 +177,55 @@ export const chooseRunDefaults = (learned: DatabaseDefinition, slowestMs: number
 interface WorkflowSteps {
   /** Lines of the workflow that build or install the database. */
   readonly install: readonly string[];
-  /** npm packages that must be in devDependencies. */
+  /** The npm packages that its client needs. */
   readonly packages: readonly string[];
 }
 
-const OWN_DATABASE: WorkflowSteps = {
-  install: ["# CHANGE: build the database, or install its dependencies."],
-  packages: ["kvtest"],
-};
-
 export const listOwnSteps = (definition: DatabaseDefinition): WorkflowSteps => ({
-  ...OWN_DATABASE,
-  packages: [...OWN_DATABASE.packages, ...(findTemplates(definition)?.protocol.packages ?? [])],
+  install: ["# CHANGE: build the database, or install its dependencies."],
+  packages: findTemplates(definition)?.protocol.packages ?? [],
 });
 
 /** For a database that kvtest knows: installs its packages. */
 export function listSteps({ programs = [], packages = [] }: DatabaseDefinition): WorkflowSteps {
   const commands = programs.flatMap((program) => listWorkflowCommands(program.package));
   const install = ["- run: |", ...[...new Set(commands)].map((command) => `    ${command}`)];
-  return { install, packages: ["kvtest", ...packages] };
+  return { install, packages };
+}
+
+/** The variable of a GitHub repository that says where kvtest is, if `init` was not told. */
+export const SOURCE_VARIABLE = "KVTEST_PACKAGE";
+
+/** Where the workflow gets kvtest. */
+interface Installation {
+  /** Whether the project lists kvtest in its package.json. */
+  readonly usesNpm: boolean;
+  /** Otherwise the URL or path of the archive. Default: what `SOURCE_VARIABLE` says. */
+  readonly archive?: string;
+}
+
+function listInstallLines(packages: readonly string[], { usesNpm, archive }: Installation) {
+  if (usesNpm) {
+    return [
+      `- run: npm ci # CHANGE: ${["kvtest", ...packages].join(" and ")} must be in devDependencies, and the archive of kvtest in the repository`,
+    ];
+  }
+
+  const install = (source: string) =>
+    `- run: npm install --global ${[source, ...packages].join(" ")}`;
+  if (archive !== undefined) return [install(quote(archive))];
+  return [
+    install(`"\${${SOURCE_VARIABLE}:?expected the URL of the archive of kvtest}"`),
+    "  env:",
+    `    ${SOURCE_VARIABLE}: \${{ vars.${SOURCE_VARIABLE} }}`,
+  ];
 }
 
 /** The workflow for GitHub Actions. `suite` is the name of the suite file. */
 export const formatWorkflow = (
   suite: string,
   { install, packages }: WorkflowSteps,
+  installation: Installation,
 ): string => `name: kvtest
 on: [push, pull_request]
 permissions:
@@ -218,8 +243,8 @@ jobs:
           sudo apt-get update && sudo apt-get install -y iproute2 nftables
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       ${install.join("\n      ")}
-      - run: npm ci # CHANGE: ${packages.join(" and ")} must be in devDependencies, and the archive of kvtest in the repository
-      - run: npx kvtest ci ${suite} --junit kvtest.xml
+      ${listInstallLines(packages, installation).join("\n      ")}
+      - run: ${installation.usesNpm ? "npx " : ""}kvtest ci ${suite} --junit kvtest.xml
       - uses: actions/upload-artifact@v4
         if: always()
         with:

@@ -41,9 +41,18 @@ export function writeProject(dir: string, suite: string, workflow: string | null
   if (workflow !== null && read(WORKFLOW) === null) write(WORKFLOW, workflow);
   else if (workflow !== null) done.push(`kept ${show(WORKFLOW)}`);
 
+  const source = findNpmSource(dir);
+  if (source === null) {
+    // The folder of the results ignores itself, so that no file of the project changes.
+    if (!existsSync(join(dir, "runs"))) {
+      mkdirSync(join(dir, "runs"));
+      writeFileSync(join(dir, "runs/.gitignore"), "*\n");
+    }
+    return { done, next: workflow === null ? [] : [`git add ${SUITE} ${WORKFLOW}`] };
+  }
+
   // `npm ci` in a fresh checkout finds only files of the repository.
-  const source = findSource(read("package.json"));
-  const path = source?.startsWith("file:") === true ? source.slice("file:".length) : null;
+  const path = source.startsWith("file:") ? source.slice("file:".length) : null;
   const isArchive =
     path !== null && statSync(resolve(dir, path), { throwIfNoEntry: false })?.isFile() === true;
   const isOutside = path !== null && relative(dir, resolve(dir, path)).startsWith("..");
@@ -66,7 +75,7 @@ export function writeProject(dir: string, suite: string, workflow: string | null
     }
   }
 
-  const isUnavailable = source === null || (path !== null && !isArchive && isOutside);
+  const isUnavailable = path !== null && !isArchive && isOutside;
   if (workflow !== null && isUnavailable) {
     next.push(
       "for the workflow: copy the archive of `npm pack` here, and npm install --prefix . --save-dev ./kvtest-VERSION.tgz",
@@ -79,8 +88,7 @@ export function writeProject(dir: string, suite: string, workflow: string | null
 
   const ignored = read(".gitignore") ?? "";
   const present = ignored.split("\n").map((line) => line.trim().replaceAll(/^\/|\/$/g, ""));
-  const wanted = ["runs/"];
-  if (source !== null) wanted.push("node_modules/");
+  const wanted = ["runs/", "node_modules/"];
   // The usual .gitignore for Node.js has *.tgz, so the archive needs an exception.
   if (archive !== null && workflow !== null) wanted.push(`!/${archive}`);
   const missing = wanted.filter((line) => !present.includes(line.replace(/\/$/, "")));
@@ -90,9 +98,10 @@ export function writeProject(dir: string, suite: string, workflow: string | null
   return { done, next };
 }
 
-/** Where package.json takes kvtest from, or null if it does not list it. */
-function findSource(manifest: string | null): string | null {
-  const json = parseJson(manifest ?? "");
+/** Where the package.json of a project takes kvtest from, or null if the project does not. */
+export function findNpmSource(dir: string): string | null {
+  const file = join(dir, "package.json");
+  const json = existsSync(file) ? parseJson(readFileSync(file, "utf8")) : null;
   const lists = isObject(json) ? [json["devDependencies"], json["dependencies"]] : [];
   const sources = lists.map((list) => isObject(list) && list["kvtest"]);
   return sources.find((source) => typeof source === "string") ?? null;
