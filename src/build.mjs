@@ -3,7 +3,7 @@
 // also writes every module by itself, for benchmarks.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { fileURLToPath } from "node:url";
+import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { createJiti } from "jiti";
 
@@ -111,6 +111,23 @@ if (process.argv.includes("--modules")) {
     target: "node20",
     logLevel: "warning",
   });
+}
+
+// Bundling these modules is many times faster than loading them with jiti.
+const schemaModule = fromRoot("dist/json-schemas.mjs");
+await build({
+  entryPoints: [fromRoot("src/config/json-schemas.ts")],
+  outfile: schemaModule,
+  bundle: true,
+  packages: "external",
+  platform: "node",
+  format: "esm",
+  logLevel: "warning",
+});
+const { JSON_SCHEMAS } = await import(pathToFileURL(schemaModule).href);
+rmSync(schemaModule);
+for (const [name, schema] of Object.entries(JSON_SCHEMAS)) {
+  writeFileSync(fromRoot(`dist/${name}`), JSON.stringify(schema));
 }
 
 // The help of an option is part of its type. Editors show it as hover text only if it is a comment

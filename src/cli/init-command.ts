@@ -49,6 +49,7 @@ import { measureFailoverOf } from "../setup/init/measure-failover.js";
 import { findNpmSource, SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
 import { EXIT, UsageError } from "./exit.js";
 import { allowOnly, hideUnlessAll } from "./given-options.js";
+import { locateOwnFile } from "./pages.js";
 import { handleShutdown } from "./signals.js";
 import { tryOut } from "./try-out.js";
 
@@ -148,7 +149,7 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
         flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
       const written = writeProject(
         dir,
-        suite,
+        `# yaml-language-server: $schema=${locateOwnFile("dist/config.schema.json", dir)}\n${suite}`,
         flags.workflow ? formatWorkflow(SUITE, steps, { usesNpm, archive }) : null,
       );
       process.stdout.write(`${written.done.join("\n")}\n`);

@@ -4,15 +4,15 @@ import { relative } from "node:path";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { ADVICE, type NextStep } from "../diagnosis/next-step.js";
 
-/**
- * Returns the path of a page below src/docs. It is relative if kvtest is installed below the
- * working directory.
- */
-export function locatePage(page: string): string {
-  const file = packageFile(`src/docs/${page}`);
-  const relativePath = relative(process.cwd(), file);
+/** Returns the path of a file of this package. It is relative if the file is below `from`. */
+export function locateOwnFile(path: string, from = "."): string {
+  const file = packageFile(path);
+  const relativePath = relative(from, file);
   return relativePath.startsWith("..") ? file : relativePath;
 }
+
+/** Returns the path of a page below src/docs. */
+export const locatePage = (page: string): string => locateOwnFile(`src/docs/${page}`);
 
 /** Returns the advice for a next step, and a link to the documentation that says more. */
 export const describeNextStep = (step: NextStep | null): readonly string[] =>

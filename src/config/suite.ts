@@ -97,19 +97,20 @@ export interface Suite {
 type Path = readonly PropertyKey[];
 type Report = (path: Path, message: string) => void;
 
-const shared = {
+/** The fields that a suite and each of its tests may have. */
+export const SHARED_FIELDS = {
   database: z.unknown().optional(),
   unknown: z.enum(UNKNOWN_POLICIES).optional(),
   retries: z.int().min(0).max(100).optional(),
   run: z.record(z.string(), z.unknown()).optional(),
 };
-const suiteSchema = z.strictObject({
-  ...shared,
+export const suiteSchema = z.strictObject({
+  ...SHARED_FIELDS,
   tests: z
     .array(
       z.strictObject({
         name: z.string().min(1),
-        ...shared,
+        ...SHARED_FIELDS,
         expect: z
           .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
           .optional(),
@@ -224,7 +225,8 @@ async function readSuite(given = ".") {
 
   if (!parsed.success) {
     // The problems of the database are reported together with those of the suite.
-    const { database } = z.object({ database: shared.database }).safeParse(read.data).data ?? {};
+    const { database } =
+      z.object({ database: SHARED_FIELDS.database }).safeParse(read.data).data ?? {};
     if (database !== undefined) await load(database, ["database"]);
     throw new UsageError(`invalid suite ${file}:`, problems);
   }
@@ -301,7 +303,7 @@ export const implyTest = (options: Given) =>
     : { name: "all trials", run: { trials: "all" } };
 
 /** Names that users expect among the options, and where they belong. */
-const MISPLACED: ReadonlyMap<string, string> = new Map([
+export const MISPLACED: ReadonlyMap<string, string> = new Map([
   ["expect", "belongs to the test, next to its name"],
   ["db", "write database, next to run"],
   ...["json", "out", "quiet", "verbose", "like"].map(

@@ -129,7 +129,7 @@ const grpcRequest = z.strictObject({
 const request = z.strictObject({
   method: z
     .string()
-    .regex(/^[a-z]+$/i, "expected a method such as PUT")
+    .regex(/^[A-Za-z]+$/, "expected a method such as PUT")
     .exactOptional(),
   path: z
     .string()
@@ -171,7 +171,7 @@ const word = z
   .refine((text) => !text.includes("\0"), "expected text without a null byte");
 const variables = z.record(z.string().regex(/^[^=\0]+$/), word);
 
-const launchTemplate = z
+export const launchTemplate = z
   .strictObject({
     command: z
       .string()

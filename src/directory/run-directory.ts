@@ -197,7 +197,7 @@ function explain(error: unknown): string {
 const validity = z.enum(["valid", "unknown", "invalid"]);
 
 // The details of each checker are validated where they are shown (`readCheckerDetails`).
-const storedVerdict = z.object({
+export const storedVerdict = z.object({
   format: z.literal(1),
   status: validity,
   because: z.string(),

@@ -1,0 +1,59 @@
+/** Makes the JSON Schemas of the package from those that validate the files. The build runs it. */
+
+import * as z from "zod";
+import { toKebabCase } from "../../checker/base/text.js";
+import { databaseDefinition, launchTemplate } from "../database/definition-schema.js";
+import { DATABASES } from "../database/known/catalogue.js";
+import { storedVerdict } from "../directory/run-directory.js";
+import { readMeta } from "../option.js";
+import { TEST_OPTIONS } from "./options.js";
+import { MISPLACED, SHARED_FIELDS, suiteSchema } from "./suite.js";
+
+/** The options under `run`, in every spelling. They are read as text, so any value may be right. */
+function describeOptions(): z.ZodType {
+  const fields = Object.entries(TEST_OPTIONS)
+    .filter(([name]) => !MISPLACED.has(name))
+    .flatMap(([name, option]) => {
+      const field = z.unknown().optional().meta({ description: option.description });
+      const spellings = [name, toKebabCase(name), readMeta(option).alias ?? name];
+      return spellings.map((spelling) => [spelling, field] as const);
+    });
+  return z.strictObject(Object.fromEntries(fields));
+}
+
+/** These fields take any value at first, because a second step explains their mistakes better. */
+const SECOND_STEPS = new Map<unknown, z.ZodType>([
+  [
+    SHARED_FIELDS.database,
+    z.union([databaseDefinition, z.string().meta({ examples: [...DATABASES.keys()] })]),
+  ],
+  [SHARED_FIELDS.run, describeOptions()],
+  [databaseDefinition.shape.start, launchTemplate],
+]);
+
+function convert(schema: z.ZodType): object {
+  const { $schema: _, ...converted } = z.toJSONSchema(schema, {
+    target: "draft-7",
+    io: "input",
+    unrepresentable: "any",
+    override({ zodSchema, jsonSchema }) {
+      const second = SECOND_STEPS.get(zodSchema);
+      if (second !== undefined) Object.assign(jsonSchema, convert(second));
+      // YAML has no functions.
+      if (zodSchema instanceof z.ZodCustom) jsonSchema.not = {};
+      // A node that is listed without fields is null.
+      if (zodSchema === databaseDefinition.shape.nodes.unwrap().valueType) {
+        Object.assign(jsonSchema, { type: ["object", "null"] });
+      }
+    },
+  });
+  return converted;
+}
+
+const $schema = "http://json-schema.org/draft-07/schema#";
+
+/** The schemas, by the names of their files in `dist`. */
+export const JSON_SCHEMAS = {
+  "config.schema.json": { $schema, title: "kvtest.config.yaml", ...convert(suiteSchema) },
+  "verdict.schema.json": { $schema, title: "verdict.json", ...convert(storedVerdict) },
+};

@@ -1,0 +1,56 @@
+import { readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import * as z from "zod";
+import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
+import { listBlocks, PAGES, readPage } from "../docs/pages.js";
+
+const readSchema = (file: string) =>
+  z.fromJSONSchema(JSON.parse(readFileSync(file, "utf8")) as z.core.JSONSchema.JSONSchema);
+const config = readSchema(join(repoRoot, "dist/config.schema.json"));
+
+test("init points to a schema that accepts its file", async () => {
+  const dir = freshDir();
+  await kvtestHere(["init", "--db", "etcd"], dir);
+  const text = readFileSync(join(dir, "kvtest.config.yaml"), "utf8");
+  const [, file = ""] = /^# yaml-language-server: \$schema=(.*)/.exec(text)!;
+  expect(readSchema(resolve(dir, file)).safeParse(parse(text)).error).toBeUndefined();
+});
+
+test("the schema accepts the suites and definitions of the manual", () => {
+  const texts = [
+    ...PAGES.flatMap((page) => listBlocks(readPage(page)))
+      .filter(({ language, text }) => language === "yaml" && /^(?:database|name):/m.test(text))
+      .map(({ text }) => text),
+    readPage("src/docs/examples/gate.yaml"),
+    "{ name: db, nodes: { a: null }, http: { read: { path: / }, write: { path: /, method: PUT } } }",
+  ];
+  expect(texts.length).toBeGreaterThan(3);
+  for (const text of texts) {
+    const data = parse(text) as object;
+    const suite = "name" in data ? { database: data } : data;
+    expect(config.safeParse(suite).error, text).toBeUndefined();
+  }
+});
+
+test.each([
+  "databse: etcd",
+  "run: { time-limt: 5 }",
+  "tests: [{ name: a, run: { nemsis: kill } }]",
+  "database: { name: db, start: { comand: x } }",
+  "database: { name: db, nodes: { a: { start: { comand: x } } } }",
+  "database: { name: db, client: ./client }",
+  "database: { name: db, tls: { insecure: 1 } }",
+])("the schema refuses %s", (text) => {
+  expect(config.safeParse(parse(text)).success).toBe(false);
+});
+
+test("the verdict of a run fits its schema, and another status does not", async () => {
+  const dir = freshDir();
+  await kvtestHere("run --simulate --operations 20 --seed 1".split(" "), dir);
+  const verdict = JSON.parse(readFileSync(join(dir, "runs/latest/verdict.json"), "utf8")) as object;
+  const schema = readSchema(join(repoRoot, "dist/verdict.schema.json"));
+  expect(schema.safeParse(verdict).error).toBeUndefined();
+  expect(schema.safeParse({ ...verdict, status: "fine" }).success).toBe(false);
+});
