@@ -36,3 +36,36 @@ jobs:
       - run: npm run format:check
       - run: npm run lint
       - run: npm test
+
+  # A test that needs Linux, through kvtest's container.
+  container:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-15-intel, windows-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - run: npm ci
+      - name: Make Linux pass for macOS, so that kvtest uses Docker
+        if: runner.os == 'Linux'
+        run: |
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          sed -i '1a Object.defineProperty(process, "platform", { value: process.env.KVTEST_HOST ? "linux" : "darwin" });' dist/src/cli/main.js
+      - if: runner.os == 'macOS'
+        run: |
+          brew install colima docker
+          colima start
+          colima ssh -- sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: Start podman, because this runner's Docker has no Linux containers
+        if: runner.os == 'Windows'
+        run: |
+          Stop-Service docker
+          choco install --yes podman-cli
+          podman machine init --now
+      - run: npx kvtest run --container --time-limit 5
+      - run: npx kvtest run --container --db etcd --nemesis partition,kill

@@ -15,7 +15,7 @@
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
 import type { FileHandle } from "node:fs/promises";
-import { basename, dirname, join, relative, resolve } from "node:path";
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { execaSync } from "execa";
 import { listUserOptions, USER_ID } from "./privileges.js";
 import { findExecutable } from "./run-program.js";
@@ -353,7 +353,7 @@ const exists = (path: string): boolean =>
   fs.lstatSync(path, { throwIfNoEntry: false }) !== undefined;
 
 export const isWithin = (path: string, folder: string): boolean =>
-  !/^\.\.(?:\/|$)/.test(relative(folder, path));
+  relative(folder, path).split(sep)[0] !== ".." && !isAbsolute(relative(folder, path));
 
 /** Leaves out the paths that lie within another of the paths. */
 export const omitNested = (paths: readonly string[]): readonly string[] =>

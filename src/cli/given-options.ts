@@ -6,6 +6,7 @@
 import { type Command, Help, type Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
 import { UsageError } from "./exit.js";
+import { OUTSIDE } from "./inside-container.js";
 
 /** Parses a flag that may be given several times, by collecting its values in an array. */
 export const collectValues = (
@@ -109,9 +110,9 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
   if (project === null) return requireNoComposeFile(command);
   command.setOptionValueWithSource("db", project.file, "cli");
 
-  // In a private network, the parent process has already printed the note.
+  // In a private network or a container, the parent process has already printed the note.
   const { HAS_PRIVATE_NETWORK } = await import("../cluster/private-network.js");
-  if (!HAS_PRIVATE_NETWORK) {
+  if (!HAS_PRIVATE_NETWORK && OUTSIDE === null) {
     process.stderr.write(
       `testing the database of ${project.file} (--db reference selects the reference store)\n`,
     );

@@ -24,9 +24,11 @@ async function main(): Promise<number | null> {
     );
     return 254;
   }
-  if (process.platform === "win32") {
+  // These commands act on processes of this machine, so a container would not help.
+  const [, , command = ""] = process.argv;
+  if (process.platform === "win32" && ["shell", "demo", "heal"].includes(command)) {
     process.stderr.write(
-      "kvtest runs on Linux and macOS. On Windows, run it in WSL 2, which `wsl --install` sets up\n",
+      `kvtest ${command} runs on Linux and macOS. On Windows, run it in WSL 2, which \`wsl --install\` sets up\n`,
     );
     return 254;
   }

@@ -1,12 +1,13 @@
 /** Points from messages to the documentation that is installed with kvtest. */
 
-import { relative } from "node:path";
+import { join, relative } from "node:path";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { ADVICE, type NextStep } from "../diagnosis/next-step.js";
+import { OUTSIDE } from "./inside-container.js";
 
 /** Returns the path of a file of this package. It is relative if the file is below `from`. */
 export function locateOwnFile(path: string, from = "."): string {
-  const file = packageFile(path);
+  const file = OUTSIDE === null ? packageFile(path) : join(OUTSIDE.installation, path);
   const relativePath = relative(from, file);
   return relativePath.startsWith("..") ? file : relativePath;
 }

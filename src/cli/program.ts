@@ -1,6 +1,7 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
 import { Command, CommanderError } from "commander";
+import type { NeedsLinux } from "../config/requirements.js";
 import { hideValues, hideInMessage } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { forgetInputs } from "../core/inputs.js";
@@ -8,6 +9,7 @@ import { isForeignCode } from "../core/foreign-code.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
+import { connectToOutside, OUTSIDE } from "./inside-container.js";
 import { locatePage } from "./pages.js";
 import { guardRepeatedOptions } from "./given-options.js";
 
@@ -17,6 +19,7 @@ import { guardRepeatedOptions } from "./given-options.js";
  */
 export async function runProgram(): Promise<void> {
   handleOutputErrors();
+  if (OUTSIDE !== null) connectToOutside(OUTSIDE);
   process.on("uncaughtException", (error) => {
     if (!isForeignCode()) process.exit(reportFailure(error));
   });
@@ -75,6 +78,7 @@ async function parse(args: readonly string[]): Promise<void> {
   const program = new Command("kvtest")
     .description("Tests which consistency a replicated database provides while things break.")
     .version(readVersionOfKvtest(), "-V, --version", "print the version")
+    .option("--container", "after a command: allow a container if the test needs Linux")
     .helpOption("-h, --help", "print help; also for each command")
     .helpCommand(false)
     .usage("<command> [options]")
@@ -90,8 +94,24 @@ async function parse(args: readonly string[]): Promise<void> {
       "kvtest: settings are compared by kvtest sweep, such as: kvtest sweep --mode quorum",
     );
   }
-  await program.parseAsync(words, { from: "user" });
+  if (words[0] === "--container") {
+    program.error("kvtest: --container follows the command, as in: kvtest run --container");
+  }
+
+  let command = program;
+  program.hook("preAction", (_, named) => void (command = named));
+  try {
+    await program.parseAsync(words, { from: "user" });
+  } catch (error) {
+    if (!needsLinux(error)) throw error;
+    const { continueInContainer } = await import("./start-container.js");
+    process.exitCode = await continueInContainer(error, command);
+  }
 }
+
+/** Compares the name, because loading the class would slow down every command. */
+const needsLinux = (error: unknown): error is NeedsLinux =>
+  error instanceof Error && error.name === "NeedsLinux";
 
 const EXAMPLES = `
 Examples:

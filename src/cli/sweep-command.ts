@@ -71,6 +71,8 @@ import { renderSvgFile } from "../report/chart/svg-chart.js";
 import { writeFileAtomically, writeJson, writeOutput } from "../directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { WORKLOADS } from "../workload/presets.js";
+import type { PlannedTest } from "../config/loaded-test.js";
+import { requireLinux } from "../config/requirements.js";
 import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { TimeEstimate, relativePath } from "./progress-text.js";
@@ -190,6 +192,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   }
 
   requireNoInput(flags.plot);
+  requireLinux(prepared.tests.map(({ planned }) => planned));
   const { dir, plan } =
     "id" in prepared.plan
       ? { dir: flags.resume!, plan: prepared.plan }
@@ -248,6 +251,7 @@ function formatResult(dir: string, report: SweepReport): string {
 
 /** A setting of the plan, with the test that it stands for. */
 interface PlannedSetting extends Described {
+  readonly planned: PlannedTest;
   readonly config: TestSpec;
 }
 
@@ -373,6 +377,7 @@ function resolveSettings(
     if (parsed.ok) {
       const { test, database } = parsed.value;
       return {
+        planned: parsed.value,
         config: test,
         database: test.database.title ?? test.database.name,
         guarantees: database.guarantees(test.nemesis.faults),

@@ -18,12 +18,14 @@ import {
   existsSync,
   lstatSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   realpathSync,
   rmdirSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { homedir } from "node:os";
@@ -75,6 +77,12 @@ export const READ_ONLY = /[Rr]ead-only file system|\bEROFS\b/;
 export const READ_ONLY_ADVICE =
   "a node wrote to a folder that kvtest keeps read-only; list it under `writable` in the definition (kvtest init: --writable)";
 
+/**
+ * In kvtest's own container, a folder that can hold overlays. The run directory is shared with
+ * another system there and cannot, so it has only links while the nodes run.
+ */
+export const VOLUME = process.env["KVTEST_VOLUME"];
+
 let isAnnounced = false;
 
 /** Returns the consequence of a missing boundary for a warning, and prevents further warnings. */
@@ -109,6 +117,12 @@ export class NodeFiles {
    * systems allow a boundary for nodes.
    */
   static async open(given: NodeFilesOptions): Promise<NodeFiles> {
+    if (VOLUME !== undefined) {
+      mkdirSync(given.dir, { recursive: true });
+      for (const name of ["data", SHARED_FOLDER]) {
+        symlinkSync(mkdtempSync(join(VOLUME, "kvtest-")), join(given.dir, name));
+      }
+    }
     mkdirSync(join(given.dir, "data"), { recursive: true });
     const options = {
       ...given,
@@ -138,7 +152,10 @@ export class NodeFiles {
     this.boundary?.close();
     const { dir } = this.#options;
     // A client may have made a folder read-only, as Go does with its cache.
-    attempt(() => rmSync(join(dir, SHARED_FOLDER), { recursive: true }), undefined);
+    const shared = join(dir, SHARED_FOLDER);
+    for (const path of VOLUME === undefined ? [shared] : [resolveLinks(shared), shared]) {
+      attempt(() => rmSync(path, { recursive: true }), undefined);
+    }
     // The data folder is empty if the nodes run elsewhere.
     attempt(() => rmdirSync(join(dir, "data")), undefined);
   }
@@ -149,8 +166,19 @@ export class NodeFiles {
    */
   keepData(): void {
     const data = join(this.#options.dir, "data");
-    for (const file of listFiles(data, () => true))
+    const source = resolveLinks(data);
+    if (VOLUME !== undefined && isWithin(source, VOLUME) && source !== data) {
+      rmSync(data);
+      const filter = (path: string): boolean =>
+        isOpen(path) && (lstatSync(path).isFile() || lstatSync(path).isDirectory());
+      // The verdict does not depend on these files, and the host may not allow all their names.
+      attempt(() => cpSync(source, data, { recursive: true, filter }), undefined);
+      attempt(() => rmSync(source, { recursive: true }), undefined);
+    }
+
+    for (const file of listFiles(data, () => true)) {
       attempt(() => removePrivateKeys(file), undefined);
+    }
   }
 
   /** Creates the data directory of a node. With a boundary it is one part of the node's folder. */

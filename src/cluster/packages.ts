@@ -36,7 +36,7 @@ const PACKAGES: {
 };
 
 /** Packages that most distributions do not have, while conda-forge has many versions of them. */
-const FROM_CONDA_FORGE: ReadonlySet<string> = new Set(["mongodb", "mysql-server"]);
+export const FROM_CONDA_FORGE: ReadonlySet<string> = new Set(["mongodb", "mysql-server"]);
 
 const createEnvironment = (tool: string, what: string): string =>
   `${tool} create -y -p ~/${what} --override-channels -c conda-forge ${what}`;

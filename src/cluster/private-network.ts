@@ -109,7 +109,7 @@ export async function findObstacle(): Promise<Obstacle | null> {
   if (process.platform !== "linux") {
     return {
       why: "namespaces require Linux",
-      fix: "use a Linux machine, directly or with --hosts",
+      fix: "use a Linux machine, directly or with --hosts, or a container with --network namespaces",
       packages: [],
     };
   }

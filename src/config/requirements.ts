@@ -29,10 +29,12 @@ const FILES_PER_PAIR = 4;
  * @throws UsageError with what is missing
  */
 export async function requireResources(
-  { test, database, loaded }: PlannedTest,
+  planned: PlannedTest,
   say: (text: string) => void,
 ): Promise<PreparedPrograms | undefined> {
+  const { test, database, loaded } = planned;
   if (test.simulated === true) return undefined;
+  requireLinux([planned]);
   const { nodes, concurrency, network } = test;
 
   // Without enough file descriptors connections fail, which would look like a fault of the
@@ -69,13 +71,38 @@ export async function requireResourcesOfAll(
   tests: readonly PlannedTest[],
   say: (text: string) => void,
 ): Promise<void> {
+  requireLinux(tests);
   for (const planned of tests) {
     await requireResources(planned, say);
     await chooseNetwork(planned.test, null, say);
   }
 }
 
-const CANNOT_RUN = "this machine cannot run the test:";
+export const CANNOT_RUN = "this machine cannot run the test:";
+
+/** The command line answers this error by offering to run all `tests` in a container. */
+export class NeedsLinux extends UsageError {
+  readonly tests: readonly PlannedTest[];
+
+  constructor(database: string, tests: readonly PlannedTest[]) {
+    super(CANNOT_RUN, [`this test of ${database} requires Linux`]);
+    this.name = "NeedsLinux";
+    this.tests = tests;
+  }
+}
+
+/** @throws NeedsLinux if one of the tests cannot run on this operating system */
+export function requireLinux(tests: readonly PlannedTest[]): void {
+  if (process.platform === "linux") return;
+
+  // Windows also lacks the signals with which kvtest pauses and kills nodes.
+  const needy = tests.find(
+    ({ test: { simulated, network, database } }) =>
+      simulated !== true &&
+      (network === "namespaces" || database.image !== undefined || process.platform === "win32"),
+  );
+  if (needy !== undefined) throw new NeedsLinux(needy.test.database.name, tests);
+}
 
 /**
  * The limit of open files of this process. Node raises the soft limit to the hard one when it

@@ -59,6 +59,8 @@ export interface SuiteDefinition {
    * limit. Default: 2.
    */
   readonly retries?: number;
+  /** If true, a test that needs Linux may run in a container on macOS and Windows. Default: ask. */
+  readonly container?: boolean;
   /** Options of all tests. */
   readonly run?: SuiteOptions;
   /** Default: one test with all trials, or with `run.trials`. */
@@ -106,6 +108,7 @@ export const SHARED_FIELDS = {
 };
 export const suiteSchema = z.strictObject({
   ...SHARED_FIELDS,
+  container: z.boolean().optional(),
   tests: z
     .array(
       z.strictObject({

@@ -26,6 +26,10 @@ export function recordInput(input: string | ListPaths): void {
   inputs?.add(input);
 }
 
+/** The files that the command has read so far, without those that take time to find. */
+export const listInputs = (): readonly string[] =>
+  [...(inputs ?? [])].filter((input) => typeof input === "string");
+
 /** Reads a file of the user, and records it as an input. */
 export function readInput(file: string): string {
   recordInput(file);

@@ -2,8 +2,8 @@
 
 import type { Address } from "../core/endpoint.js";
 import type { DatabaseDefinition } from "./definition.js";
-import { listNodes as listByRole } from "../cluster/node-definition.js";
-import { NodeFiles, type NodeFilesOptions } from "../cluster/node-files.js";
+import { hasContainers, listNodes as listByRole } from "../cluster/node-definition.js";
+import { NodeFiles, type NodeFilesOptions, VOLUME } from "../cluster/node-files.js";
 import { NodeStartError, SlowStart } from "../cluster/node.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { listLogs, readEnd } from "../directory/node-logs.js";
@@ -75,7 +75,10 @@ export async function startExternalCluster(
       ...listLogs(dir).map(({ file }) => readEnd(file, EXPLAINED_BYTES).text),
     ];
     if (isDiskFull(dir, output)) return `the disk of ${dir} is full; free some space`;
-    return clientFiles?.explainFailure(output.join("\n")) ?? null;
+    const usesOwnPrograms =
+      !hasContainers(database) || (database.client ?? database.shell) !== undefined;
+    const hint = VOLUME !== undefined && usesOwnPrograms ? CONTAINER_HINT : null;
+    return clientFiles?.explainFailure(output.join("\n")) ?? hint;
   };
 
   try {
@@ -102,6 +105,8 @@ export async function startExternalCluster(
   }
 }
 
+const CONTAINER_HINT =
+  "kvtest's container runs only programs for Linux, Node.js and Python: give a store that was built for another system a Compose file, whose images your engine builds";
 const NETWORK_HINT =
   "every node has a private network; --network links is for nodes that need that of this machine";
 /** This many bytes at the end of each log are searched for the cause of a failure. */

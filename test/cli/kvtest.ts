@@ -23,6 +23,7 @@ export interface CommandResult {
 
 export interface RunningCommand extends PromiseLike<CommandResult> {
   kill(signal: NodeJS.Signals): boolean;
+  readonly stdin: NodeJS.WritableStream;
   readonly stdout: NodeJS.ReadableStream;
   readonly stderr: NodeJS.ReadableStream;
 }

@@ -68,7 +68,7 @@ test("the package has every page and picture that its pages link to, and no sour
   );
   const files = (await execa("tar", ["-tf", archive])).stdout.split("\n");
   const needed =
-    /^package\/(?:package\.json|README\.md|LICENSE|src\/docs\/.*|runs\/gallery\/.*\.(?:md|png)|dist\/(?!test).*\.(?:js|css|d\.ts|txt|schema\.json))$/;
+    /^package\/(?:package\.json|README\.md|LICENSE|src\/Dockerfile|src\/docs\/.*|runs\/gallery\/.*\.(?:md|png)|dist\/(?!test).*\.(?:js|css|d\.ts|txt|schema\.json))$/;
   expect(files.filter((file) => !needed.test(file))).toEqual([]);
 });
 

@@ -53,6 +53,15 @@ test("the reference has every command and option", async () => {
   const parts = [
     "# Commands and options",
     "Durations take a unit: `500ms`, `10s`, `2m`. Each command has examples in its `--help`.",
+    formatTable(
+      ["option of all commands", "meaning"],
+      [
+        [
+          "`--container`",
+          "allow [a container](machines.md#macos-and-windows) if the test needs Linux",
+        ],
+      ],
+    ),
   ];
   for (const { name, summary, load } of entries) {
     const command = await load();

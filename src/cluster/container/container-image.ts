@@ -46,6 +46,12 @@ const ARCHITECTURES: { readonly [name: string]: string } = { x64: "amd64", ppc64
 /** The PATH of an image that sets none. */
 const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
+/** Where kvtest's own container has a file of this machine. On Windows, C:\a becomes /c/a. */
+export const toContainerPath = (path: string): string =>
+  process.platform === "win32"
+    ? path.replace(/^(\w):/, (_, drive: string) => `/${drive.toLowerCase()}`).replaceAll("\\", "/")
+    : path;
+
 const IMAGES_VARIABLE = "KVTEST_IMAGES";
 /**
  * For each image that was asked for, the image or the reason why there is none. A parent process
@@ -62,6 +68,34 @@ const opened = new Map(
 export const exportImages = (): { readonly [name: string]: string } => ({
   [IMAGES_VARIABLE]: JSON.stringify([...opened]),
 });
+
+/** The images that were asked for and could be opened. */
+export const listImages = (): readonly ContainerImage[] =>
+  [...opened.values()].filter((image) => typeof image !== "string");
+
+let chosenEngine: string | null = null;
+
+/**
+ * Finds the first engine that answers, and takes all later images from it. `isRootless` says that
+ * root in its containers is an ordinary user outside.
+ * @throws ProgramError with what to install or to start
+ */
+export async function chooseEngine(): Promise<{ name: string; isRootless: boolean }> {
+  const problems: string[] = [];
+  for (const name of CONTAINER_ENGINES) {
+    const info = await withEngine(() => execa(name, ["info"], { reject: false }));
+    // podman may also be installed under the name docker, but needs other options.
+    if (name === "docker" && info.stdout?.includes("buildahVersion")) continue;
+    if (!info.failed) {
+      chosenEngine = name;
+      return { name, isRootless: /^\s*rootless(?:: true)?$/m.test(info.stdout) };
+    }
+    if (info.code !== "ENOENT") problems.push(` (${name}: ${quoteError(info)})`);
+  }
+  throw new ProgramError(
+    `install and start Docker Desktop or podman, and kvtest can run in a container${problems.join("")}`,
+  );
+}
 
 /** Opens an image, unless it was asked for before. A failure is remembered too. */
 async function openOnce(key: string, open: () => Promise<ContainerImage>): Promise<ContainerImage> {
@@ -89,7 +123,7 @@ done`;
 
 /** Runs `work`, and arranges that no process of the engine is left when kvtest has ended. */
 function withEngine<T>(work: () => Promise<T>): Promise<T> {
-  if (process.env[ENGINE_MARKER] === undefined) {
+  if (process.env[ENGINE_MARKER] === undefined && process.platform !== "win32") {
     process.env[ENGINE_MARKER] = randomUUID();
     runAtEnd(END_PAUSE);
   }
@@ -108,7 +142,8 @@ export const openImage = (name: string, say: (text: string) => void): Promise<Co
  * Builds the image of a Dockerfile and opens it. The engine keeps the latest as kvtest-build:ID.
  */
 export const buildImage = (build: Build, say: (text: string) => void): Promise<ContainerImage> => {
-  const id = createHash("sha256").update(JSON.stringify(build)).digest("hex").slice(0, 16);
+  const portable = { ...build, context: toContainerPath(build.context) };
+  const id = createHash("sha256").update(JSON.stringify(portable)).digest("hex").slice(0, 16);
   return openOnce(id, async () => {
     const file = relative(".", locateDockerfile(build));
     const tag = `localhost/kvtest-build:${id}`;
@@ -145,10 +180,6 @@ async function copyImage(
   say: (text: string) => void,
   engines?: readonly string[],
 ): Promise<ContainerImage> {
-  if (process.platform !== "linux") {
-    throw new ProgramError(`${name}: the programs of container images require Linux`);
-  }
-
   const { engine, Id, Architecture, Config } = await findImage(
     name,
     say,
@@ -161,24 +192,11 @@ async function copyImage(
       `${name} is an image for ${Architecture}, but this machine is ${architecture}`,
     );
   }
-  const obstacle = await explainNoSandbox();
-  if (obstacle !== null) {
-    throw new ProgramError(`programs of container images require user namespaces: ${obstacle}`);
-  }
 
+  // On other systems than Linux, the engine later copies the files into kvtest's own container.
   const id = Id.replace(/^sha256:/, "");
-  const images = join(locateCache(), "images");
-  mkdirSync(images, { recursive: true });
-  // The files of an image are made readable for the user of its programs, but they may be
-  // confidential.
-  chmodSync(images, 0o700);
-  const root = join(images, id, "files");
-  if (!existsSync(root)) {
-    say(`copying the programs of ${name} to ${dirname(root)}`);
-    await exportImage(engine, id, root).catch((error: unknown) => {
-      throw new ProgramError(`${name} cannot be copied: ${quoteError(error)}`);
-    });
-  }
+  const root =
+    process.platform === "linux" ? await cacheFiles({ engine, id, name }, say) : `/images/${id}`;
 
   const variables = (Config.Env ?? []).map((text) => {
     const at = text.indexOf("=");
@@ -196,6 +214,31 @@ async function copyImage(
     cmd: Config.Cmd ?? [],
     exposed: readTcpPorts(Object.keys(Config.ExposedPorts ?? {})),
   };
+}
+
+/** Copies the files of an image to the cache, unless they are there, and returns their folder. */
+async function cacheFiles(
+  { engine, id, name }: { engine: string; id: string; name: string },
+  say: (text: string) => void,
+): Promise<string> {
+  const obstacle = await explainNoSandbox();
+  if (obstacle !== null) {
+    throw new ProgramError(`programs of container images require user namespaces: ${obstacle}`);
+  }
+
+  const images = join(locateCache(), "images");
+  mkdirSync(images, { recursive: true });
+  // The files of an image are made readable for the user of its programs, but they may be
+  // confidential.
+  chmodSync(images, 0o700);
+  const root = join(images, id, "files");
+  if (!existsSync(root)) {
+    say(`copying the programs of ${name} to ${dirname(root)}`);
+    await exportImage(engine, id, root).catch((error: unknown) => {
+      throw new ProgramError(`${name} cannot be copied: ${quoteError(error)}`);
+    });
+  }
+  return root;
 }
 
 /** What `docker image inspect` and `podman image inspect` print. */
@@ -242,6 +285,7 @@ async function findImage(
 }
 
 function requireEngines(name: string): readonly string[] {
+  if (chosenEngine !== null) return [chosenEngine];
   const engines = CONTAINER_ENGINES.filter((engine) => findExecutable(engine) !== null);
   if (engines.length === 0) {
     throw new ProgramError(`${name}: container images require docker or podman`);

@@ -52,10 +52,6 @@ export async function prepareContainers<Definition extends ClusterDefinition>(
   definition: Definition,
   say: Say,
 ): Promise<PreparedContainers<Definition>> {
-  if (process.platform !== "linux") {
-    throw new ProgramError(`the containers of ${definition.name} require Linux`);
-  }
-
   const nodes = { ...definition.nodes };
   const shared = new Map<string, Programs>();
   const namesByNote = new Map<string, readonly string[]>();
