@@ -2,17 +2,18 @@
  * Checks a history that kvtest did not record itself. The command line and the matchers both go
  * through here, so that a file has one verdict.
  *
- * A file from another tool can be ambiguous, for example about what the keys held at first. Each
- * such ambiguity is a "doubt", and a "reading" is the history under one way to resolve it. A
- * lenient reading allows more behaviour than the default one, and a strict reading allows less. A
- * violation is reported only if it remains under the lenient readings, and a history is valid only
- * if it remains so under the strict ones.
+ * A file from another tool cannot say everything, for example what the keys held at first. A
+ * "reading" is the history under an assumption about that. If a reading explains a violation, the
+ * verdict is unknown, and asks the user whether the assumption holds.
  */
 
 import { memoize } from "./base/memoize.js";
 import type { ConsistencyName } from "./consistency/models.js";
-import { type Doubt, NAMED_LOCKS } from "./history/doubts.js";
-import { doubtInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
+import { assumeEmptyAnswer, assumeNamedLocks, assumeOtherShape } from "./compare-values.js";
+import { assumeAbsentRows } from "./history/absent-rows.js";
+import type { FindReading } from "./history/search-readings.js";
+import { findUnusedAnswer, findUnusedCounts, findUnusedMember } from "./history/unused.js";
+import { assumeInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
 import type { History } from "./history/operation.js";
 import { columnsOf, withChanges } from "./history/operation-columns.js";
 import { type Problem, type ReadHistory, readHistory, type ReadOptions } from "./history/reader.js";
@@ -40,7 +41,7 @@ type Expected = ClaimName | ConsistencyName | LevelName;
 /** The options of `kvtest check`. By default the history must have what its workload promises. */
 export interface CheckOptions
   extends Partial<Omit<JudgeOptions, "workload">>,
-    Pick<ReadOptions, "map" | "mapRecord"> {
+    Pick<ReadOptions, "map"> {
   /**
    * What must hold, such as "causal" or ["fresh", "converges"]. It replaces `claims` and
    * `consistency`.
@@ -87,11 +88,10 @@ type GivenHistory = string | Uint8Array | Iterable<object> | History | ReadHisto
  */
 export function loadHistory(given: GivenHistory, options: CheckOptions = {}): ReadHistory {
   if (typeof given === "string" || given instanceof Uint8Array) {
-    const { map, mapRecord, model, workload: { name } = {} } = options;
+    const { map, model, workload: { name } = {} } = options;
     const workload = name === "list-append" || name === "rw-register" ? name : undefined;
     const read = readHistory(given, {
       map,
-      mapRecord,
       workload,
       keepResults: typeof model === "object",
     });
@@ -118,7 +118,7 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
     ...defaults,
     history: given,
     notes: [],
-    doubts: [],
+    foreign: null,
     test: { startsEmpty: true },
   };
 }
@@ -191,43 +191,73 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const judge = createJudge(read, { ...options, claims, availability }, workload);
   const asRead = judge(read.history);
 
-  // The file may leave open how some of it is meant. The verdict must hold under each reading.
-  const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
-  const isObserved = options.initial?.kind === "observed";
-  const isStartKnown =
-    hasInit ||
-    (options.initial !== undefined && !isObserved) ||
-    read.test.startsEmpty === true ||
-    typeof options.model === "object";
-  const doubts = [
-    ...read.doubts,
-    ...(options.model === undefined && read.doubts.length > 0 ? [NAMED_LOCKS] : []),
-    ...(isStartKnown ? [] : [doubtInitial(proofOf(asRead.verdict), isObserved)]),
-  ];
-
-  const readings = { history: read.history, doubts, judge };
-  let judged = asRead;
-  if (asRead.verdict.status === "invalid") judged = confirmViolation(asRead, readings);
-  if (asRead.verdict.status === "valid") judged = confirmValid(asRead, readings);
-
-  // Some doubts have no other reading to try. If one affects the verdict, the user must settle it.
   const { model = "auto" } = options;
   let builtIn: ModelName | null = null;
   if (workload === null && typeof model !== "object") {
     builtIn = model === "auto" ? suggestModel(asRead.history) : model;
   }
-  for (const doubt of judged.verdict.status === "unknown" ? [] : doubts) {
-    const because = doubt.affects?.(proofOf(judged.verdict), builtIn) ?? null;
-    if (because !== null) throw new HistoryError([{ line: 0, message: because }]);
+
+  let judged = asRead;
+  if (asRead.verdict.status === "invalid") {
+    const assumptions = listAssumptions(read, options, { ...asRead, workload });
+    judged = confirmViolation(asRead, { history: read.history, assumptions, judge });
+  } else if (asRead.verdict.status === "valid") {
+    judged = confirmValid(asRead, read, judge);
   }
+  requireAllUsed(read, judged.verdict, builtIn);
 
   // If the user has named no workload, model or claim, reads may have been meant to lag.
   const isDetected =
     workload === null && options.workload?.name === undefined && options.model === undefined;
   const { history, verdict, notes } =
     isDetected && options.claims === undefined ? allowLag(judged, read) : judged;
+  const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
   const assumed = hasInit ? ["the first operation, init, gives the initial rows"] : [];
   return { history, workload, verdict, notes: [...read.notes, ...assumed, ...notes] };
+}
+
+/** The assumptions that may explain a violation, except for those that the user has settled. */
+function listAssumptions(
+  read: ReadHistory,
+  options: CheckOptions,
+  { history, verdict, workload }: CheckedHistory,
+): readonly FindReading[] {
+  const { foreign, test } = read;
+  if (foreign === null || typeof options.model === "object") return [];
+
+  const assumptions = [assumeEmptyAnswer];
+  if (foreign.hasDeletes) assumptions.push(assumeAbsentRows);
+  if (options.model === undefined) assumptions.push(assumeNamedLocks);
+
+  const isObserved = options.initial?.kind === "observed";
+  const isStartGiven =
+    options.initial === undefined ? separateInit(read.history, options) !== null : !isObserved;
+  if (!isStartGiven && test.startsEmpty !== true)
+    assumptions.push(assumeInitial(proofOf(verdict), isObserved));
+
+  const { names, initial } = columnsOf(history);
+  const hasElements =
+    workload === null
+      ? names.includes("add") || names.includes("append")
+      : workload.name !== "rw-register";
+  const shapes = { hasElements, hasTypes: foreign.hasTypes, initial: [...initial.values()] };
+  return [...assumptions, assumeOtherShape(shapes)];
+}
+
+/** @throws HistoryError if the verdict may depend on a part of the file that was not checked */
+function requireAllUsed(
+  { history, foreign }: ReadHistory,
+  verdict: RunVerdict,
+  model: ModelName | null,
+): void {
+  if (foreign === null || verdict.status === "unknown") return;
+
+  const proof = new Set(proofOf(verdict));
+  let message = findUnusedMember(history, foreign, proof);
+  if (model !== null) message ??= findUnusedAnswer(history, model, proof);
+  if (model === "counter" && foreign.hasEchoes && verdict.status === "valid")
+    message ??= findUnusedCounts(history);
+  if (message !== null) throw new HistoryError([{ line: 0, message }]);
 }
 
 /** Returns a function that judges the history as it was read, or another reading of it. */
@@ -303,7 +333,7 @@ type Judged = Omit<CheckedHistory, "workload">;
 /** The ways in which a history can be read, and the means to judge each. */
 interface Readings {
   readonly history: History;
-  readonly doubts: readonly Doubt[];
+  readonly assumptions: readonly FindReading[];
   /** With `onlyClaims`, it runs only the checkers that decide the status, which is faster. */
   readonly judge: (history: History, onlyClaims?: boolean) => Judged;
 }
@@ -317,15 +347,15 @@ const proofOf = ({ verdicts, claims }: RunVerdict): readonly number[] =>
  * up: each is applied to the history that the previous one has left. If the violation disappears,
  * the verdict becomes unknown.
  */
-function confirmViolation(asRead: Judged, { history, doubts, judge }: Readings): Judged {
+function confirmViolation(asRead: Judged, { history, assumptions, judge }: Readings): Judged {
   const judgeClaims = memoize((one: History) => (one === history ? asRead : judge(one, true)));
   let judged = asRead;
   let current = history;
 
-  for (const doubt of doubts) {
-    const reading = doubt.lenient?.(current, (one) => judgeClaims(one).verdict.verdicts) ?? null;
+  for (const assume of assumptions) {
+    const reading = assume(current, (one) => judgeClaims(one).verdict.verdicts);
     if (reading === null) continue;
-    if (reading.isOpen === true) return leaveOpen(judged, doubt, reading.because);
+    if (reading.isOpen === true) return leaveOpen(judged, reading.because);
 
     const lenient = judgeClaims(reading.history);
     // An unlikely reading only adds a note. It does not change the verdict.
@@ -337,7 +367,7 @@ function confirmViolation(asRead: Judged, { history, doubts, judge }: Readings):
     }
 
     if (lenient.verdict.status !== "invalid") {
-      return leaveOpen({ ...judge(reading.history), notes: judged.notes }, doubt, reading.because);
+      return leaveOpen({ ...judge(reading.history), notes: judged.notes }, reading.because);
     }
 
     current = reading.history;
@@ -354,28 +384,28 @@ function confirmViolation(asRead: Judged, { history, doubts, judge }: Readings):
   return judged;
 }
 
-/** Applies one strict reading after the other. The history must remain valid under each. */
-function confirmValid(asRead: Judged, { history, doubts, judge }: Readings): Judged {
-  let current = history;
-  for (const doubt of doubts) {
-    const reading = doubt.strict?.(current) ?? null;
-    if (reading === null) continue;
+/** Calls with equal times overlap. The history must also be valid in the order of each client. */
+function confirmValid(
+  asRead: Judged,
+  { history, foreign }: ReadHistory,
+  judge: Readings["judge"],
+): Judged {
+  const events = foreign?.strictOrder ?? null;
+  if (events === null) return asRead;
 
-    current = reading.history;
-    if (judge(current, true).verdict.status !== "valid") {
-      return leaveOpen(asRead, doubt, reading.because);
-    }
-  }
-  return asRead;
+  const ordered = withChanges(history, ({ completed }, row) => ({
+    invoked: events[2 * row]!,
+    completed: completed === null ? null : events[2 * row + 1]!,
+  }));
+  if (judge(ordered, true).verdict.status === "valid") return asRead;
+  return leaveOpen(
+    asRead,
+    "the clock is too coarse to order the calls of each client, which may hide a violation: record finer times, or leave the clients out with --map",
+  );
 }
 
-/**
- * Returns the same verdict with its claims undecided.
- * @throws HistoryError if the doubt is one that the user must settle
- */
-function leaveOpen(judged: Judged, { refuses }: Doubt, because: string): Judged {
-  if (refuses) throw new HistoryError([{ line: 0, message: because }]);
-
+/** Returns the same verdict with its claims undecided. */
+function leaveOpen(judged: Judged, because: string): Judged {
   const { claims } = judged.verdict;
   const verdicts = judged.verdict.verdicts.flatMap((verdict): Verdict<unknown>[] => {
     if (verdict.checker === claims[0]) {
@@ -405,7 +435,5 @@ function allowLag(judged: Judged, { format }: ReadHistory): Judged {
   if (name === undefined) return judged;
 
   const because = `reads lag behind, but end with the right value: add --workload ${name} if they may, or --model ${name.replace("eventual-", "")} if not`;
-  return format === "log"
-    ? leaveOpen(judged, { refuses: false }, because)
-    : { ...judged, notes: [...notes, because] };
+  return format === "log" ? leaveOpen(judged, because) : { ...judged, notes: [...notes, because] };
 }

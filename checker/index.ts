@@ -29,7 +29,7 @@ export {
 } from "./history/event.js";
 export type { Problem } from "./history/problems.js";
 export { type Initial, withInitial } from "./history/initial.js";
-export type { RecordFunction } from "./history/mapping.js";
+export type { RecordFunction } from "./history/record-map.js";
 export type { Operation, History } from "./history/operation.js";
 export { pairEvents, Pairing } from "./history/pair.js";
 export {

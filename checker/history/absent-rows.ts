@@ -7,36 +7,32 @@
 import { isArray } from "../base/json.js";
 import { LEVELS } from "../isolation/levels.js";
 import { nameKey } from "../model/predicate.js";
-import type { Doubt } from "./doubts.js";
 import type { Json } from "./event.js";
 import type { History, Operation } from "./operation.js";
 import { withChanges } from "./operation-columns.js";
-import { searchReadings } from "./search-readings.js";
+import { type FindReading, searchReadings } from "./search-readings.js";
 
 const because =
   'the violation needs a delete that writes, but in SQL a delete of a missing row writes nothing: if deletes always write, record them as ["w", key, null]';
 
 /** Searches for deletes that explain the violation if they found no row. */
-export const ABSENT_ROWS: Doubt = {
-  refuses: false,
-  lenient(history, judge) {
-    // A reading of the history is the list of deletes that are assumed to have found no row.
-    const found = searchReadings<string>({
-      read: (assumed) => (assumed.length === 0 ? history : withAbsentRows(history, assumed)),
-      judge,
-      listSuspects(events, assumed, { broken = [] }) {
-        // In a serial order, deleting a missing row and writing null to it are the same. So no
-        // reading of the deletes can explain a violation of serializability.
-        if (LEVELS.some(({ name, rule }) => rule === "serializable" && broken.includes(name))) {
-          return [];
-        }
+export const assumeAbsentRows: FindReading = (history, judge) => {
+  // A reading of the history is the list of deletes that are assumed to have found no row.
+  const found = searchReadings<string>({
+    read: (assumed) => (assumed.length === 0 ? history : withAbsentRows(history, assumed)),
+    judge,
+    listSuspects(events, assumed, { broken = [] }) {
+      // In a serial order, deleting a missing row and writing null to it are the same. So no
+      // reading of the deletes can explain a violation of serializability.
+      if (LEVELS.some(({ name, rule }) => rule === "serializable" && broken.includes(name))) {
+        return [];
+      }
 
-        const accused = history.operations.filter(({ invoked }) => events.has(invoked));
-        return accused.flatMap(listDeletes).filter((step) => !assumed.includes(step));
-      },
-    });
-    return found === null || found.assumed.length === 0 ? null : { ...found, because };
-  },
+      const accused = history.operations.filter(({ invoked }) => events.has(invoked));
+      return accused.flatMap(listDeletes).filter((step) => !assumed.includes(step));
+    },
+  });
+  return found === null || found.assumed.length === 0 ? null : { ...found, because };
 };
 
 /** A delete is recorded as a write of null: `["w", key, null]`. */

@@ -1,6 +1,7 @@
 /**
  * Converts calls to events in the order of their times. A *call* is a record that describes a whole
- * operation, with its start and end times. A call without an end has an unknown outcome.
+ * operation, with its start and end times. A call without an end has an unknown outcome. In a
+ * file without types, all other calls have succeeded.
  *
  * If times are equal, invocations come before completions. The operations then overlap, which can
  * hide a violation but never invents one.
@@ -12,12 +13,13 @@
 
 import { Ints } from "./growable.js";
 import type { HistoryBuilder } from "./history-builder.js";
-import { HistoryRecord } from "./history-record.js";
+import { HistoryRecord, isType } from "./history-record.js";
 import type { MicroOperations } from "./micro-operations.js";
 import type { Problems } from "./problems.js";
 import { ABSENT } from "./record-constants.js";
-import { INVOKE, NULL } from "./values.js";
+import { FALSE, INVOKE, NULL, OK_WORD, TRUE } from "./values.js";
 import { formatCount } from "../base/text.js";
+import { answerOf } from "../model/signatures.js";
 
 /** The parts of the reader that receive the calls and their problems. */
 interface CallSinks {
@@ -27,7 +29,7 @@ interface CallSinks {
 }
 
 /** The number of fields that `take` stores for each call. The first field is the process. */
-const WIDTH = 11;
+const WIDTH = 10;
 /** Ranks order events that have the same time. Completions have this highest rank by default. */
 const LAST_RANK = 0x7fffffff;
 
@@ -39,6 +41,8 @@ export class CallTable {
    * invocation and its completion.
    */
   strictOrder: Int32Array | null = null;
+  /** Whether the calls state their outcomes. Null until the first call with an end. */
+  hasTypes: boolean | null = null;
   readonly #input: CallSinks;
   /**
    * The fields of all calls, `WIDTH` numbers for each. Calls are numbered in the order of `take`.
@@ -55,7 +59,7 @@ export class CallTable {
 
   /** Validates a call, and stores it until `finish`. */
   take(record: HistoryRecord): void {
-    const { start, end, line, process, type, f, key, value, result, node, error, unused } = record;
+    const { start, end, line, process, type, f, key, value, result, node, error, final } = record;
     const { problems } = this.#input;
 
     if (!Number.isFinite(start)) {
@@ -65,13 +69,51 @@ export class CallTable {
     } else if (end < start) {
       problems.add(line, "the operation ends before it begins");
     }
-    if (type === INVOKE) problems.add(line, 'the type is "invoke" (expected ok, fail or info)');
+    const problem = this.#findOutcomeProblem(record) ?? this.#findResultProblem(record);
+    if (problem !== null) problems.add(line, problem);
 
-    const isGuess = Number(record.isGuess);
-    const row = [process, type, f, key, value, result, node, error, line, unused, isGuess];
+    const outcome = type === ABSENT ? OK_WORD : type;
+    const row = [process, outcome, f, key, value, result, node, error, line, final];
     for (const code of row) this.#fields.push(code);
     this.#startTimes.push(start);
     this.#endTimes.push(Number.isNaN(end) ? Number.POSITIVE_INFINITY : end);
+  }
+
+  #findOutcomeProblem({ type, error, end }: HistoryRecord): string | null {
+    const { values } = this.#input.operations.table;
+    if (type === INVOKE || (type !== ABSENT && !isType(type))) {
+      return `"type" is ${values.text(type)} (expected ok, fail or info)`;
+    }
+    if (Number.isNaN(end)) return type === OK_WORD ? '"type" is ok, but "end" is missing' : null;
+
+    if (type === ABSENT && error !== ABSENT && error !== NULL && values.text(error) !== "") {
+      return `"error" is ${values.text(error)}, but "type" is missing (expected ok, fail or info)`;
+    }
+    this.hasTypes ??= type !== ABSENT;
+    return this.hasTypes === (type !== ABSENT)
+      ? null
+      : '"type" is in some lines and missing in others';
+  }
+
+  /** A result that the operation cannot have may be an outcome, which only `type` can state. */
+  #findResultProblem({ type, f, value, result }: HistoryRecord): string | null {
+    const {
+      keepResults,
+      table: { values },
+    } = this.#input.operations;
+    const isAnswered =
+      (type === ABSENT || type === OK_WORD) && result !== ABSENT && result !== value;
+    if (!isAnswered || f === ABSENT || keepResults) return null;
+
+    const name = values.text(f);
+    const answer = answerOf(name);
+    if (answer === "value" && value !== ABSENT && value !== NULL && values.isScalar(value)) {
+      return `this ${name} has both a "value" and a "result" (expected only what it returned)`;
+    }
+
+    if (result === NULL || result === TRUE || result === OK_WORD) return null;
+    if (answer !== "none" && (answer !== "condition" || result === FALSE)) return null;
+    return `the result of ${name} is ${values.text(result)} (expected ${answer === "none" ? "none" : "true or false"})`;
   }
 
   /** Passes the events on to the builder. Returns notes on what was assumed. */
@@ -175,8 +217,7 @@ export class CallTable {
     record.node = rows[at++]!;
     record.error = rows[at++]!;
     record.line = rows[at++]!;
-    record.unused = rows[at++]!;
-    record.isGuess = rows[at] === 1;
+    record.final = rows[at]!;
   }
 
   /**

@@ -56,7 +56,6 @@ export function assignUnknownValues(table: OperationTable): number {
     const rows = waiting.get(key[row]!) ?? [];
     const answer = result[row]!;
     if (rows.length === 0 || type[row] !== OK || !returnsValue(names[f[row]!]!)) continue;
-    if (table.emptyAnswers.has(table.invoked[row]!)) continue;
     if (stored.has(`${key[row]} ${answer}`)) continue;
 
     // A count is no value that somebody stored.

@@ -1,84 +1,29 @@
-/** Writes histories in the formats of other tools, and lists what a format cannot represent. */
+/** Writes the events of a history as JSON lines, or as EDN for Jepsen's checkers. */
 
 import { canonical } from "./canonical.js";
-import { withCounts } from "./doubts.js";
 import type { FaultEvent, RunEvent, HistoryEvent, Json } from "./event.js";
 import { isOpEvent } from "./event.js";
 import type { History } from "./operation.js";
 import { columnsOf, NEVER } from "./operation-columns.js";
 import { lineOf } from "./write.js";
 import { isArray } from "../base/json.js";
-import { formatCount } from "../base/text.js";
 import { addTo } from "../base/lists.js";
 
-/** Events are invocations and completions. Calls are whole operations with both times. */
-export const OUTPUT_FORMATS = {
-  jsonl: "events, one JSON object per line",
-  json: "events in one JSON array",
-  edn: "events, one EDN map per line",
-  calls: "whole operations, one JSON object per line",
-  csv: "whole operations as CSV",
-} as const;
-export type OutputFormat = keyof typeof OUTPUT_FORMATS;
-
-/**
- * Lists what `writeHistory` would leave out. The formats with events can represent every history,
- * but the formats with whole operations cannot.
- */
-export function lossesOf(history: History, format: OutputFormat): readonly string[] {
-  if (format !== "calls" && format !== "csv") return [];
-
-  const { count, invoked, completed, siblings, finalReads } = columnsOf(history);
-  const faults = history.faults.filter(({ phase }) => phase === "begin").length;
-  // An operation without an invocation has the same event as its invocation and its completion.
-  const timeless = invoked.reduce((sum, event, row) => sum + (event === completed[row] ? 1 : 0), 0);
-
-  const losses: string[] = [];
-  if (faults > 0) losses.push(formatCount(faults, "fault"));
-  if (siblings.size > 0) {
-    losses.push(`the siblings that ${formatCount(siblings.size, "read")} returned`);
-  }
-  if (finalReads.size > 0) {
-    losses.push(`the marks of ${formatCount(finalReads.size, "final read")}`);
-  }
-  if (timeless > 0) losses.push(`the unknown start times of ${timeless} of ${count} operations`);
-  return losses;
-}
+export const OUTPUT_FORMATS = ["jsonl", "edn"] as const;
+export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
 const PIECE_CHARACTERS = 1 << 16;
 
 /** Yields the file in pieces. */
 export function* writeHistory(history: History, format: OutputFormat): Generator<string, void> {
   let piece = "";
-  for (const line of linesOf(history, format)) {
-    piece += `${line}\n`;
+  for (const event of eventsOf(history)) {
+    piece += `${format === "edn" ? ednLineOf(event) : lineOf(event)}\n`;
     if (piece.length < PIECE_CHARACTERS) continue;
     yield piece;
     piece = "";
   }
   yield piece;
-}
-
-function* linesOf(history: History, format: OutputFormat): Generator<string, void> {
-  if (format === "calls") {
-    for (const call of callsOf(history)) yield JSON.stringify(call);
-  } else if (format === "csv") {
-    yield CALL_COLUMNS.join(",");
-    for (const call of callsOf(history)) {
-      yield CALL_COLUMNS.map((column) => cellOf(call[column])).join(",");
-    }
-  } else if (format === "json") {
-    let isEmpty = true;
-    for (const event of eventsOf(history)) {
-      yield `${isEmpty ? "[" : ","}${lineOf(event)}`;
-      isEmpty = false;
-    }
-    yield isEmpty ? "[]" : "]";
-  } else {
-    for (const event of eventsOf(history)) {
-      yield format === "edn" ? ednLineOf(event) : lineOf(event);
-    }
-  }
 }
 
 /** All events in order, numbered from 0. */
@@ -137,85 +82,6 @@ function momentsOf(history: History): Int32Array {
 
 const rowOf = (moment: number): number => (moment - 1) >> 1;
 const isInvocation = (moment: number): boolean => (moment & 1) === 1;
-
-const CALL_COLUMNS = [
-  "client",
-  "f",
-  "key",
-  "value",
-  "type",
-  "result",
-  "start",
-  "end",
-  "node",
-  "error",
-] as const;
-type Call = { readonly [column in (typeof CALL_COLUMNS)[number]]: Json };
-
-/**
- * Yields the calls in the order of their invocations. Times are adjusted by nanoseconds if they do
- * not reflect the order of events.
- */
-function* callsOf(history: History): Generator<Call, void> {
-  const columns = columnsOf(history);
-  const { count, completed, invokedTime, completedTime } = columns;
-
-  const start = new Float64Array(count);
-  const end = new Float64Array(count);
-  let latest = Number.NEGATIVE_INFINITY;
-  for (const moment of momentsOf(history)) {
-    if (moment === NO_OPERATION) continue;
-    const row = rowOf(moment);
-    const time = isInvocation(moment) ? invokedTime[row]! : completedTime[row]!;
-    latest = Math.max(time, latest + 1);
-    if (isInvocation(moment)) start[row] = latest;
-    else end[row] = latest;
-  }
-
-  // If the updates of a counter merely repeat their arguments as results, the results are left out.
-  // In a field for results, they could be mistaken for the count.
-  const hasEchoes = withCounts(history) !== history;
-  for (let row = 0; row < count; row++) {
-    const { process, f, key, value, type, result: answer, node, error } = columns.operation(row);
-    const result = hasEchoes && f !== "read" && answer === value ? null : answer;
-    const until = completed[row] === NEVER ? null : end[row]!;
-    yield {
-      client: process,
-      f,
-      key,
-      value,
-      type,
-      result,
-      start: start[row]!,
-      end: until,
-      node,
-      error,
-    };
-  }
-}
-
-/** Formats a cell of CSV. Strings that would be read as another type are written as JSON. */
-function cellOf(value: Json): string {
-  if (value === null) return "";
-
-  const isPlain =
-    typeof value === "string" &&
-    /^[A-Za-z_](?:[\w .:/-]*[\w.:/-])?$/.test(value) &&
-    !WORDS.has(value);
-  const text = isPlain ? value : JSON.stringify(value);
-  return /[",]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-}
-
-/** Words that the reader of CSV would not take for strings. */
-const WORDS: ReadonlySet<string> = new Set([
-  "nil",
-  "null",
-  "none",
-  "None",
-  "NULL",
-  "true",
-  "false",
-]);
 
 function ednLineOf(event: HistoryEvent): string {
   const { index, time, process, type, f, value, ...rest } = event;

@@ -12,7 +12,6 @@
  */
 
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
-import type { UninvokedWrite } from "./doubts.js";
 import type { EventType, Json } from "./event.js";
 import type { HistoryRecord } from "./history-record.js";
 import { Problems } from "./problems.js";
@@ -25,8 +24,6 @@ import { findInitialRows } from "./initial.js";
 import type { MicroOperations } from "./micro-operations.js";
 import { type NemesisEvent, faultsOf, runEventsOf } from "./nemesis-events.js";
 import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
-import type { Mapper } from "./mapper.js";
-import { operationNamed } from "./proposals.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import {
   CAS,
@@ -98,16 +95,16 @@ export class HistoryBuilder {
   readonly table: OperationTable;
   /** Whether an invalid record was lost. Later problems may be mere consequences of that loss. */
   isBroken = false;
-  /** `HistoryRecord.unused` by event. Shorter if the last events have none. */
+  /** `HistoryRecord.unused` of the invocations, by event. Shorter if the last events have none. */
   readonly unused = new Ints();
-  /** The rows whose types rest on guesses. */
-  readonly guessed: number[] = [];
-  /** The skipped `info` events that may stand for writes. */
-  readonly uninvokedWrites: UninvokedWrite[] = [];
   /** Whether an update had its argument in the field for results. */
   hasEchoes = false;
 
-  readonly #mapper: Mapper;
+  /** Whether Jepsen wrote the events, whose order then counts even if their times go back. */
+  isJepsen = false;
+  /** Whether results are data, whatever the operation is called. */
+  readonly keepResults: boolean;
+
   readonly #values: Values;
   readonly #micro: MicroOperations;
   readonly #transactions: TransactionBuilder;
@@ -173,9 +170,9 @@ export class HistoryBuilder {
     transactions: TransactionBuilder,
     micro: MicroOperations,
     problems: Problems,
-    { isComplete, mapper }: { readonly mapper: Mapper; readonly isComplete: boolean },
+    { isComplete, keepResults }: { readonly keepResults: boolean; readonly isComplete: boolean },
   ) {
-    this.#mapper = mapper;
+    this.keepResults = keepResults;
     this.#values = values;
     this.#transactions = transactions;
     this.#micro = micro;
@@ -213,7 +210,7 @@ export class HistoryBuilder {
       this.#nemesis.push(this.#nemesisEvent(record, event));
       return;
     }
-    if (record.unused !== 0) this.#keepUnused(record, event);
+    if (record.unused !== 0 && type === INVOKE) this.#keepUnused(record, event);
     if (type !== INVOKE && type !== OK_WORD && type !== FAIL_WORD && type !== INFO_WORD) {
       this.#refuseType(record);
       return;
@@ -231,47 +228,33 @@ export class HistoryBuilder {
 
     const slot = this.#findSlot(record);
     if (slot === NO_SLOT) return;
-    const mayBeRemark = type === INFO_WORD && !record.isGuess && !this.#isComplete;
     if (type === INVOKE) this.#invoke(record, event, slot);
-    else if (mayBeRemark && !this.#isInvoked(record, slot)) this.#skipInfo(record, slot);
+    else if (type === INFO_WORD && this.#isRemark(record, slot))
+      this.skip("info without an invocation");
     else this.#complete(record, event, slot);
   }
 
   #refuseType(record: HistoryRecord): void {
-    // The problem of a refused record has already been reported.
-    if (record.isRefused) {
-      this.isBroken = true;
-      return;
-    }
     const shown = record.type === ABSENT ? "missing" : this.#quote(record.type);
     this.#reportInvalid(record, `"type" is ${shown} (expected invoke, ok, fail or info)`);
   }
 
   /**
-   * Whether an `info` event completes the open operation of its process. Clients also log remarks
-   * as `info`, such as a reconnection, even while they wait for an answer.
+   * Whether an `info` event is a remark instead of a completion. Clients log remarks, such as a
+   * reconnection, even while they wait for an answer. A write is never a remark, because it may
+   * explain what others have read.
    */
-  #isInvoked({ f, isTransaction }: HistoryRecord, slot: number): boolean {
-    if (this.#openRow.buffer[slot]! < 0) return false;
-    if (isTransaction || f === ABSENT || f === this.#invokedF[slot]) return true;
-    return this.table.names.names.includes(operationNamed(this.#values.text(f)));
-  }
+  #isRemark({ f, isTransaction }: HistoryRecord, slot: number): boolean {
+    if (this.#isComplete) return false;
 
-  /** Skips an `info` event without an invocation, but remembers it if it may stand for a write. */
-  #skipInfo({ f, key, value, isTransaction, line }: HistoryRecord, slot: number): void {
-    this.skip("info without an invocation");
-
-    const name = f === ABSENT ? "" : operationNamed(this.#values.text(f));
     // A client may report the unknown outcome of its last operation a second time.
-    const isRepeated = this.#openRow.buffer[slot] === RETIRED && f === this.#invokedF[slot];
-    if ((isTransaction || signatureOf(name)?.writes === true) && !isRepeated) {
-      this.uninvokedWrites.push({
-        line,
-        f: name,
-        key: key === ABSENT || key === NULL ? null : this.#values.text(key),
-        value: value === ABSENT || isTransaction ? null : this.#values.value(value),
-      });
-    }
+    const openRow = this.#openRow.buffer[slot]!;
+    if (openRow !== IDLE && f === this.#invokedF[slot]) return openRow === RETIRED;
+    if (f === ABSENT) return openRow < 0;
+
+    const name = this.#values.text(f);
+    if (isTransaction || signatureOf(name)?.writes === true) return false;
+    return openRow < 0 || !this.table.names.names.includes(name);
   }
 
   #takeDump(record: HistoryRecord, index: number): void {
@@ -298,9 +281,7 @@ export class HistoryBuilder {
     return this.table.count === 0 && f !== ABSENT && this.#values.text(f) === "init";
   }
 
-  #keepUnused({ unused, type }: HistoryRecord, event: number): void {
-    // Clients of Jepsen add what they like to completions.
-    if (this.#mapper.isJepsen && type !== INVOKE) return;
+  #keepUnused({ unused }: HistoryRecord, event: number): void {
     while (this.unused.length < event) this.unused.push(0);
     this.unused.push(unused);
   }
@@ -330,8 +311,11 @@ export class HistoryBuilder {
     };
   }
 
-  /** Ends the history. Clients without a number get the next free ones. */
-  finish(): Irregularities {
+  /**
+   * Ends the history. Clients without a number get the next free ones. `leftOut` is the number of
+   * records that the user has left out, whose indexes are not missing.
+   */
+  finish(leftOut: number): Irregularities {
     const { process, count } = this.table;
     const named = new Map<string, number>();
 
@@ -347,6 +331,7 @@ export class HistoryBuilder {
       }
     }
 
+    this.#missing = Math.max(0, this.#missing - leftOut);
     if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
     if (this.#transactions.count > 0) this.#checkNonTransactions();
     return {
@@ -481,13 +466,13 @@ export class HistoryBuilder {
       this.#backwardsNs = Math.max(this.#backwardsNs, by);
       // The threads of Jepsen take the time before they append their event, so only its order of
       // events counts.
-      if (!this.#hasIndex && !this.#mapper.isJepsen) this.#reportOutOfOrder(record);
+      if (!this.#hasIndex && !this.isJepsen) this.#reportOutOfOrder(record);
     }
   }
 
   #reportOutOfOrder(record: HistoryRecord): void {
     const advice =
-      "sort the lines by time, or add --map ignore=time if they are in the order of the events";
+      "sort the lines by time, or leave the times out with --map if the lines are in the order of the events";
     this.#reportInconsistent(
       record,
       `the time goes back by ${this.#time - record.time}: ${advice}`,
@@ -695,7 +680,6 @@ export class HistoryBuilder {
     else table.type[row] = INFO;
     table.completed[row] = event;
     table.completedTime[row] = this.#time;
-    if (record.isGuess) this.guessed.push(row);
     if (!this.#hasIndex && record.time < table.invokedTime[row]!) this.#reportOutOfOrder(record);
 
     const result = record.result === ABSENT ? record.value : record.result;
@@ -801,14 +785,12 @@ export class HistoryBuilder {
   }
 
   #addName(record: HistoryRecord, code: number): number {
-    const value = code === ABSENT ? null : this.#values.value(code);
-    const name = typeof value === "string" ? operationNamed(value) : value;
+    const name = code === ABSENT ? null : this.#values.value(code);
     if (typeof name !== "string" || name === "" || this.table.names.names.length === NAMES_MAX) {
       const kind = name === null ? "missing" : this.#quote(code);
-      const rule = name === null ? "f=NAME" : `f:${kind}=read`;
       this.#reportInvalid(
         record,
-        `"f" is ${kind} (expected the name of an operation, such as read or write; see --map ${rule})`,
+        `"f" is ${kind} (expected the name of an operation, such as read or write)`,
       );
       return INVALID_NAME;
     }
@@ -817,7 +799,7 @@ export class HistoryBuilder {
     this.#names.set(code, number);
     this.#meanings[number] = {
       isStoring: signatureOf(name)?.argument === "value",
-      isRefusable: answerOf(name) === "condition" && !this.#mapper.keepResults,
+      isRefusable: answerOf(name) === "condition" && !this.keepResults,
       isRead: answerOf(name) === "value",
     };
     return number;

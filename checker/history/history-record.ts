@@ -9,11 +9,13 @@ import {
   ERROR,
   F,
   FAULT,
+  FINAL,
   INDEX,
   KEY,
   NODE,
   PHASE,
   PROCESS,
+  REDIRECTED_TO,
   RESULT,
   SIBLINGS,
   TIME,
@@ -22,16 +24,8 @@ import {
 } from "./record-constants.js";
 import { INFO_WORD, INVOKE } from "./values.js";
 
-/**
- * The fields that a record can have. The less obvious ones:
- *
- * - `final` is true for reads after all faults have ended.
- * - `unknown` is true if the outcome is unknown.
- * - `expected` is the value that a cas compares with.
- * - `version` is the version that a put replaces.
- * - `result-version` is the version that a get returned.
- */
-export const FIELDS = [
+/** The fields that a record can have. `event.ts` and `calls.ts` say what they mean. */
+const FIELDS = [
   "index",
   "process",
   "type",
@@ -45,17 +39,19 @@ export const FIELDS = [
   "phase",
   "fault",
   "final",
-  "unknown",
-  "expected",
-  "version",
-  "result-version",
   "redirectedTo",
   "time",
   "start",
   "end",
-] as const;
+];
 
-export type Field = (typeof FIELDS)[number];
+/** The number of each field by its name. Whole operations and Jepsen spell three differently. */
+export const FIELD_NUMBERS: ReadonlyMap<string, number> = new Map([
+  ...FIELDS.map((name, field) => [name, field] as const),
+  ["client", PROCESS],
+  ["op", F],
+  ["final?", FINAL],
+]);
 
 /** Whether a code is that of invoke, ok, fail or info. */
 export const isType = (code: number): boolean => code <= INVOKE && code >= INFO_WORD;
@@ -77,17 +73,9 @@ export class HistoryRecord {
   phase = ABSENT;
   fault = ABSENT;
   final = ABSENT;
-  unknown = ABSENT;
-  expected = ABSENT;
-  version = ABSENT;
-  resultVersion = ABSENT;
   redirectedTo = ABSENT;
-  /** A hash of the members that no rule mentions; 0 if there are none. */
+  /** A hash of the members that have no field; 0 if there are none. */
   unused = 0;
-  /** Whether the type rests on a guess. */
-  isGuess = false;
-  /** Whether the type could not be determined, which has been reported. */
-  isRefused = false;
   /**
    * Dates are relative to the first time in the file. A missing time is NaN, and an unreadable one
    * is -Infinity. The same holds for `start` and `end`.
@@ -136,32 +124,22 @@ export class HistoryRecord {
       case FAULT:
         this.fault = code;
         break;
-      default:
-        this.#setRare(FIELDS[field], code);
-    }
-  }
-
-  #setRare(field: Field | undefined, code: number): void {
-    if (field === "result-version") {
-      this.resultVersion = code;
-    } else if (
-      field === "final" ||
-      field === "unknown" ||
-      field === "expected" ||
-      field === "redirectedTo" ||
-      field === "version"
-    ) {
-      this[field] = code;
+      case FINAL:
+        this.final = code;
+        break;
+      case REDIRECTED_TO:
+        this.redirectedTo = code;
+        break;
     }
   }
 
   clear(): void {
     this.index = this.process = this.type = this.f = this.key = this.value = this.result = ABSENT;
     this.node = this.redirectedTo = this.error = this.siblings = this.phase = this.fault = ABSENT;
-    this.final = this.unknown = this.expected = this.version = this.resultVersion = ABSENT;
+    this.final = ABSENT;
     this.unused = 0;
     this.time = this.start = this.end = Number.NaN;
-    this.isTransaction = this.isGuess = this.isRefused = false;
+    this.isTransaction = false;
   }
 }
 

@@ -4,7 +4,7 @@
  *
  * The first half handles transactions on registers, and the second half single operations. An
  * initial value is *evident* if nothing else explains a read, and *remote* if it is possible but
- * unlikely. `doubts.ts` explains doubts and readings.
+ * unlikely. `../check-history.ts` explains readings.
  */
 
 import { isObject, type JsonObject } from "../base/json.js";
@@ -18,7 +18,6 @@ import type { Verdict } from "../verdict.js";
 import type { Json } from "./event.js";
 import { endOf, type History } from "./operation.js";
 import { canonical } from "./canonical.js";
-import type { Doubt, Reading } from "./doubts.js";
 import {
   columnsOf,
   FAIL,
@@ -32,7 +31,7 @@ import {
 import { answerOf } from "../model/signatures.js";
 import { fromRegisterSteps, transactionsOf } from "./transactions.js";
 import { NULL } from "./values.js";
-import { searchReadings } from "./search-readings.js";
+import { type FindReading, type Reading, searchReadings } from "./search-readings.js";
 import {
   eventsOf,
   isUntimed,
@@ -514,9 +513,9 @@ const ZEROS: ReadonlySet<string> = new Set(["0", '""', '"0"', "false", "[]", "{}
  * is remote, unless the value is a zero or the history repeats values. A value of other keys also
  * counts if all observed keys begin with it.
  */
-export const doubtInitial = (proof: readonly number[], isObserved: boolean): Doubt => ({
-  refuses: false,
-  lenient(history, judge) {
+export const assumeInitial =
+  (proof: readonly number[], isObserved: boolean): FindReading =>
+  (history, judge) => {
     const transactions = findTransactions(history);
     if (transactions?.workload === "rw-register") return searchInitial(history, judge, isObserved);
     if (transactions !== null || isObserved) return null;
@@ -563,8 +562,7 @@ export const doubtInitial = (proof: readonly number[], isObserved: boolean): Dou
       ),
       isRemote: isSuspect && !ZEROS.has(text) && !repeatsValues(history),
     };
-  },
-});
+  };
 
 function repeatsValues({ operations }: History): boolean {
   const writes = operations.filter(isPut).map(({ key, value }) => canonical([key, value]));

@@ -2,21 +2,20 @@
 
 import type { HistoryBuilder } from "./history-builder.js";
 import type { CallTable } from "./calls.js";
-import type { Mapper } from "./mapper.js";
-import type { RecordFunction } from "./mapping.js";
+import type { Json } from "./event.js";
 import type { MicroOperations } from "./micro-operations.js";
 import type { Problems } from "./problems.js";
 import type { RecordReader } from "./record.js";
 import type { Scanner } from "./scanner.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
+import { decodeUtf8 } from "./utf8.js";
 
 export interface Input {
   /** Unread bytes are between `at` and `end`. A format advances `at`. */
   readonly scanner: Scanner;
   readonly records: RecordReader;
-  readonly mapper: Mapper;
-  /** Applied to every record before the mapping. */
-  readonly convert: RecordFunction | null;
+  /** The user's function, which gets each record in place of `records`. */
+  readonly map: { take(record: Json, line: number): void } | null;
   readonly calls: CallTable;
   readonly micro: MicroOperations;
   readonly operations: HistoryBuilder;
@@ -38,13 +37,13 @@ const NEWLINE = 10;
 const RETURN = 13;
 
 /**
- * Calls `take` with the bounds of every complete line, and at the end of the input also for a last
- * line without a newline.
+ * Calls `take` with every complete line that is not blank, and at the end of the input also with a
+ * last line without a newline.
  */
 export function eachLine(
-  scanner: Scanner,
+  { scanner, operations }: Input,
   isLast: boolean,
-  take: (start: number, end: number) => void,
+  take: (text: string) => void,
 ): void {
   const { bytes } = scanner;
   while (scanner.at < scanner.end) {
@@ -54,7 +53,14 @@ export function eachLine(
       if (!isLast) return;
       end = scanner.end;
     }
-    take(start, end > start && bytes[end - 1] === RETURN ? end - 1 : end);
+    let text = "";
+    try {
+      text = decodeUtf8(bytes, start, end > start && bytes[end - 1] === RETURN ? end - 1 : end);
+    } catch {
+      operations.lose(scanner.line, "is not UTF-8");
+    }
+    if (text.trim() !== "") take(text);
+
     scanner.at = end + 1;
     scanner.line++;
   }

@@ -11,7 +11,6 @@ import { eachLine, type FormatReader, type Input } from "./input.js";
 import { type JepsenTest, parseJepsenTest } from "./jepsen.js";
 import { ABSENT } from "./record-constants.js";
 import { Incomplete, Malformed } from "./scanner.js";
-import { decodeUtf8 } from "./utf8.js";
 import { INVOKE, NEMESIS, TRUE } from "./values.js";
 
 /** Matches the process and the type of an operation, which precede its f. */
@@ -20,6 +19,9 @@ export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(?:invoke|ok|fail|info
 /** A message of jepsen.log. */
 export const MESSAGE =
   /^[^{["]*(?:\{GMT\})?\s*\b(?:INFO|WARN)\b.*\b(?:jepsen|maelstrom)\.[\w.-]+(?::| -) /;
+
+/** What a log says about an operation. */
+const LOGGED_FIELDS = ["process", "type", "f", "value", "error", "final"] as const;
 
 export class LogFormat implements FormatReader {
   readonly notes: string[] = [];
@@ -47,24 +49,14 @@ export class LogFormat implements FormatReader {
   }
 
   read(isLast: boolean): void {
-    const { scanner } = this.#input;
-    eachLine(scanner, isLast, (start, end) => this.#takeLine(start, end));
+    eachLine(this.#input, isLast, (text) => this.#takeLine(text));
     if (isLast && this.#otherLineCount > 0) {
       this.notes.push(`${this.#otherLineCount} lines of the log contain no operation`);
     }
   }
 
-  #takeLine(start: number, end: number): void {
-    const { scanner, operations } = this.#input;
-    let text: string;
-    try {
-      text = decodeUtf8(scanner.bytes, start, end);
-    } catch {
-      operations.lose(scanner.line, "is not UTF-8");
-      return;
-    }
-
-    if (text.trim() === "") return;
+  #takeLine(text: string): void {
+    const { scanner } = this.#input;
     const found = LOGGED.exec(text);
     const process = found?.[1];
     if (found === null || process === undefined) {
@@ -86,6 +78,11 @@ export class LogFormat implements FormatReader {
   #takeOtherLine(line: number, text: string): void {
     if (this.#isLog === true && text.includes("Waiting for recovery")) this.#isFinal = true;
 
+    // Each test begins with an empty database, so two of them together would look like a loss.
+    if (this.#input.operations.events > 0 && /\bjepsen\.core\b.* Running test\b/.test(text)) {
+      this.#input.operations.lose(line, "a second test begins here (expected one test in a file)");
+    }
+
     // In a log, only the messages of jepsen.util are operations. In history.txt, every line is an
     // operation, unless it continues the error message of the line before.
     const isDamaged =
@@ -103,7 +100,7 @@ export class LogFormat implements FormatReader {
   }
 
   #takeOperation(text: string): void {
-    const { scanner, records, operations } = this.#input;
+    const { scanner, records, operations, micro, map } = this.#input;
     const { record } = records;
     record.clear();
     record.line = scanner.line;
@@ -116,7 +113,9 @@ export class LogFormat implements FormatReader {
         record.type = scanner.code();
         scanner.next();
         record.f = scanner.code();
-        if (scanner.next() !== 0) records.value();
+        if (scanner.next() === 0) return;
+        if (map === null) records.value();
+        else record.value = scanner.code();
         // The rest is an error message, which may be truncated or not EDN.
         const rest = text.slice(scanner.at).trim();
         if (rest !== "" && record.type === INVOKE) {
@@ -137,8 +136,16 @@ export class LogFormat implements FormatReader {
 
     this.#hasError = record.error !== ABSENT;
     if (this.#isFinal) record.final = TRUE;
-    records.translate();
-    operations.take(record);
+    if (map === null) {
+      micro.describe(record);
+      operations.take(record);
+      return;
+    }
+
+    const members = LOGGED_FIELDS.filter((name) => record[name] !== ABSENT).map(
+      (name) => [name, scanner.values.value(record[name])] as const,
+    );
+    map.take(Object.fromEntries(members), scanner.line);
   }
 }
 

@@ -67,11 +67,6 @@ export interface OperationColumns {
    * time to recover.
    */
   readonly finalReads: ReadonlySet<number>;
-  /**
-   * The invocations of the operations that take an element from a queue or a stack, and whose
-   * result, such as -1, means to the built-in models that nothing was found.
-   */
-  readonly emptyAnswers: ReadonlySet<number>;
   /** Returns a row as an object. */
   operation(row: number): Operation;
   /** The line of each event. Empty if the history was not read from a file. */
@@ -132,11 +127,8 @@ export function withChanges(
 
 /** The same history with other operations, which are in the order of their invocations. */
 export function withOperations(history: History, operations: readonly Operation[]): History {
-  const { initial, finalReads, emptyAnswers, lines } = columnsOf(history);
-  return historyOf(
-    { ...columnsFrom(operations), initial, finalReads, emptyAnswers, lines },
-    history,
-  );
+  const { initial, finalReads, lines } = columnsOf(history);
+  return historyOf({ ...columnsFrom(operations), initial, finalReads, lines }, history);
 }
 
 /** The same history, with an unknown outcome for the operations in `rows`. */
@@ -330,7 +322,6 @@ export class OperationTable {
   readonly siblings = new Map<number, number>();
   readonly lines = new Ints();
   readonly finalReads = new Set<number>();
-  readonly emptyAnswers = new Set<number>();
   /** The names, as numbers in `f`, of the operations that choose their value at execution. */
   readonly choosing = new Set<number>();
 
@@ -400,7 +391,6 @@ export class OperationTable {
       count,
       initial: new Map(),
       finalReads: this.finalReads,
-      emptyAnswers: this.emptyAnswers,
       operation: (row) => new StoredOperation(columns, row),
       values: this.values,
       process,

@@ -1,5 +1,6 @@
 /**
- * Reads a history in any format, recognised by its content, into columns.
+ * Reads a history into columns. The content shows its format: events, whole operations, or a file
+ * of Jepsen. Any other file needs a function of the user that says what its records mean.
  *
  *     const reader = new HistoryReader();
  *     for await (const chunk of file) reader.push(chunk);
@@ -8,29 +9,11 @@
  * Pieces may be cut anywhere. Compressed files are unpacked by the caller.
  */
 
-import { ABSENT_ROWS } from "./absent-rows.js";
 import { CallTable } from "./calls.js";
 import { assignUnknownValues } from "./chosen-values.js";
-import {
-  type Doubt,
-  doubtEchoes,
-  doubtOutcomes,
-  doubtResults,
-  doubtTies,
-  doubtUninvokedWrites,
-  doubtUnusedAnswers,
-  doubtUnusedFields,
-  doubtTextsOfNumbers,
-  doubtVersions,
-  markEmptyAnswers,
-  withNumbers,
-  withReturnedStates,
-} from "./doubts.js";
 import { type JepsenTest, translateWorkloads } from "./jepsen.js";
-import { Mapper } from "./mapper.js";
-import { parseMapping, type RecordFunction } from "./mapping.js";
 import { findRepeatedValues } from "./distinct-values.js";
-import type { FormatReader, Input } from "./input.js";
+import { eachLine, type FormatReader, type Input } from "./input.js";
 import { HistoryBuilder, type Irregularities } from "./history-builder.js";
 import { LOGGED, LogFormat, MESSAGE } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
@@ -40,7 +23,7 @@ import { type Problem, Problems } from "./problems.js";
 import { RecordReader } from "./record.js";
 import { RecordFormat } from "./record-format.js";
 import { PADDING, Scanner } from "./scanner.js";
-import { isHeader, TableFormat } from "./table-format.js";
+import { type RecordFunction, RecordMap } from "./record-map.js";
 import { TransactionBuilder } from "./transaction-builder.js";
 import type { TxnHistory, TransactionWorkload } from "./transaction-columns.js";
 import { splitTuples } from "./tuples.js";
@@ -55,18 +38,14 @@ export const FORMATS = {
   edn: "EDN",
   log: "a log of Jepsen",
   table: "a table",
+  text: "lines of text",
 } as const;
 export type Format = keyof typeof FORMATS;
 
 /** How a file is interpreted. By default everything is detected. */
 export interface ReadOptions {
-  /**
-   * Rules that correct the proposed mapping, such as `key=path,error:ErrNoKey=no`. See
-   * src/docs/reference/histories.md.
-   */
-  readonly map?: string | undefined;
-  /** Converts each record of JSON, EDN or a table before the mapping applies. */
-  readonly mapRecord?: RecordFunction | undefined;
+  /** Says what each record means. Default: records are operations or events as they are. */
+  readonly map?: RecordFunction | undefined;
   /**
    * Results are data whatever the operation is called, as a user's model needs them. Default:
    * false.
@@ -103,10 +82,26 @@ export interface ReadHistory {
   readonly truncated: boolean;
   /** Assumptions and irregularities, as sentences for the user. */
   readonly notes: readonly string[];
-  /** What the file leaves open. `checkHistory` finds out whether the verdict depends on it. */
-  readonly doubts: readonly Doubt[];
+  /** Null if kvtest recorded the history itself, or if it did not come from a file. */
+  readonly foreign: ForeignFile | null;
   /** What the file says about its test. */
   readonly test: JepsenTest;
+}
+
+/** What a file of another tool held beyond its history. A verdict must not depend on any of it. */
+export interface ForeignFile {
+  /** The members of Jepsen's operations that kvtest has no field for. */
+  readonly unusedNames: readonly string[];
+  /** A hash of these members for each invocation, by its event. 0 or missing if it has none. */
+  readonly unused: Int32Array;
+  /** See `CallTable.strictOrder`. */
+  readonly strictOrder: Int32Array | null;
+  /** Whether the operations have a `type`. Otherwise they count as successful. */
+  readonly hasTypes: boolean;
+  /** Whether a transaction has the step `delete`. */
+  readonly hasDeletes: boolean;
+  /** Whether an update has its argument as its `result`. */
+  readonly hasEchoes: boolean;
 }
 
 /** The history, or why the input is none. Reading never throws for invalid input. */
@@ -119,28 +114,20 @@ export type ReadResult =
       /** The first hundred problems. `problemCount` counts all of them. */
       readonly problems: readonly Problem[];
       readonly problemCount: number;
-      /** The mapping that was used. */
+      /** What was assumed about the input. */
       readonly notes?: readonly string[];
     };
 
 /** The format is detected once this many bytes have arrived, or the input has ended. */
-const HEAD_BYTES = 4096;
-/** The most lines in which the format is looked for. */
-const HEAD_LINES = 100;
-/**
- * The beginning of an object that has the list of events as a member, such as
- * `{"seed": 1, "events": [`.
- */
-const AROUND_EVENTS =
-  /^\s*\{\s*(?:"[^"]*"\s*:\s*(?:"[^"]*"|[\d.]+|true|false|null)\s*,\s*)*[":](?:history|events)"?\s*:?\s*(?=\[)/;
-/** The most bytes in which the format is looked for. */
-const HEAD_BYTES_MAX = 1 << 16;
+const HEAD_BYTES = 1 << 16;
 /** The memory for the whole file is estimated once this many events have been read. */
 const SAMPLE_EVENTS = 1000;
 /** Memory is reserved for a little more than the estimate. */
 const RESERVE_FACTOR = 1.05;
-/** The most names of clients that a note lists. */
+/** The most names that a message lists. */
 const NAMES_SHOWN = 5;
+const FIELDS_EXPECTED =
+  "client, op, key, value, result, type, start and end; or process, type, f, key and value";
 const NEWLINE = 0x0a;
 
 /**
@@ -148,7 +135,7 @@ const NEWLINE = 0x0a;
  */
 export class HistoryReader {
   readonly #options: ReadOptions;
-  readonly #input: Input;
+  readonly #input: Input & { readonly map: RecordMap | null };
   #format: Format | null = null;
   #reader: FormatReader | null = null;
   /** Why the format could not be detected. */
@@ -169,30 +156,29 @@ export class HistoryReader {
     const micro = new MicroOperations(transactions);
     const scanner = new Scanner(values);
 
-    const wrong: string[] = [];
-    const mapper = new Mapper(
-      parseMapping(options.map ?? "", wrong),
-      values,
-      problems,
-      options.keepResults === true,
-    );
-    for (const message of wrong) problems.add(0, message);
-
     const operations = new HistoryBuilder(values, transactions, micro, problems, {
-      mapper,
+      keepResults: options.keepResults ?? false,
       isComplete: options.isComplete ?? false,
     });
-    this.#input = {
+    const input = {
       scanner,
-      records: new RecordReader(scanner, micro, mapper),
-      mapper,
-      convert: options.mapRecord ?? null,
+      records: new RecordReader(scanner, micro),
       calls: new CallTable({ operations, micro, problems }),
       micro,
       transactions,
       operations,
       problems,
     };
+    this.#input = {
+      ...input,
+      map: options.map === undefined ? null : new RecordMap(options.map, input),
+    };
+  }
+
+  /** Reads a row of a table that the caller has parsed, in place of `push`. It needs `map`. */
+  pushRow(cells: { readonly [column: string]: string }, line: number): void {
+    if (this.#format === null) this.#begin("table");
+    this.#input.map?.take(cells, line);
   }
 
   /** Reads the next piece of the input, which may end anywhere. */
@@ -246,7 +232,7 @@ export class HistoryReader {
       this.#read(true);
     }
 
-    const { problems, operations, transactions, mapper, calls } = this.#input;
+    const { problems, operations, transactions, records, calls, micro, map } = this.#input;
     const format = this.#format;
     if (format === null || this.#reader === null) {
       return {
@@ -257,11 +243,19 @@ export class HistoryReader {
       };
     }
 
+    // Jepsen's clients may add any member to an operation. Elsewhere it may be a key or an outcome.
+    const unusedNames = [...records.unusedNames.keys()];
+    const [firstUnusedAt] = records.unusedNames.values();
+    if (firstUnusedAt !== undefined && (!operations.isJepsen || records.hasCalls === true)) {
+      const message = `unknown fields: ${listFirst(unusedNames)} (expected ${FIELDS_EXPECTED})`;
+      return { ok: false, format, problems: [{ line: firstUnusedAt, message }], problemCount: 1 };
+    }
+
     // A truncated file has one problem, which the caller may allow.
     const truncated = this.#reader.isCut;
     const tolerated = truncated && this.#options.allowTruncatedTail === true ? 1 : 0;
-    const assumed = mapper.hasCalls && problems.count === tolerated ? calls.finish() : [];
-    const irregularities = operations.finish();
+    const assumed = records.hasCalls === true && problems.count === tolerated ? calls.finish() : [];
+    const irregularities = operations.finish(map?.leftOut ?? 0);
     const { table } = operations;
 
     const refusal = (): ReadResult => ({
@@ -269,7 +263,6 @@ export class HistoryReader {
       format,
       problems: problems.list,
       problemCount: problems.count,
-      notes: mapper.describe(),
     });
     if (problems.count > tolerated) return refusal();
 
@@ -280,7 +273,6 @@ export class HistoryReader {
       transactions.count === 0 ? null : transactions.finish(table.columns(null, clients));
     translateWorkloads(table);
     splitTuples(table, problems);
-    if (this.#options.keepResults !== true) markEmptyAnswers(mapper, table);
     const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
     if (assigned > 0) {
       assumed.push(
@@ -288,11 +280,9 @@ export class HistoryReader {
       );
     }
 
-    // Apply the settings of the mapping that change values.
-    const literal = historyOf(table.columns(found, clients), rest);
-    const { values, returns } = mapper.mapping;
-    const numbered = values === "numbers" ? withNumbers(literal) : literal;
-    const history = returns === "state" ? withReturnedStates(numbered) : numbered;
+    if (unusedNames.length > 0) assumed.push(`not used: ${listFirst(unusedNames)}`);
+
+    const history = historyOf(table.columns(found, clients), rest);
     if (this.#options.distinctValues === true) {
       for (const { line, message } of findRepeatedValues(columnsOf(history))) {
         problems.add(line, message);
@@ -300,7 +290,14 @@ export class HistoryReader {
     }
     if (problems.count > tolerated) return refusal();
 
-    // kvtest's own records leave nothing open.
+    const foreign = {
+      unusedNames,
+      unused: operations.unused.view(),
+      strictOrder: calls.strictOrder,
+      hasTypes: calls.hasTypes !== false,
+      hasDeletes: micro.hasDeletes,
+      hasEchoes: operations.hasEchoes && !operations.isJepsen,
+    };
     const isRun = (history.run?.length ?? 0) > 0;
     return {
       ok: true,
@@ -309,37 +306,10 @@ export class HistoryReader {
       transactions: found,
       hasRealTime: irregularities.completions === 0,
       truncated,
-      notes: [...mapper.describe(), ...this.#reader.notes, ...assumed, ...notesOn(irregularities)],
-      doubts: isRun ? [] : this.#listDoubts(history, format),
+      notes: [...(map?.notes ?? []), ...this.#reader.notes, ...assumed, ...notesOn(irregularities)],
+      foreign: isRun ? null : foreign,
       test: this.#reader instanceof LogFormat ? this.#reader.test : { startsEmpty: isRun },
     };
-  }
-
-  /** Lists what the file leaves open, except for what the options have settled. */
-  #listDoubts(history: History, format: Format): readonly Doubt[] {
-    const { mapper, operations, calls, micro } = this.#input;
-    const { values, ties } = mapper.mapping;
-    const doubts = [...doubtOutcomes(mapper, operations.guessed)];
-
-    if (this.#options.keepResults !== true) {
-      doubts.push(
-        ...doubtResults(mapper),
-        ...doubtEchoes(mapper, operations.hasEchoes),
-        doubtVersions(mapper),
-      );
-      if (values === undefined) {
-        doubts.push(doubtTextsOfNumbers(mapper.isJepsen || format === "log"));
-      }
-    }
-    if (calls.strictOrder !== null && ties === undefined) doubts.push(doubtTies(calls.strictOrder));
-    if (micro.hasDeletes) doubts.push(ABSENT_ROWS);
-
-    doubts.push(
-      doubtUninvokedWrites(operations.uninvokedWrites),
-      doubtUnusedAnswers(mapper, history),
-      ...doubtUnusedFields(mapper, history, operations.unused.view()),
-    );
-    return doubts;
   }
 
   /**
@@ -382,31 +352,30 @@ export class HistoryReader {
 
     const hasByteOrderMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
     if (hasByteOrderMark) scanner.at = 3;
-    const headEnd = Math.min(end, scanner.at + HEAD_BYTES_MAX);
+    const headEnd = Math.min(end, scanner.at + HEAD_BYTES);
     const text = decodeLatin1(bytes.subarray(scanner.at, headEnd));
 
-    // If the events are a member of an object, skip ahead to their list.
-    const outside = AROUND_EVENTS.exec(text)?.[0] ?? "";
-    scanner.at += outside.length;
-    scanner.line += outside.split("\n").length - 1;
-
-    const hasMapping = (this.#options.map ?? "") !== "" || this.#input.convert !== null;
-    const found = recognise(text.slice(outside.length), hasMapping);
-    if (typeof found !== "string" || !(found in FORMATS)) {
-      this.#formatProblem = found;
-      return;
-    }
-    this.#format = found as Format;
-    this.#reader = this.#readerOf(this.#format, outside !== "");
+    this.#formatProblem = findEncodingProblem(text);
+    if (this.#formatProblem === null) this.#begin(recognise(text));
   }
 
-  #readerOf(format: Format, isMember: boolean): FormatReader {
+  #begin(format: Format): void {
     const input = this.#input;
+    const { map, scanner, operations } = input;
+    this.#format = format;
+    operations.isJepsen = format === "edn" || format === "log";
+
     if (format === "json" || format === "edn") {
-      return new RecordFormat(input, { isEdn: format === "edn", isMember });
+      this.#reader = new RecordFormat(input, format === "edn");
+    } else if (format === "log") {
+      this.#reader = new LogFormat(input);
+    } else if (map === null) {
+      this.#formatProblem = `unknown format: ${FORMATS[format]} (expected JSON, a file of Jepsen, or --map)`;
+    } else {
+      const read = (isLast: boolean) =>
+        eachLine(input, isLast, (text) => map.take(text, scanner.line));
+      this.#reader = { read, notes: [], isCut: false };
     }
-    if (format === "log") return new LogFormat(input);
-    return new TableFormat(input);
   }
 }
 
@@ -426,36 +395,26 @@ export function readHistory(content: string | Uint8Array, options: ReadOptions =
   return reader.end();
 }
 
-/** Detects the format of a file that begins with `head`, or returns why that is impossible. */
-function recognise(head: string, hasMapping: boolean): string {
+/** Why a file that begins with `head` is no text that can be read, or null if it is. */
+function findEncodingProblem(head: string): string | null {
   const isGzip = head.startsWith("\u001F\u008B");
   const isZstandard = head.startsWith("(\u00B5/\u00FD");
   if (isGzip || isZstandard) return "is compressed: unpack it first";
   if (/^(?:\u00FF\u00FE|\u00FE\u00FF)/.test(head)) return "is UTF-16 (expected UTF-8)";
 
-  // Usually a single line shows the format.
-  const lines = head
-    .split("\n")
-    .slice(0, HEAD_LINES)
-    .filter((line) => line.trim() !== "");
-  for (const line of lines) {
-    if (/^\s*[[(]*\s*\{\s*(?:"|\})/.test(line)) return "json";
-    if (/^\s*[[(]*\s*(?:\{\s*:|#[A-Za-z][\w./-]*\s*\{)/.test(line)) return "edn";
-    if (LOGGED.test(line) || MESSAGE.test(line)) return "log";
-    if (isHeader(line, hasMapping)) return "table";
-  }
-
-  const text = lines
-    .filter((line) => !/^\s*;/.test(line))
-    .join(" ")
-    .trim();
-  // A history without events, or one whose first event begins on a later line.
-  if (text === "") return head.includes(";") ? "edn" : "json";
-  if (/^\[?\s*[\]{]?$/.test(text)) return "json";
-  if (/^[[({]/.test(text) && /\{\s*"/.test(text)) return "json";
-  if (/^[[(]/.test(text)) return "edn";
-  return `unknown format: ${JSON.stringify(text.slice(0, 60))}`;
+  return null;
 }
+
+/** JSON and EDN begin with their first record. Jepsen's messages may follow any other output. */
+function recognise(head: string): Format {
+  const text = head.replaceAll(/;.*/g, "").trim();
+  if (/^\[?\s*(?:\{\s*["}]|[\]{]?$)/.test(text)) return /^\s*;/.test(head) ? "edn" : "json";
+  if (/^[[(]?\s*(?:\{\s*:|#[A-Za-z_][\w./-]*\s*\{|\)$)/.test(text)) return "edn";
+  return head.split("\n").some((line) => LOGGED.test(line) || MESSAGE.test(line)) ? "log" : "text";
+}
+
+const listFirst = (names: readonly string[]): string =>
+  names.slice(0, NAMES_SHOWN).join(", ") + (names.length > NAMES_SHOWN ? ", ..." : "");
 
 function notesOn(found: Irregularities): string[] {
   const notes: string[] = [];
@@ -475,10 +434,10 @@ function notesOn(found: Irregularities): string[] {
   }
 
   if (found.named.size > 0) {
-    const names = [...found.named]
-      .slice(0, NAMES_SHOWN)
-      .map(([name, number]) => `${JSON.stringify(name)} is client ${number}`);
-    notes.push(`${names.join(", ")}${found.named.size > NAMES_SHOWN ? ", ..." : ""}`);
+    const names = [...found.named].map(
+      ([name, number]) => `${JSON.stringify(name)} is client ${number}`,
+    );
+    notes.push(listFirst(names));
   }
   if (found.unnamed) {
     notes.push("no event names a client; completions were matched with open operations");

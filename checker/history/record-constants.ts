@@ -19,16 +19,13 @@ export const ERROR = 8;
 export const SIBLINGS = 9;
 export const PHASE = 10;
 export const FAULT = 11;
-export const TIME = 18;
-export const START = 19;
-export const END = 20;
-
-/** The field of a name that a rule ignores. */
-export const IGNORED = 21;
-/** The field of a name that no rule mentions. */
-export const UNUSED = 22;
-/** The field of a name whose members have columns of their own. */
-export const NESTED = 23;
+export const FINAL = 12;
+export const REDIRECTED_TO = 13;
+export const TIME = 14;
+export const START = 15;
+export const END = 16;
+/** The field of a name that has no meaning for kvtest. */
+export const UNUSED = 17;
 
 /**
  * Bytes are compared after XOR with the digit 0, so that digits are 0 to 9 and all others are

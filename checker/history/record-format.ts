@@ -5,16 +5,7 @@
  */
 
 import type { FormatReader, Input } from "./input.js";
-import {
-  CLOSE_LIST,
-  CLOSE_MAP,
-  COMMA,
-  HASH,
-  Incomplete,
-  Malformed,
-  OPEN_LIST,
-  OPEN_MAP,
-} from "./scanner.js";
+import { CLOSE_LIST, COMMA, HASH, Incomplete, Malformed, OPEN_LIST, OPEN_MAP } from "./scanner.js";
 import { decodeUtf8 } from "./utf8.js";
 
 const OPEN_ROUND = 0x28;
@@ -27,8 +18,6 @@ export class RecordFormat implements FormatReader {
   readonly notes: string[] = [];
   isCut = false;
   readonly #input: Input;
-  /** Whether the list of events is a member of an object whose end has not been read yet. */
-  #isMember: boolean;
   /** The closing bracket of the list around all records; 0 if there is no such list. */
   #closingBracket = 0;
   /** Whether that closing bracket has been read. */
@@ -40,15 +29,8 @@ export class RecordFormat implements FormatReader {
   /** Whether the rest of an invalid record is being skipped. */
   #isSkipping = false;
 
-  /**
-   * `isMember` says that the list of events is a member of an object. Other members are ignored.
-   */
-  constructor(
-    input: Input,
-    { isEdn, isMember }: { readonly isEdn: boolean; readonly isMember: boolean },
-  ) {
+  constructor(input: Input, isEdn: boolean) {
     this.#input = input;
-    this.#isMember = isMember;
     input.scanner.isEdn = isEdn;
   }
 
@@ -84,7 +66,7 @@ export class RecordFormat implements FormatReader {
 
   /** Reads records until the available input is used up. Throws at an incomplete or invalid one. */
   #readAll(): void {
-    const { scanner, records, operations, mapper, calls, convert } = this.#input;
+    const { scanner, records, operations, calls, map } = this.#input;
     const { record } = records;
     for (;;) {
       const isThere = this.#moveToRecord();
@@ -93,13 +75,13 @@ export class RecordFormat implements FormatReader {
       if (!isThere) return;
 
       record.line = scanner.line;
-      if (convert === null) {
-        records.read();
-      } else if (!records.readConverted(scanner.values.value(scanner.code()), convert)) {
-        operations.skip("the function of --map returned nothing");
+      if (map !== null) {
+        map.take(scanner.values.value(scanner.code()), this.#recordLine);
         continue;
       }
-      if (mapper.hasCalls) calls.take(record);
+
+      records.read();
+      if (records.hasCalls === true) calls.take(record);
       else operations.take(record);
     }
   }
@@ -111,7 +93,6 @@ export class RecordFormat implements FormatReader {
   #moveToRecord(): boolean {
     const { scanner } = this.#input;
     for (;;) {
-      if (this.#isClosed && this.#isMember) this.#endObject();
       const byte = scanner.next();
       if (byte === 0) return false;
       if (byte === OPEN_MAP || (byte === HASH && scanner.isEdn)) {
@@ -129,18 +110,6 @@ export class RecordFormat implements FormatReader {
       }
       scanner.at++;
     }
-  }
-
-  /** Skips the members after the list of events. */
-  #endObject(): void {
-    const { scanner } = this.#input;
-    this.#recordStart = scanner.at;
-    this.#recordLine = scanner.line;
-    while (scanner.hasMore(CLOSE_MAP)) {
-      scanner.name();
-      scanner.code();
-    }
-    this.#isMember = false;
   }
 
   #unexpected(message: string): never {

@@ -6,10 +6,7 @@
  * verifies the prediction by comparing the bytes that precede the value, such as `,"key":`.
  */
 
-import type { Json } from "./event.js";
-import { isType, HistoryRecord, isTime } from "./history-record.js";
-import type { Column, Mapper } from "./mapper.js";
-import type { RecordFunction } from "./mapping.js";
+import { FIELD_NUMBERS, isType, HistoryRecord, isTime } from "./history-record.js";
 import type { MicroOperations } from "./micro-operations.js";
 import {
   ABSENT,
@@ -17,13 +14,13 @@ import {
   CODE_DIGITS,
   COMMA,
   END,
-  IGNORED,
   LETTER_N,
   NULL_WORD,
   QUOTE,
   START,
   TIME,
   TIME_DIGITS,
+  UNUSED,
   VALUE,
   ZERO,
   ZEROS,
@@ -31,14 +28,12 @@ import {
 import {
   CLOSE_MAP,
   HASH,
-  Malformed,
   OPEN_MAP,
   type Origin,
   QUOTE as QUOTATION_MARK,
   type Scanner,
 } from "./scanner.js";
 import { NULL, TXN } from "./values.js";
-import { errorMessage } from "../base/text.js";
 
 /** Larger times are dates: nanoseconds (or microseconds) since 1970. */
 const DATE_MIN = 1e15;
@@ -54,7 +49,8 @@ const TEXT_MAX = 16;
 
 /** A name that records have, and how it was written last time. */
 class Member {
-  readonly column: Column | null;
+  /** The code of the name. */
+  readonly name: number;
   readonly field: number;
   /** The member that came after this one last time. */
   following: Member = this;
@@ -68,25 +64,29 @@ class Member {
   /** The last bytes of that text, in the same form. */
   tail = Number.NaN;
 
-  constructor(column: Column | null) {
-    this.column = column;
-    this.field = column?.field ?? IGNORED;
+  constructor(name = ABSENT, field = UNUSED) {
+    this.name = name;
+    this.field = field;
   }
 }
 
 /** Follows members whose successor is not known yet. */
-const UNKNOWN = new Member(null);
+const UNKNOWN = new Member();
 
 export class RecordReader {
   readonly record = new HistoryRecord();
   readonly #scanner: Scanner;
   readonly #micro: MicroOperations;
-  readonly #mapper: Mapper;
-  #hasMapping = false;
+  /** The names that have no field, each with the line on which it first occurs. */
+  readonly unusedNames = new Map<string, number>();
+  /** Whether records are whole operations instead of events. Null until the first one has decided it. */
+  hasCalls: boolean | null = null;
+  /** The name by which this file calls each field. */
+  readonly #spellings = new Map<number, string>();
   /** The time that is subtracted from all times; null until the first time is read. */
   origin: Origin | null = null;
   /** A placeholder whose successor is the first member of a record. */
-  readonly #beforeFirst = new Member(null);
+  readonly #beforeFirst = new Member();
   /** The members by the codes of their names. */
   readonly #membersByName = new Map<number, Member>();
   /**
@@ -95,10 +95,9 @@ export class RecordReader {
    */
   #deferredAt = -1;
 
-  constructor(scanner: Scanner, micro: MicroOperations, mapper: Mapper) {
+  constructor(scanner: Scanner, micro: MicroOperations) {
     this.#scanner = scanner;
     this.#micro = micro;
-    this.#mapper = mapper;
   }
 
   /**
@@ -119,7 +118,7 @@ export class RecordReader {
       scanner.fail("expected an event: an object with process, type, f and value");
     }
 
-    if (!this.#hasMapping) this.#proposeMapping();
+    this.hasCalls ??= this.#isCall();
     this.#readMembers();
     if (this.#deferredAt !== -1) {
       const end = scanner.at;
@@ -127,64 +126,23 @@ export class RecordReader {
       this.#readTransaction();
       scanner.at = end;
     }
-    if (!this.#mapper.isPlain || !isType(record.type) || record.f === TXN) this.translate();
+    // Transactions of calls stay values, because their events are created later.
+    if (record.f === TXN && !this.hasCalls) this.#micro.describe(record);
   }
 
-  /**
-   * Applies the mapping to the record. Transactions of calls stay values, because their events are
-   * created later.
-   */
-  translate(): void {
-    const { record } = this;
-    if (!this.#mapper.isPlain || !isType(record.type)) this.#mapper.apply(record);
-    if (!this.#mapper.hasCalls) this.#micro.describe(record);
-  }
-
-  /**
-   * Reads what a function of the user makes of a record. Returns false if it is left out.
-   * @throws Malformed
-   */
-  readConverted(value: Json, convert: RecordFunction): boolean {
-    const scanner = this.#scanner;
-    const { isEdn } = scanner;
-    let text: string;
-    try {
-      // Records are maps. The function gets a copy, because values are shared.
-      const copy = JSON.parse(JSON.stringify(value)) as Parameters<RecordFunction>[0];
-      text = JSON.stringify(convert(copy) ?? null);
-    } catch (error) {
-      throw new Malformed(`the function of --map failed: ${errorMessage(error)}`);
-    }
-
-    if (text === "null") return false;
-    if (!text.startsWith("{")) {
-      throw new Malformed(
-        `the function of --map returned ${text.slice(0, 40)} (expected an object or null)`,
-      );
-    }
-
-    scanner.isEdn = false;
-    try {
-      scanner.within(text, () => this.read());
-    } finally {
-      scanner.isEdn = isEdn;
-    }
-    return true;
-  }
-
-  /** Shows the first record to the mapper, which proposes a mapping from it. Keeps the position. */
-  #proposeMapping(): void {
+  /** Whether the record at the scanner's position has a start time. Keeps the position. */
+  #isCall(): boolean {
     const scanner = this.#scanner;
     const { at, line, values } = scanner;
-    const members = values.entriesOf(scanner.code()) ?? [];
-    this.#mapper.begin(
-      new Map(members.map(([name, code]) => [values.text(name), code])),
-      scanner.isEdn,
-    );
-
+    const names = values.entriesOf(scanner.code())!.map(([name]) => values.text(name));
     scanner.at = at;
     scanner.line = line;
-    this.#hasMapping = true;
+
+    // Jepsen's clients may add members called `client` or `op`, which must not replace these.
+    for (const name of ["process", "f"]) {
+      if (names.includes(name)) this.#spellings.set(FIELD_NUMBERS.get(name)!, name);
+    }
+    return names.includes("start");
   }
 
   /**
@@ -309,21 +267,40 @@ export class RecordReader {
       this.#membersByName.clear();
       this.#beforeFirst.following = UNKNOWN;
     }
-    const member = new Member(this.#mapper.column(this.#scanner.values.text(name)));
+    const member = new Member(name, this.#findField(this.#scanner.values.text(name)));
     member.following = UNKNOWN;
     this.#membersByName.set(name, member);
     return member;
   }
 
+  #findField(name: string): number {
+    const field = FIELD_NUMBERS.get(name);
+    if (field !== undefined && (this.#spellings.get(field) ?? name) === name) {
+      this.#spellings.set(field, name);
+      return field;
+    }
+
+    if (!this.unusedNames.has(name)) this.unusedNames.set(name, this.record.line);
+    return UNUSED;
+  }
+
   /** Reads any value of a member at the position `at`, and returns the position after it. */
-  #otherValue(at: number, { field, column }: Member): number {
+  #otherValue(at: number, { field, name }: Member): number {
     const scanner = this.#scanner;
     scanner.at = at;
     scanner.next();
     if (field === VALUE) this.value();
     else if (isTime(field)) this.#readTime(field);
-    else this.#mapper.assign(this.record, column!, scanner.code());
+    else if (field === UNUSED) this.#hashUnused(name, scanner.code());
+    else this.record.set(field, scanner.code());
     return scanner.at;
+  }
+
+  /** The hashes are summed, so that the order of the members does not matter. */
+  #hashUnused(name: number, code: number): void {
+    if (code === NULL) return;
+    const hash = Math.imul(code ^ (code >>> 15) ^ 0x5bd1e995, Math.imul(name, 0x9e3779b1) | 1);
+    this.record.unused = (this.record.unused + hash) | 0;
   }
 
   /** Reads the time at the scanner's position into a field. */
@@ -334,17 +311,6 @@ export class RecordReader {
     const isWrong =
       Number.isNaN(time) && bytes[at] !== LETTER_N && bytes[at + 1] !== QUOTATION_MARK;
     this.#setTime(field, isWrong ? Number.NEGATIVE_INFINITY : time);
-  }
-
-  /** Reads a time from its text: a number, a date, or "" for none. */
-  parseTime(field: number, text: string): void {
-    const isNumber = /^-?\d+(?:\.\d+)?$/.test(text);
-    if (isNumber && text.length <= TIME_DIGITS && this.origin === NO_ORIGIN) {
-      this.#setTime(field, Number(text));
-    } else {
-      const token = isNumber ? text : JSON.stringify(text);
-      this.#scanner.within(`${token} `, () => this.#readTime(field));
-    }
   }
 
   #setTime(field: number, time: number): void {
@@ -381,7 +347,7 @@ export class RecordReader {
   value(): void {
     const scanner = this.#scanner;
     const { record } = this;
-    if (!this.#micro.begins(scanner) || !this.#mapper.isPlain || this.#mapper.hasCalls) {
+    if (!this.#micro.begins(scanner) || this.hasCalls === true) {
       record.value = scanner.code();
       return;
     }

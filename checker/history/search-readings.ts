@@ -1,12 +1,31 @@
 /**
  * Searches for assumptions under which a history of transactions has no violation. The history
- * under a set of assumptions is a *reading* (see `doubts.ts`).
+ * under a set of assumptions is a *reading* (see `../check-history.ts`).
  */
 
 import type { IsolationDetails } from "../isolation/details.js";
 import type { Verdict } from "../verdict.js";
 import type { History } from "./operation.js";
 import { columnsOf } from "./operation-columns.js";
+
+/** The history under an assumption, and the question that asks the user whether it holds. */
+export interface Reading {
+  readonly history: History;
+  readonly because: string;
+  /** Whether the assumption is too unlikely to excuse a violation. It is then only mentioned. */
+  readonly isRemote?: boolean;
+  /** Whether the violation cannot count until the user has answered, whatever `history` shows. */
+  readonly isOpen?: boolean;
+}
+
+/**
+ * Looks for a reading that may explain a violation, and returns null if there is none. `judge`
+ * checks a reading, which helps to choose among several.
+ */
+export type FindReading = (
+  history: History,
+  judge: (reading: History) => readonly Verdict<unknown>[],
+) => Reading | null;
 
 /** Limit for all repeated checks together, in operations. */
 const CHECKED_MAX = 200_000;

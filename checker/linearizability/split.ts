@@ -107,7 +107,6 @@ const answeredFalse = (op: Operation): boolean =>
  * plain objects, because models may copy them.
  */
 export function effective(history: History, model: Model<unknown>): readonly Operation[] {
-  const emptyAnswers = builtInName(model) === null ? null : columnsOf(history).emptyAnswers;
   const kept: Operation[] = [];
   for (const stored of history.operations) {
     const isRestored = answeredFalse(stored);
@@ -115,8 +114,7 @@ export function effective(history: History, model: Model<unknown>): readonly Ope
     if (op.type === "fail") continue;
     if (isRestored && builtInName(model) !== null && !isRefused(op)) continue;
 
-    if (emptyAnswers?.has(op.invoked) === true) kept.push({ ...op, result: null });
-    else if (op.type === "ok" || model.effect(op) !== "read") kept.push(op);
+    if (op.type === "ok" || model.effect(op) !== "read") kept.push(op);
   }
   return kept;
 }

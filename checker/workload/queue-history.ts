@@ -6,7 +6,6 @@
 import { completionOf, countOutcomes } from "./evidence.js";
 import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
-import { columnsOf } from "../history/operation-columns.js";
 import { type Element, collectElements } from "./elements.js";
 import { isArray } from "../base/json.js";
 
@@ -31,7 +30,6 @@ export interface QueueHistory {
 
 export const parseQueueHistory = (history: History): QueueHistory => {
   const { all, idOf } = collectElements(history, "enqueue");
-  const { emptyAnswers } = columnsOf(history);
   const removals: Removal[] = [];
   const empties: { op: Operation; completed: number }[] = [];
   const silent: Operation[] = [];
@@ -48,7 +46,7 @@ export const parseQueueHistory = (history: History): QueueHistory => {
     }
     if (op.type !== "ok") continue;
 
-    if (op.f === "dequeue" && (op.result === null || emptyAnswers.has(op.invoked))) {
+    if (op.f === "dequeue" && op.result === null) {
       empties.push({ op, completed });
     } else if (op.f === "dequeue") {
       take(op, op.result);

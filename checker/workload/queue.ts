@@ -2,7 +2,6 @@
 
 import { checkLinearizable } from "../check-linearizable.js";
 import type { History } from "../history/operation.js";
-import { columnsOf } from "../history/operation-columns.js";
 import type { LinearizabilityDetails } from "../linearizability/details.js";
 import type { Verdict } from "../verdict.js";
 
@@ -18,10 +17,8 @@ export function checkFifoQueue(history: History): Verdict<LinearizabilityDetails
     return { ...verdict, because: `not a FIFO queue: ${verdict.because}` };
   }
 
-  const { emptyAnswers } = columnsOf(history);
   const hasDequeued = history.operations.some(
-    ({ f, type, result, invoked }) =>
-      f === "dequeue" && type === "ok" && result !== null && !emptyAnswers.has(invoked),
+    ({ f, type, result }) => f === "dequeue" && type === "ok" && result !== null,
   );
   return hasDequeued || verdict.status === "unknown"
     ? verdict

@@ -4,11 +4,12 @@ import { Keys } from "../../checker/history/elements.js";
 import type { History } from "../../checker/history/operation.js";
 import { selectOperations } from "../../checker/check-history.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
-import type { Format, ReadResult } from "../../checker/history/reader.js";
+import type { ReadResult } from "../../checker/history/reader.js";
 import { MODEL_OPERATIONS } from "../../checker/model/signatures.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { UsageError } from "../core/usage-error.js";
 import { formatCount } from "../../checker/base/text.js";
+import { draftMap } from "./draft-map.js";
 
 export interface Input {
   /** Name of the format, such as JSON. */
@@ -59,23 +60,23 @@ export function onlyKeys(history: History, keys: readonly string[]): History {
 /** An error lists only this many problems, because further problems often follow from the first. */
 const PROBLEMS_SHOWN = 3;
 
-const EXAMPLES: { readonly [format in Format]: string } = {
-  json: '{"process":0,"type":"invoke","f":"write","key":"x","value":1}',
-  edn: "{:process 0, :type :invoke, :f :write, :value 1}",
-  log: "0\\t:invoke\\t:write\\t1",
-  table: "0,write,x,1,100,200   (under client,op,key,value,start,end)",
-};
-
 const nameInput = (path: string): string => (path === "-" ? "standard input" : path);
 
-/** The error for a history that cannot be read. */
-export function refusal(
+/**
+ * The error for a history that cannot be read. It has a draft of the module for `--map`, unless
+ * `kept` is null. Otherwise `kept` is the list that `readHistoryFile` was given.
+ */
+export async function refusal(
   path: string,
-  { format, problems, problemCount, notes = [] }: ReadResult & { readonly ok: false },
-): UsageError {
-  const lines = [...listFirstProblems(problems, problemCount), ...notes];
-  // A problem of the whole file has the line 0.
-  if (problems[0]?.line !== 0) lines.push(`a good line: ${EXAMPLES[format ?? "json"]}`);
+  {
+    problems,
+    problemCount,
+    notes = [],
+  }: Omit<ReadResult & { readonly ok: false }, "ok" | "format">,
+  kept: Uint8Array[] | null,
+): Promise<UsageError> {
+  const draft = kept === null ? [] : await draftMap(path, kept);
+  const lines = [...listFirstProblems(problems, problemCount), ...notes, ...draft];
   return new UsageError(`${nameInput(path)} cannot be checked:`, lines);
 }
 
@@ -89,7 +90,6 @@ export function refuseOperations(path: string, history: History): UsageError {
     `operations: ${names.join(", ")} (expected the operations of one object)`,
     ...models,
     `or transactions of r, w and append; or select the workload with --workload`,
-    `--map f:${names[0]}=write renames an operation`,
   ]);
 }
 

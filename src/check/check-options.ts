@@ -8,8 +8,7 @@ import { invalidValue, errorMessage } from "../../checker/base/text.js";
 import type { LinearizableOptions } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
 import { type Initial, parseInitial } from "../../checker/history/initial.js";
-import { parseMapping, type RecordFunction } from "../../checker/history/mapping.js";
-import type { ReadOptions } from "../../checker/history/reader.js";
+import type { RecordFunction } from "../../checker/history/record-map.js";
 import { readExpected } from "../core/expectation.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
@@ -25,7 +24,7 @@ export interface CheckFlags extends SubjectFlags {
   readonly verbose?: boolean;
   readonly allowVacuous?: boolean;
   readonly keys?: string;
-  readonly map?: readonly string[];
+  readonly map?: string;
   readonly availability?: string;
 }
 
@@ -40,7 +39,7 @@ export interface CheckCommandOptions {
   readonly keys: readonly string[] | null;
   /** The initial values of registers, or null for the default. */
   readonly initial: Initial | null;
-  readonly mapping: MappingOptions;
+  readonly map: RecordFunction | undefined;
   readonly availability: number | undefined;
   readonly search: Pick<LinearizableOptions, "stepsMax" | "model" | "onViolation">;
   /** The run, if `path` is a run directory; otherwise null. */
@@ -65,7 +64,7 @@ export async function readCheckOptions(
   const subject = isKnown ? parseCheckSubject(flags, run?.config ?? null, null, problems) : null;
   if (!isKnown && flags.expect !== undefined) readExpected(flags.expect, false, problems);
 
-  const mapping = await readMapping(flags.map, problems);
+  const map = await loadMap(flags.map, problems);
   const availability = readAvailability(flags.availability, problems);
   const initial = readInitial(flags.initial, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
@@ -80,7 +79,7 @@ export async function readCheckOptions(
   };
   return {
     subject,
-    mapping,
+    map,
     availability,
     initial,
     keys: flags.keys?.split(",") ?? null,
@@ -120,34 +119,28 @@ function readInitial(text: string | undefined, problems: string[]): Initial | nu
   return null;
 }
 
-type MappingOptions = Pick<ReadOptions, "map" | "mapRecord">;
-
 export const MAP_OPTION = [
-  "--map <rules>",
-  "correct how a log is read: key=path,f:0=get,error:EOF=info,ignore=host; or a module that exports a function of a record",
-  (text: string, before: readonly string[] = []): readonly string[] => [...before, text],
+  "--map <module>",
+  "a function from a record of the file to an operation; kvtest prints one to fill in",
 ] as const;
 
-/** Reads the values of `--map`. Each of them has rules, or names a module. */
-export async function readMapping(
-  texts: readonly string[] | undefined,
+/** Loads the function of `--map`, and adds what is wrong with it to `problems`. */
+export async function loadMap(
+  file: string | undefined,
   problems: string[],
-): Promise<MappingOptions> {
-  const [file, ...others] = texts?.filter((text) => /^[^=]*\.[cm]?[jt]s$/.test(text)) ?? [];
-  const map = texts?.filter((text) => text !== file && !others.includes(text)).join(",");
-  parseMapping(map ?? "", problems);
-  if (others.length > 0) problems.push(`--map ${others.join(", ")}: expected one module at most`);
-  if (file === undefined) return { map };
+): Promise<RecordFunction | undefined> {
+  if (file === undefined) return undefined;
 
+  let why = "expected a file such as map.mjs, with a function as its default export";
   try {
-    const exported = await importUserModule(file);
+    const exported = existsSync(file) ? await importUserModule(file) : null;
     // The cast is safe, because the result of the function is checked for every record.
-    if (typeof exported === "function") return { map, mapRecord: exported as RecordFunction };
-    problems.push(`--map ${file}: expected a function as the default export`);
+    if (typeof exported === "function") return exported as RecordFunction;
   } catch (error) {
-    problems.push(`--map ${file}: ${errorMessage(error).split("\n")[0]}`);
+    why = errorMessage(error).split("\n")[0]!;
   }
-  return { map };
+  problems.push(invalidValue("--map", file, why));
+  return undefined;
 }
 
 function readStepsMax(text: string | undefined, problems: string[]): number | null {

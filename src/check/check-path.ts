@@ -10,7 +10,7 @@ import {
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { History } from "../../checker/history/operation.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
-import { FORMATS, type ReadHistory } from "../../checker/history/reader.js";
+import { FORMATS, type ReadHistory, type ReadOptions } from "../../checker/history/reader.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { CLAIM_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
@@ -84,8 +84,8 @@ async function checkLoaded(
   const { run } = options;
   const file = run === null ? path : join(path, RUN_FILES.history);
   const wanted = options.subject?.workload?.name;
-  const read = await readHistoryFile(file, {
-    ...options.mapping,
+  const readOptions: ReadOptions = {
+    map: options.map,
     workload: wanted === "list-append" || wanted === "rw-register" ? wanted : undefined,
     // A killed run may end in the middle of a line, but other files should not.
     allowTruncatedTail: run !== null,
@@ -93,23 +93,21 @@ async function checkLoaded(
     keepResults: typeof options.search.model === "object",
     // A run also deletes keys, which writes null again.
     distinctValues: run === null && options.subject?.distinctValues === true,
-  });
-  if (!read.ok) throw refusal(file, read);
+  };
+  // A module is drafted only for a file that has none yet.
+  const kept = run === null && options.map === undefined ? [] : null;
+  const read = await readHistoryFile(file, readOptions, kept ?? []);
+  if (!read.ok) throw await refusal(file, read, kept);
 
   // kvtest wrote the history of a run itself, so there is no doubt about how to read it, and the
   // database started empty.
-  const settled = run === null ? read : { ...read, doubts: [], test: { startsEmpty: true } };
+  const settled = run === null ? read : { ...read, foreign: null, test: { startsEmpty: true } };
   try {
     return checkRead(path, settled, options, flags);
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
-    throw refusal(file, {
-      ok: false,
-      format: read.format,
-      problems: error.problems,
-      problemCount: 1,
-      notes: read.notes,
-    });
+    const { problems } = error;
+    throw await refusal(file, { problems, problemCount: problems.length, notes: read.notes }, kept);
   }
 }
 

@@ -25,8 +25,8 @@ Examples:
   kvtest check store/latest
   kvtest check history.edn.gz --workload list-append --json
 
-Formats are detected: JSON, EDN, CSV, TSV, Jepsen logs and others, also with
-gzip or zstd. One event or one whole operation per line:
+kvtest reads JSON and Jepsen's files, also with gzip or zstd. Anything else
+needs --map. One event or one whole operation per line:
   {"process":0,"type":"invoke","f":"write","key":"x","value":3}
   {"client":0,"op":"write","key":"x","value":3,"start":10,"end":25}
 

@@ -15,7 +15,7 @@ export async function writeReport(file: string, path: string, result: CheckResul
   const page = await renderReport({
     ...result,
     title: config?.id ?? (path === "-" ? "standard input" : basename(path)),
-    notes: isRun ? [] : result.input.notes,
+    notes: result.input.notes,
     messages: isRun ? readMessages(path) : [],
     traces: isRun ? readTraces(path) : [],
     logs: isRun ? readNodeLogs(path, config) : [],

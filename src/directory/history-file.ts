@@ -2,6 +2,7 @@
 
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { Readable } from "node:stream";
+import { pipeline } from "node:stream/promises";
 import { HistoryReader, type ReadOptions, type ReadResult } from "../../checker/history/reader.js";
 import { UnpackedSize } from "../../checker/history/unpacked-size.js";
 import { isDirectory } from "./files.js";
@@ -14,6 +15,8 @@ import { recordInput } from "../core/inputs.js";
  * the processor's cache.
  */
 const CHUNK_BYTES = 1 << 16;
+/** This many chunks of a pipe are kept, to show the user what its records look like. */
+const CHUNKS_KEPT = 64;
 const GZIP = [0x1f, 0x8b];
 const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
 
@@ -22,8 +25,15 @@ const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
  * history. Gzip and zstd are recognised by their first bytes, not by the file name.
  *
  * A file that cannot be read, or is damaged, is a problem like any other, at line 0.
+ *
+ * A pipe can be read only once. So its beginning is added to `kept`, and a second call with the same
+ * list reads that instead.
  */
-export async function readHistoryFile(path: string, options: ReadOptions): Promise<ReadResult> {
+export async function readHistoryFile(
+  path: string,
+  options: ReadOptions,
+  kept: Uint8Array[] = [],
+): Promise<ReadResult> {
   recordInput(path === "-" ? "/dev/stdin" : path);
 
   const stored = path === "-" ? null : findStoredTest(path);
@@ -37,11 +47,18 @@ export async function readHistoryFile(path: string, options: ReadOptions): Promi
 
   let reader = new HistoryReader(options);
   try {
-    if (path !== "-" && isPlain(path)) {
+    const table = /\.(csv|tsv)(?:\.gz|\.zst)?$/i.exec(path)?.[1]?.toLowerCase();
+    if (table !== undefined) {
+      await readTable(path, table === "tsv" ? "\t" : ",", reader);
+    } else if (kept.length > 0) {
+      for (const chunk of kept) reader.push(chunk);
+    } else if (path !== "-" && isPlain(path)) {
       reader = new HistoryReader({ ...options, bytes: statSync(path).size });
       for (const chunk of chunksOf(path)) reader.push(chunk);
     } else {
+      const isPipe = path === "-" || !statSync(path).isFile();
       for await (const chunk of unpacked(path === "-" ? process.stdin : chunksOf(path))) {
+        if (isPipe && kept.length < CHUNKS_KEPT) kept.push(chunk);
         reader.push(chunk);
       }
     }
@@ -50,6 +67,25 @@ export async function readHistoryFile(path: string, options: ReadOptions): Promi
     return { ok: false, format: null, problems: [{ line: 0, message }], problemCount: 1 };
   }
   return reader.end();
+}
+
+/** Gives the rows of a table to the reader. The first line has the names of the columns. */
+async function readTable(path: string, delimiter: string, reader: HistoryReader): Promise<void> {
+  const { parse } = await import("csv-parse");
+  const parser = parse({
+    delimiter,
+    columns: true,
+    group_columns_by_name: true,
+    bom: true,
+    skip_empty_lines: true,
+    relax_quotes: true,
+    info: true,
+  });
+
+  type Row = { readonly record: { [column: string]: string }; readonly info: { lines: number } };
+  await pipeline(unpacked(chunksOf(path)), parser, async (rows: AsyncIterable<Row>) => {
+    for await (const { record, info } of rows) reader.pushRow(record, info.lines);
+  });
 }
 
 const begins = (bytes: Uint8Array, magic: readonly number[]): boolean =>

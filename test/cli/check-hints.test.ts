@@ -28,7 +28,7 @@ test("--initial is suggested if it matters", async () => {
 
 test("a text that was read instead of its number is pointed out", async () => {
   const lines = [call("write", "1"), call("read", "nil", '"1"')];
-  expect(await check(lines)).toMatch(/^INVALID.*--map values=numbers/s);
+  expect(await check(lines)).toMatch(/^UNKNOWN.*has "1", but written values look like 1/s);
 });
 
 test("a workload is suggested if the search runs out of its budget", async () => {

@@ -138,7 +138,11 @@ test("unknown models and workloads are rejected with a list of the known ones, a
 const readOutput = ({ exitCode, stdout, stderr }: CommandResult) => ({
   exitCode,
   stdout,
-  problems: stderr.split("\n").slice(1),
+  // The draft of a module follows after an empty line.
+  problems: stderr
+    .split(/\n *\n/)[0]!
+    .split("\n")
+    .slice(1),
 });
 
 /** The output of `kvtest check` for these lines. */
@@ -163,7 +167,7 @@ const joinLines = (lines: readonly unknown[]): string =>
 
 const append = (key: string, value: number) => [["append", key, value]];
 
-test("an invalid history is rejected with its first three problems and an example, from files and standard input", async () => {
+test("an invalid history is rejected with its first three problems, from files and standard input", async () => {
   const lines = [
     txn(0, "invoke", append("x", 1)),
     txn(1, "okay", append("x", 4)),
@@ -174,11 +178,10 @@ test("an invalid history is rejected with its first three problems and an exampl
   for (const { exitCode, stdout, problems } of await checkAllInputs(lines)) {
     expect([exitCode, stdout]).toEqual([254, ""]);
     expect(problems).toEqual([
-      `  line 2: "type" is okay (expected invoke, ok, fail or info; --map 'type:okay=OUTCOME' says which it means)`,
+      '  line 2: "type" is "okay" (expected invoke, ok, fail or info)',
       "  line 4: expected an event: nonsense",
       "  line 5: the file ends before this event does",
       "  and 1 more",
-      '  a good line: {"process":0,"type":"invoke","f":"write","key":"x","value":1}',
     ]);
   }
 });
@@ -201,7 +204,6 @@ test("missing lines, unknown micro-operations and values written twice are input
     exitCode: 254,
     problems: [
       '  line 3: [["increment","x",1]] is no transaction (expected a list of [r, w or append, key, value])',
-      expect.anything(),
     ],
   });
   const edn = [0, 1].map(
@@ -281,7 +283,6 @@ test("with --workload unique-register, a value written twice is reported with it
     stdout: "",
     problems: [
       '  line 3: 1 is written to key "x" although line 1 wrote it before: every value must be written once',
-      expect.stringContaining("a good line"),
     ],
   });
   expect((await checkLines(lines)).exitCode).toBe(0);

@@ -19,30 +19,17 @@ test("a run is converted to EDN with the same verdict", async () => {
   expect((await kvtestHere(["check", file])).exitCode).toBe(1);
 });
 
-test("events on standard input are converted to operations on standard output", async () => {
+test("events on standard input are converted to EDN on standard output", async () => {
   const { exitCode, stdout, stderr } = await kvtest(
-    ["convert", "-", "-", "--to", "csv"],
+    ["convert", "-", "-", "--to", "edn"],
     repoRoot,
     lines,
   );
-  expect(stdout).toBe(
-    "client,f,key,value,type,result,start,end,node,error\n0,write,x,1,ok,1,0,1,,",
-  );
-  expect([exitCode, stderr]).toEqual([0, "1 operation by 1 client on 1 key, read as JSON"]);
-});
-
-test("data that a format cannot represent is omitted only with --lossy", async () => {
-  const file = join(freshDir(), "history.csv");
-  const refused = await kvtestHere(["convert", run, file]);
-  expect(refused.exitCode).toBe(254);
-  expect(refused.stderr).toMatch(
-    /^kvtest: the format csv cannot represent all of .*:\n {2}\d+ faults?\n {2}--lossy leaves/,
-  );
-  const accepted = await kvtestHere(["convert", run, file, "--lossy"]);
-  expect([accepted.exitCode, accepted.stdout]).toEqual([
-    0,
-    expect.stringMatching(/\n {2}omitted: \d+ faults?$/),
+  expect(stdout.split("\n")).toEqual([
+    '{:index 0, :time 0, :process 0, :type :invoke, :f :write, :value 1, :key "x"}',
+    '{:index 1, :time 0, :process 0, :type :ok, :f :write, :value 1, :key "x"}',
   ]);
+  expect([exitCode, stderr]).toEqual([0, "1 operation by 1 client on 1 key, read as JSON"]);
 });
 
 test("all problems are reported, and no file is written", async () => {
@@ -56,9 +43,7 @@ test("all problems are reported, and no file is written", async () => {
   ]);
   expect(exitCode).toBe(254);
   expect(stderr).toContain("nothing.jsonl: no such file or directory");
-  expect(stderr).toContain(
-    "out.txt: unknown format (add --to with one of jsonl, json, edn, calls, csv)",
-  );
+  expect(stderr).toContain("out.txt: unknown format (add --to with one of jsonl, edn)");
   expect(stderr).toContain("--map");
   writeFileSync(join(dir, "bad.jsonl"), '{"process":0}\n');
   expect(

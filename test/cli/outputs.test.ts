@@ -82,7 +82,7 @@ test.each([
   "report h.jsonl --out h.jsonl",
   "report --out runs/latest/history.jsonl",
   "convert h.jsonl h.jsonl",
-  "convert runs/latest runs/latest/config.json",
+  "convert --to jsonl runs/latest runs/latest/config.json",
   "ci --junit kvtest.config.yaml",
   "ci --junit kvtest.config.yaml --seed wrong",
   "ci --junit store.mjs",

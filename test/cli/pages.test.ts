@@ -12,12 +12,15 @@ const titleOf = (page: string): string =>
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 test("check --html writes the report of the same verdict, and keeps the exit code if it cannot", async () => {
-  const file = join(dir, "stale.csv");
-  writeFileSync(file, "client,op,value,start,end\n0,write,1,0,10\n1,read,,20,30\n");
+  const file = join(dir, "stale.jsonl");
+  writeFileSync(
+    file,
+    '{"client":0,"op":"write","value":1,"start":0,"end":10}\n{"client":1,"op":"read","value":null,"start":20,"end":30}',
+  );
   const page = join(dir, "stale.html");
   const invalid = await kvtestHere(["check", file, "--html", page]);
   expect(invalid.exitCode).toBe(1);
-  expect(titleOf(page)).toBe("invalid: reads returned old values, stale.csv (kvtest)");
+  expect(titleOf(page)).toBe("invalid: reads returned old values, stale.jsonl (kvtest)");
   const causal = await kvtestHere(["check", file, "--expect", "causal", "--html", page]);
   expect(causal.exitCode).toBe(0);
   expect(titleOf(page)).toMatch(/^valid/);

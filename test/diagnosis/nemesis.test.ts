@@ -27,7 +27,7 @@ test("a violation names all that the nemesis did before it", () => {
   expect(violations[0]!.violation.circumstances).toContain("logged partition and heal-network");
 });
 
-test.each(["jsonl", "json", "edn"] as const)("they stay uninterpreted in %s", (format) => {
+test.each(["jsonl", "edn"] as const)("they stay uninterpreted in %s", (format) => {
   const { history } = loadHistory(staleReadAfter("pause", "stop-node", "stop", "start", "resume"));
   const converted = loadHistory([...writeHistory(history, format)].join("")).history;
   const [before, after] = [history, converted].map(({ faults }) =>

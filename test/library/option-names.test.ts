@@ -71,7 +71,6 @@ test("kvtest check has the options of checkHistory", () => {
     stepsMax: true,
     allowVacuous: true,
     availability: true,
-    mapRecord: false,
   };
   // A program passes the settings of a workload inside `workload`.
   expectSameNames(checkCommand(), library, ["set", "verbose", "json", "html"]);

@@ -30,11 +30,11 @@ export interface MatcherResult {
 /** Options of the checkers. */
 export type MatcherOptions = Pick<
   CheckOptions,
-  "stepsMax" | "model" | "workload" | "initial" | "map" | "mapRecord"
+  "stepsMax" | "model" | "workload" | "initial" | "map"
 >;
 
 /** Every matcher accepts these options, because they say how the history is read. */
-const OPTIONS_OF_READING = ["initial", "map", "mapRecord"];
+const OPTIONS_OF_READING = ["initial", "map"];
 /** These options have an effect only on the matcher of one claim. */
 const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = {
   linearizable: ["model", "stepsMax"],

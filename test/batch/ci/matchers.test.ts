@@ -183,17 +183,19 @@ test("all matchers are exported for expect.extend", () => {
 });
 
 test("a client may read the text of a number that it wrote, as with kvtest check", () => {
+  const map = (op: { value: unknown }) =>
+    typeof op.value === "string" ? { ...op, value: Number(op.value) } : op;
   expect(
     lines("0 invoke write 1", "0 ok write 1", "1 invoke read", '1 ok read "1"'),
   ).toBeLinearizable({
-    map: "values=numbers",
+    map,
   });
   expect(
     lines("0 invoke write 1", "0 ok write 1", "1 invoke read", '1 ok read "2"'),
-  ).not.toBeLinearizable();
+  ).not.toBeLinearizable({ map });
 });
 
-test("locks whose values may be names or owners are refused until an option decides it", async () => {
+test("locks whose values may be names or owners are undecided until an option decides it", async () => {
   const text = lines(
     '0 invoke acquire "a"',
     '0 ok acquire "a"',
@@ -202,11 +204,12 @@ test("locks whose values may be names or owners are refused until an option deci
   );
   expect(failureOf(() => expect(text).toBeValid())).toContain("either the names of several locks");
   expect(text).not.toBeValid({ model: "lock" });
-  const flags = [[], ["--map", "key=value"], ["--model", "lock"]];
+  expect(text).toBeValid({ map: (op: { value: string }) => ({ ...op, key: op.value }) });
+  const flags = [[], ["--model", "lock"]];
   const results = await Promise.all(
     flags.map((each) => kvtest(["check", "-", ...each], repoRoot, text)),
   );
-  expect(results.map(({ exitCode }) => exitCode)).toEqual([254, 0, 1]);
+  expect(results.map(({ exitCode }) => exitCode)).toEqual([2, 1]);
 });
 
 test("a model decides the verdict, whatever workload the operations resemble", () => {

@@ -38,7 +38,7 @@ test("each such operation without an answer explains one unknown value", () => {
   );
 });
 
-test("a dequeue's -1 is empty for the built-in checkers, and stays -1 for a user's model", () => {
+test("a dequeue's -1 is a question for the built-in checkers, and stays -1 for a user's model", () => {
   const text = inTurn("dequeue nil -> -1", "enqueue 1", "dequeue nil -> 1");
   const model = defineModel<readonly unknown[]>({
     name: "queue",
@@ -51,19 +51,24 @@ test("a dequeue's -1 is empty for the built-in checkers, and stays -1 for a user
   const read = readHistory(text);
   if (!read.ok) throw new Error(text);
   expect(checkLinearizable(read.history, { model }).status).toBe("valid");
-  expect(checkLinearizable(read.history).status).toBe("valid");
-  expect(verdictOf(text, { workload: { name: "queue" } })).toBe("valid");
-  expect(verdictOf(text, { workload: { name: "total-queue" } })).toBe("valid");
+  const map = (op: { value: unknown }) => (op.value === -1 ? { ...op, value: null } : op);
+  for (const name of [undefined, "queue", "total-queue"] as const) {
+    expect(checkHistory(text, { workload: { name } }).verdict.because).toContain(
+      "-1 came out, but nobody added it",
+    );
+    expect(verdictOf(text, { workload: { name }, map })).toBe("valid");
+  }
 });
 
 test("there is no verdict while the model ignores an answer that could matter", () => {
   const versioned = inTurn("write [7 [nil 30]] -> [7 [1 30]]", "read [7 nil] -> [7 [1 30]]");
   expect(verdictOf(versioned)).toBe(
-    "the write of line 1 answered [1,30], which the model register does not use: add --model FILE with a model that does, or --map 'write:*=ok' if these answers do not matter",
+    "the write of line 1 answered [1,30], which the model register does not use: add --model FILE with a model that does, or say with --map what it means",
   );
   const exchanges = inTurn("write 1", "write 2 -> 9", "read nil -> 2");
   expect(verdictOf(exchanges)).toContain("answered 9");
-  expect(verdictOf(exchanges, { map: "write:*=ok" })).toBe("valid");
+  const map = (op: { value: unknown }) => (op.value === 9 ? { ...op, value: null } : op);
+  expect(verdictOf(exchanges, { map })).toBe("valid");
   expect(verdictOf(inTurn("add 5 -> 0", "read nil -> [5]"))).toContain("answered 0");
   expect(verdictOf(inTurn("write [1 5] -> [1 9]", "write [2 5]", "read [2 nil]"))).toBe("invalid");
 });
@@ -159,14 +164,11 @@ test("CockroachDB's monotonic test is recognized, and its values must grow with 
   );
 });
 
-test("a write's 0 or 1 is its outcome only if a rule says so", () => {
-  const text =
-    "client,op,value,result,start,end\n1,write,5,1,1,2\n1,write,6,0,3,4\n1,read,,5,5,6\n";
-  expect(verdictOf(text)).toContain(
-    "the result of write is 1 (expected ok, fail, info or no; --map 'write:1=OUTCOME'",
-  );
-  expect(verdictOf(text, { map: "write:1=ok,write:0=fail" })).toBe("valid");
-  expect(verdictOf(text, { map: "write:*=ok" })).toBe("invalid");
+test("a write's 0 or 1 is data for a user's model, and refused otherwise", () => {
+  const text = `{"op":"write","value":5,"result":1,"start":1,"end":2}
+{"op":"write","value":6,"result":0,"start":3,"end":4}
+{"op":"read","result":5,"start":5,"end":6}`;
+  expect(verdictOf(text)).toContain("the result of write is 1 (expected none)");
   const read = readHistory(text, { keepResults: true });
   expect(read.ok && read.history.operations.map(({ result }) => result)).toEqual([1, 0, 5]);
 });
@@ -206,23 +208,11 @@ test("an info without an invocation is skipped with a note, and hides no violati
   expect(checkHistory(`${remarks}\n${inTurn("read nil -> nil")}`).verdict.status).toBe("invalid");
 });
 
-test("a read of a write that lacks its invocation accuses nobody", () => {
-  const { verdict } = checkHistory(
-    `${inTurn("write 1", "read nil -> 2")}\n${events("7 info write 2")}`,
-  );
-  expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toContain("the write of line 5");
-});
-
-test.each([
-  ["write 1; write 2; read nil -> 1", "write 9", "invalid"],
-  ["write 1; write 2; read nil -> 1", "write 1", "unknown"],
-  ["write 1; write 2; read nil -> 1", "cas [2 1]", "unknown"],
-  ["write 1; read nil -> 9; write 2; read nil -> 1", "write 9", "invalid"],
-  ["write 1; cas [9 3]; read nil -> 3", "write 9", "unknown"],
-  ["write [1 1]; write [1 2]; read [1 nil] -> [1 1]", "write [2 1]", "invalid"],
-  ["write [1 1]; write [1 2]; read [1 nil] -> [1 1]", "write [1 1]", "unknown"],
-  ["put [1 1]; get [1 nil] -> [1 nil]", "delete [1 nil]", "unknown"],
-])("%s, with a %s that lacks its invocation, is %s", (picture, write, status) => {
-  expect(verdictOf(`${inTurn(...picture.split("; "))}\n${events(`7 info ${write}`)}`)).toBe(status);
-});
+test.each(["write 2", "cas [1 2]", "delete nil"])(
+  "a %s that lacks its invocation is refused",
+  (write) => {
+    expect(verdictOf(`${inTurn("write 1", "read nil -> 2")}\n${events(`7 info ${write}`)}`)).toBe(
+      "process 7 completes an operation (info) that it has not invoked",
+    );
+  },
+);

@@ -2,7 +2,6 @@ import { expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import {
-  lossesOf,
   OUTPUT_FORMATS,
   type OutputFormat,
   writeHistory,
@@ -14,8 +13,6 @@ import { lineOf } from "../../../checker/history/write.js";
 import { drawsOf, randomEvents } from "../linearizability/random.js";
 import { randomTransactions } from "./damage.js";
 import { rounds } from "../../rounds.js";
-
-const FORMATS = Object.keys(OUTPUT_FORMATS) as readonly OutputFormat[];
 
 const serialize = (history: History, format: OutputFormat): string =>
   [...writeHistory(history, format)].join("");
@@ -43,7 +40,7 @@ const check = ({ history, transactions }: ReturnType<typeof read>): string =>
     ? checkLinearizable(history).status
     : checkIsolation(transactions, { workload: transactions.workload }).status;
 
-test.each(FORMATS)(
+test.each(OUTPUT_FORMATS)(
   "a history converted to %s keeps its operations, their order and the verdict",
   (format) => {
     const draw = drawsOf(11);
@@ -60,7 +57,6 @@ test.each(FORMATS)(
       };
       const events = round % 3 === 0 ? randomTransactions(draw) : randomEvents(draw, shape);
       const original = read(events.map((event) => `${lineOf(event)}\n`).join(""));
-      expect(lossesOf(original.history, format)).toEqual([]);
       const text = serialize(original.history, format);
       const copy = read(text);
       const context = `round ${round}\n${text}`;
@@ -96,7 +92,7 @@ const VALUES: readonly Json[] = [
   { 0: 10, from: 1, "a b": [null, {}] },
 ];
 
-test.each(FORMATS)("%s preserves every value", (format) => {
+test.each(OUTPUT_FORMATS)("%s preserves every value", (format) => {
   const events = VALUES.flatMap((value, i): HistoryEvent[] => {
     const common = { process: i, f: "do it", key: i % 2 === 0 ? "k 1" : "nil" };
     return [
@@ -133,14 +129,12 @@ const partitioned: readonly HistoryEvent[] = [
   },
 ];
 
-test("formats with events keep faults and siblings, and formats with calls report them as lost", () => {
+test("both formats keep faults and siblings", () => {
   const { history } = read(partitioned.map((event) => `${lineOf(event)}\n`).join(""));
-  for (const format of ["jsonl", "json", "edn"] as const) {
-    expect(lossesOf(history, format)).toEqual([]);
+  for (const format of OUTPUT_FORMATS) {
     const copy = read(serialize(history, format)).history;
     expect([copy.faults, copy.operations[0]?.siblings]).toEqual([history.faults, [1, 2]]);
   }
-  expect(lossesOf(history, "csv")).toEqual(["1 fault", "the siblings that 1 read returned"]);
 });
 
 test("transactions without a start time are converted without one", () => {
@@ -149,7 +143,6 @@ test("transactions without a start time are converted without one", () => {
   const copy = read(serialize(history, "edn"));
   expect([hasRealTime, copy.hasRealTime]).toEqual([false, false]);
   expect(contents(copy.history)).toEqual(contents(history));
-  expect(lossesOf(history, "calls")).toEqual(["the unknown start times of 2 of 2 operations"]);
 });
 
 test("EDN has keywords and numbers as Jepsen's checkers expect them", () => {

@@ -129,28 +129,6 @@ export const FORMATS: { readonly [name: string]: Format } = {
       ),
     isNumbered: false,
   },
-  "calls as CSV": {
-    lines: (draw) => [
-      "client,f,value,type,result,start,end",
-      ...callsOf(registers(draw)).map(({ begin, end }) =>
-        [
-          begin.process,
-          begin.f,
-          begin.value,
-          end?.type ?? "info",
-          end?.value ?? null,
-          begin.index,
-          end?.index ?? null,
-        ]
-          .map((cell) => {
-            if (cell === null) return "";
-            return typeof cell === "object" ? `"${JSON.stringify(cell)}"` : `${cell}`;
-          })
-          .join(","),
-      ),
-    ],
-    isNumbered: false,
-  },
   "transactions as JSON": {
     lines: (draw) => randomTransactions(draw).map(lineOf),
     isNumbered: true,

@@ -1,11 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
-import {
-  HistoryReader,
-  readHistory,
-  type ReadOptions,
-  type ReadResult,
-} from "../../../checker/history/reader.js";
+import { HistoryReader, readHistory, type ReadResult } from "../../../checker/history/reader.js";
 import { Scanner } from "../../../checker/history/scanner.js";
 import { suggestModel } from "../../../checker/history/suggest-model.js";
 import { Values } from "../../../checker/history/values.js";
@@ -37,6 +32,15 @@ const jepsenLog = `2024-05-01 10:00:00,001{GMT}	INFO	[main] jepsen.core: Everyth
 2024-05-01 10:00:00,003{GMT}	INFO	[jepsen nemesis] jepsen.util: :nemesis	:info	:start	nil
 2024-05-01 10:00:00,004{GMT}	INFO	[jepsen worker 0] jepsen.util: 0	:ok	:write	1
 `;
+const consoleOutput = `Compiling 3 source files
+INFO [2026-01-05 10:00:00,001] main - jepsen.cli Test options:
+ {:concurrency 2,
+ :time-limit 10}
+INFO [2026-01-05 10:00:00,002] jepsen test runner - jepsen.core Running test
+INFO [2026-01-05 10:00:01,000] jepsen worker 0 - jepsen.util 0\t:invoke\t:write\t1
+INFO [2026-01-05 10:00:01,001] jepsen worker 0 - jepsen.util 0\t:ok\t:write\t1
+ {:process 0, :type :ok, :f :write, :value 1}
+`;
 const kv = `{:process 0, :type :invoke, :f :append, :key "4", :value "x 0 1 y"}
 {:process 1, :type :invoke, :f :get, :key "4", :value nil}
 {:process 1, :type :ok, :f :get, :key "4", :value ""}
@@ -50,7 +54,6 @@ const edn = `; a comment
 `;
 const array = `[{"process":0,"type":"invoke","f":"write","value":1},\n {"process":0,"type":"ok","f":"write","value":1}]\n`;
 const indented = JSON.stringify(JSON.parse(array), null, 2);
-const table = `client,op,key,value,start,end\n0,write,"x, y",1,100,200\n1,read,"x, y",,150,300\n`;
 const calls = `{"client":0,"op":"write","key":"x","value":1,"start":100,"end":200}
 {"client":1,"op":"read","key":"x","result":1,"start":150,"end":300}
 {"client":2,"op":"write","key":"x","value":2,"start":150,"end":null}
@@ -61,7 +64,6 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
   ["a JSON array", array, "json", oneWrite],
   ["indented JSON", indented, "json", oneWrite],
   ["indented JSON without an array", indented.slice(1, -1).replace("},", "}"), "json", oneWrite],
-  ["JSON in an object", `{"seed": 1,\n "events": ${array}, "valid": [{}]}`, "json", oneWrite],
   ["JSON on one line", array.replace("\n", ""), "json", oneWrite],
   [
     "Porcupine's etcd logs",
@@ -78,6 +80,7 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
     "log",
     oneWrite,
   ],
+  ["the console of Jepsen", consoleOutput, "log", oneWrite],
   ["jepsen.log", jepsenLog, "log", oneWrite],
   [
     "Porcupine's key-value logs",
@@ -88,31 +91,7 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
       [1, "get", "4", null, "", "ok"],
     ],
   ],
-  [
-    "EDN in a map",
-    `{:history ${edn} :valid? true}`.replace(/^(.*); a comment\n/, "$1"),
-    "edn",
-    [[4, "cas", null, [0, 2], [0, 2], "fail"]],
-  ],
   ["an EDN vector", edn, "edn", [[4, "cas", null, [0, 2], [0, 2], "fail"]]],
-  [
-    "CSV",
-    table,
-    "table",
-    [
-      [0, "write", "x, y", 1, 1, "ok"],
-      [1, "read", "x, y", null, null, "ok"],
-    ],
-  ],
-  [
-    "TSV",
-    table.replaceAll("x, y", "x").replaceAll(",", "\t"),
-    "table",
-    [
-      [0, "write", "x", 1, 1, "ok"],
-      [1, "read", "x", null, null, "ok"],
-    ],
-  ],
   [
     "calls with their times",
     calls,
@@ -134,13 +113,6 @@ test.each<[name: string, text: string, format: string, operations: unknown]>([
       expect(read.format).toBe(format);
     }
   }
-});
-
-test("columns with unknown names can be given as options", () => {
-  const options: ReadOptions = { map: "client=who,start=from,end=to" };
-  const text = "who,op,value,from,to\n5,write,1,10,20\n";
-  expect(summarize(readHistory(text, options))).toEqual([[5, "write", null, 1, 1, "ok"]]);
-  expect(readHistory(text).ok).toBe(false);
 });
 
 const spansOf = (text: string): unknown => {
@@ -185,7 +157,6 @@ describe("calls with start and end times", () => {
         [1, 1, 2],
       ],
       [
-        "read with --map 'process=client,f=op'",
         "1 operation began before or just as the previous one of the same client ended; each counts as a separate client",
         '"0 (2)" is client 1',
       ],
@@ -199,7 +170,7 @@ describe("calls with start and end times", () => {
         [0, 0, 1],
         [1, 2, 3],
       ],
-      ["read with --map 'f=op'", "2 operations name no client; each counts as a separate client"],
+      ["2 operations name no client; each counts as a separate client"],
     ]);
   });
 });
@@ -280,7 +251,7 @@ describe("EDN histories", () => {
     ["[{:process 0 :type :invoke :f :read} 7]", "1: expected an event: 7]"],
     [
       "[{:process 0 :type :running :f :read}]",
-      `1: "type" is running (expected invoke, ok, fail or info; --map 'type:running=OUTCOME' says which it means)`,
+      '1: "type" is "running" (expected invoke, ok, fail or info)',
     ],
   ])("invalid EDN is reported with its line: %s", (text, problem) => {
     expect(summarize(readHistory(text))).toEqual([problem]);
@@ -288,7 +259,7 @@ describe("EDN histories", () => {
 });
 
 test("a file with several histories is refused", () => {
-  for (const history of [array, `{"history": ${array}}`]) {
+  for (const history of [array, consoleOutput]) {
     expect(readHistory(`${history}\n${history}`), history).toMatchObject({ ok: false });
   }
 });
@@ -379,17 +350,6 @@ test.each([
   const read = readHistory(new Uint8Array(Buffer.from(text, "latin1")));
   expect(read.ok).toBe(false);
   if (!read.ok) expect(read.problems.map(({ message }) => message).join()).toContain(reason);
-});
-
-test("the input of a call can contain its operation, key and value, as in histories for Porcupine", () => {
-  const lines = [
-    { ClientId: 0, Input: { Op: "put", Key: "x", Value: "1" }, Call: 1, Output: {}, Return: 5 },
-    { ClientId: 1, Input: { Op: "get", Key: "x" }, Call: 6, Output: { Value: "1" }, Return: 9 },
-  ];
-  expect(summarize(readHistory(lines.map((line) => JSON.stringify(line)).join("\n")))).toEqual([
-    [0, "put", "x", "1", null, "ok"],
-    [1, "get", "x", null, "1", "ok"],
-  ]);
 });
 
 test("events without a client are paired by operation and value", () => {

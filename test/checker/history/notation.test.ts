@@ -89,7 +89,7 @@ test("a JSON line has the same values as with JSON.parse, in any notation", () =
         ["key", "x"],
         ["value", valueOf(draw)],
         ...(draw() < 0.2 ? [["node", pick(draw, TEXTS)]] : []),
-        ...(draw() < 0.2 ? [[`other ${Math.floor(draw() * 100)}`, valueOf(draw)]] : []),
+        ...(draw() < 0.2 ? [["error", valueOf(draw)]] : []),
       ] as [string, Json][];
       const ordered = draw() < 0.8 ? event : event.toSorted(() => draw() - 0.5);
       return write(Object.fromEntries(ordered), draw);

@@ -163,7 +163,7 @@ describe("invalid input is reported with its line:", () => {
       "an unknown type",
       line(op(0, "invoked")),
       1,
-      `"type" is invoked (expected invoke, ok, fail or info; --map 'type:invoked=OUTCOME' says which it means)`,
+      '"type" is "invoked" (expected invoke, ok, fail or info)',
     ],
     [
       "no type",
@@ -187,13 +187,13 @@ describe("invalid input is reported with its line:", () => {
       "no f",
       line({ process: 0, type: "invoke", value: null }),
       1,
-      '"f" is missing (expected the name of an operation, such as read or write; see --map f=NAME)',
+      '"f" is missing (expected the name of an operation, such as read or write)',
     ],
     [
       "a number as f",
       line(op(0, "invoke", { f: 3 })),
       1,
-      '"f" is 3 (expected the name of an operation, such as read or write; see --map f:3=read)',
+      '"f" is 3 (expected the name of an operation, such as read or write)',
     ],
     [
       "a write without a value",
@@ -393,7 +393,6 @@ const plain = (read: ReadResult): unknown =>
   read.ok
     ? {
         ...read,
-        doubts: read.doubts.length,
         history: {
           ...read.history,
           operations: read.history.operations.map((operation) => copyOperation(operation)),

@@ -1,0 +1,98 @@
+/** Passes the records of a file through a function of the user, and reads what it returns. */
+
+import { isObject, type Json } from "../base/json.js";
+import { errorMessage, formatCount, formatNumber } from "../base/text.js";
+import type { Input } from "./input.js";
+import { Malformed } from "./scanner.js";
+
+/**
+ * Says what a record of a file means. A record is an object of JSON, an operation of Jepsen, a row
+ * of CSV with its texts by column, or a line of any other text.
+ *
+ * The function returns a whole operation `{ client, op, key, value, result, type, start, end }`, an
+ * event `{ process, type, f, key, value }`, a list of these, or null to leave the record out. If it
+ * throws or returns anything else, the file is refused with the line of that record.
+ *
+ * Only the caller knows the type of the records, so the function declares that of its parameter.
+ */
+export type RecordFunction = (record: never) => object | null;
+
+export class RecordMap {
+  readonly #map: RecordFunction;
+  readonly #input: Omit<Input, "map">;
+  /** The number of records that the function has left out. */
+  leftOut = 0;
+  /** How many of these name each operation, in files that have `f` or `op`. */
+  readonly #leftOutByName = new Map<string, number>();
+
+  constructor(map: RecordFunction, input: Omit<Input, "map">) {
+    this.#map = map;
+    this.#input = input;
+  }
+
+  /** Maps the record of this line, and adds the result to the history or to its problems. */
+  take(source: Json, line: number): void {
+    const { scanner, records, operations, calls } = this.#input;
+    const { isEdn } = scanner;
+    scanner.isEdn = false;
+    records.record.line = line;
+    try {
+      const texts = this.#apply(source);
+      if (texts.length === 0) this.#leaveOut(source);
+      for (const text of texts) {
+        scanner.within(text, () => records.read());
+        (records.hasCalls === true ? calls : operations).take(records.record);
+      }
+    } catch (error) {
+      if (!(error instanceof Malformed)) throw error;
+      operations.lose(line, `the function of --map failed: ${error.message}`);
+    } finally {
+      scanner.isEdn = isEdn;
+    }
+  }
+
+  /** Says what was left out, if anything was. */
+  get notes(): readonly string[] {
+    if (this.leftOut === 0) return [];
+    const names = Array.from(
+      this.#leftOutByName,
+      ([name, count]) => `${name} (${formatNumber(count)})`,
+    );
+    const which = names.length === 0 ? "" : `: ${names.join(", ")}`;
+    return [`not checked: ${formatCount(this.leftOut, "record")} that --map left out${which}`];
+  }
+
+  /** Returns the operations of a record as JSON. */
+  #apply(source: Json): readonly string[] {
+    try {
+      // The function gets a copy, because equal values are shared among records.
+      const mapped = this.#map(JSON.parse(JSON.stringify(source)) as never);
+      return mapped === null ? [] : [mapped].flat().map(formatOperation);
+    } catch (error) {
+      throw new Malformed(errorMessage(error));
+    }
+  }
+
+  #leaveOut(source: Json): void {
+    this.leftOut++;
+    const name = isObject(source) ? (source["f"] ?? source["op"]) : null;
+    if (typeof name === "string") {
+      this.#leftOutByName.set(name, (this.#leftOutByName.get(name) ?? 0) + 1);
+    }
+  }
+}
+
+/** Rejects what JSON would silently turn into something else: a missing type is ok, and NaN is null. */
+function formatOperation(operation: unknown): string {
+  if (typeof operation !== "object" || operation === null || operation instanceof Promise) {
+    throw new TypeError(`it returned ${String(operation)} (expected an operation or null)`);
+  }
+  if ("type" in operation && operation.type === undefined) {
+    throw new TypeError('"type" is undefined (expected ok, fail or info)');
+  }
+
+  return JSON.stringify(operation, (name, value: unknown) => {
+    if (Number.isNaN(value)) throw new TypeError(`"${name}" is NaN (expected a value of JSON)`);
+    return typeof value === "bigint" ? String(value) : value;
+  });
+}
