@@ -35,6 +35,7 @@ import { withoutClientCrashes } from "./workload/kafka.js";
 import { type CheckableWorkload, checkerForWorkload, checkWorkload } from "./workload/workload.js";
 import { checkCompletion } from "./run/completion.js";
 import { readRunRecord } from "./run/run-record.js";
+import { describeUnknownOperations } from "./unknown-operations.js";
 
 type Expected = ClaimName | ConsistencyName | LevelName;
 
@@ -174,7 +175,7 @@ function separateInit(
  * @param asked what must hold, and whatever the history does not say about itself
  * @example
  * const { verdict } = checkHistory(readFileSync("history.jsonl"), { expect: "causal" });
- * @throws HistoryError if the input is invalid, or if the verdict depends on the meaning of a field or an outcome
+ * @throws HistoryError if the input is invalid, or has operations or answers that would not be checked
  */
 export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): CheckedHistory {
   const read = loadHistory(given, asked);
@@ -188,6 +189,15 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     workload === null ? registerClaim : checkerForWorkload(workload.name)!,
     ...(availability === undefined ? [] : (["available"] as const)),
   ];
+
+  // A run has its own workload. The user's checkers and the comparison of dumps use none.
+  const usesWorkload = (claim: string): boolean =>
+    options.checkers?.some(({ name }) => name === claim) !== true &&
+    (claim !== "converges" || read.history.dumps === undefined);
+  if (options.isRun !== true && claims.some(usesWorkload)) {
+    requireKnownOperations(selectOperations(read.history, options), workload, options.model);
+  }
+
   const judge = createJudge(read, { ...options, claims, availability }, workload);
   const asRead = judge(read.history);
 
@@ -216,6 +226,18 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   return { history, workload, verdict, notes: [...read.notes, ...assumed, ...notes] };
 }
 
+/** @throws HistoryError if the workload, or else the model, does not know some kind of operation */
+export function requireKnownOperations(
+  history: History,
+  workload: CheckableWorkload | null,
+  model: CheckOptions["model"],
+): void {
+  const messages = describeUnknownOperations(history, workload, model);
+  if (messages.length > 0) {
+    throw new HistoryError(messages.map((message) => ({ line: 0, message })));
+  }
+}
+
 /** The assumptions that may explain a violation, except for those that the user has settled. */
 function listAssumptions(
   read: ReadHistory,
@@ -232,8 +254,9 @@ function listAssumptions(
   const isObserved = options.initial?.kind === "observed";
   const isStartGiven =
     options.initial === undefined ? separateInit(read.history, options) !== null : !isObserved;
-  if (!isStartGiven && test.startsEmpty !== true)
+  if (!isStartGiven && test.startsEmpty !== true) {
     assumptions.push(assumeInitial(proofOf(verdict), isObserved));
+  }
 
   const { names, initial } = columnsOf(history);
   const hasElements =
@@ -255,8 +278,9 @@ function requireAllUsed(
   const proof = new Set(proofOf(verdict));
   let message = findUnusedMember(history, foreign, proof);
   if (model !== null) message ??= findUnusedAnswer(history, model, proof);
-  if (model === "counter" && foreign.hasEchoes && verdict.status === "valid")
+  if (model === "counter" && foreign.hasEchoes && verdict.status === "valid") {
     message ??= findUnusedCounts(history);
+  }
   if (message !== null) throw new HistoryError([{ line: 0, message }]);
 }
 

@@ -11,7 +11,7 @@
  * A *slot* is the position of a process in the builder's own columns, such as `#openRow`.
  */
 
-import { answerOf, MODEL_OPERATIONS, signatureOf } from "../model/signatures.js";
+import { answerOf, signatureOf } from "../model/signatures.js";
 import type { EventType, Json } from "./event.js";
 import type { HistoryRecord } from "./history-record.js";
 import { Problems } from "./problems.js";
@@ -20,7 +20,6 @@ import { describeOtherSteps } from "./transaction-columns.js";
 import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
 import { Ints } from "./growable.js";
-import { findInitialRows } from "./initial.js";
 import type { MicroOperations } from "./micro-operations.js";
 import { type NemesisEvent, faultsOf, runEventsOf } from "./nemesis-events.js";
 import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
@@ -229,9 +228,9 @@ export class HistoryBuilder {
     const slot = this.#findSlot(record);
     if (slot === NO_SLOT) return;
     if (type === INVOKE) this.#invoke(record, event, slot);
-    else if (type === INFO_WORD && this.#isRemark(record, slot))
+    else if (type === INFO_WORD && this.#isRemark(record, slot)) {
       this.skip("info without an invocation");
-    else this.#complete(record, event, slot);
+    } else this.#complete(record, event, slot);
   }
 
   #refuseType(record: HistoryRecord): void {
@@ -368,41 +367,22 @@ export class HistoryBuilder {
     );
   }
 
-  /**
-   * Examines the operations that are not transactions, in a history that has transactions. Such an
-   * operation is skipped if it cannot interfere with the transactions, and is a problem otherwise.
-   */
+  /** In a history of transactions, reports each `txn` whose steps could not be read. */
   #checkNonTransactions(): void {
-    const { transaction, count, value, type, invoked, f, names, lines } = this.table;
-    const hasInit =
-      this.#transactions.workload !== "list-append" &&
-      findInitialRows(this.table.columns()) !== null;
-
-    for (let row = hasInit ? 1 : 0; row < count; row++) {
+    const { transaction, count, value, invoked, f, names, lines } = this.table;
+    for (let row = 0; row < count; row++) {
       const isTransaction = row < transaction.length && transaction.buffer[row] !== -1;
-      if (isTransaction) continue;
-      const name = names.names[f[row]!]!;
-
-      // An operation on a key may contradict the transactions. If transactions read by predicate,
-      // any operation may add rows that they see. An operation whose value is an empty list may be
-      // an empty transaction, which is harmless.
-      const mayInterfere =
-        Object.hasOwn(MODEL_OPERATIONS.kv, name) || this.#transactions.hasPredicates;
-      const line = lines.buffer[invoked[row]!]!;
-      if (mayInterfere && type[row] !== FAIL && this.#values.lengthOf(value[row]!) !== 0) {
-        this.problems.add(
-          line,
-          `${name} is no transaction, but others are: check them in separate files`,
-        );
-      } else if (name !== "txn") {
-        this.skip(`${name} is no transaction`);
-      } else if (!this.#micro.isOfCounters(value[row]!)) {
-        const shown = this.#quote(value[row]!);
-        this.problems.add(
-          line,
-          `${shown} is no transaction (expected a list of [r, w or append, key, value])`,
-        );
+      if (
+        isTransaction ||
+        names.names[f[row]!] !== "txn" ||
+        this.#micro.isOfCounters(value[row]!)
+      ) {
+        continue;
       }
+      this.problems.add(
+        lines.buffer[invoked[row]!]!,
+        `${this.#quote(value[row]!)} is no transaction (expected a list of [r, w or append, key, value])`,
+      );
     }
   }
 

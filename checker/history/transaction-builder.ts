@@ -75,10 +75,6 @@ export class TransactionBuilder {
     return this.#firstMop.length;
   }
 
-  get hasPredicates(): boolean {
-    return this.#predicates.size > 0;
-  }
-
   /** Multiplies the capacity by `times`. */
   reserve(times: number): void {
     for (const column of [this.#firstMop, this.#mopCount]) {

@@ -107,6 +107,43 @@ const CHECKERS = {
 };
 type Checkers = typeof CHECKERS;
 
+/** A client of a log also chooses where it continues to poll, or forgets that in a crash. */
+const OF_LOGS = ["send", "poll", "replay", "assign", "subscribe", "crash"];
+const OF_SETS = ["add", "broadcast", "read"];
+const OF_QUEUES = ["enqueue", "dequeue", "drain"];
+
+/**
+ * The operations that each checker takes into account. It would pass over any other. A workload with
+ * several lists can be recorded in several ways, and a history must keep to one of them.
+ */
+export const KNOWN_OPERATIONS: {
+  readonly [name in WorkloadChecker]: readonly (readonly string[])[];
+} = {
+  isolation: [["txn"]],
+  bank: [["transfer", "read"]],
+  "long-fork": [["txn"], ["write", "read"]],
+  monotonic: [
+    ["txn", "inc", "read"],
+    ["add", "read"],
+  ],
+  "causal-reverse": [["txn"], ["write", "read"]],
+  "unique-ids": [["generate"]],
+  counter: [["add", "read"]],
+  "pn-counter": [["add", "read"]],
+  set: [OF_SETS],
+  "set-full": [OF_SETS],
+  queue: [OF_QUEUES],
+  "total-queue": [OF_QUEUES],
+  watch: [["write", "watch"]],
+  lock: [["acquire", "renew", "check-lock", "release", "read"]],
+  jobs: [["enqueue", "take", "renew", "complete"]],
+  log: [OF_LOGS],
+  echo: [["echo"]],
+  kafka: [OF_LOGS],
+  "eventual-set": [OF_SETS],
+  "eventual-counter": [["add", "read"]],
+};
+
 export type WorkloadChecker = "isolation" | keyof Checkers;
 export const WORKLOAD_CHECKERS: readonly WorkloadChecker[] = [
   "isolation",

@@ -5,7 +5,6 @@ import type { History } from "../../checker/history/operation.js";
 import { selectOperations } from "../../checker/check-history.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import type { ReadResult } from "../../checker/history/reader.js";
-import { MODEL_OPERATIONS } from "../../checker/model/signatures.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { UsageError } from "../core/usage-error.js";
 import { formatCount } from "../../checker/base/text.js";
@@ -78,19 +77,6 @@ export async function refusal(
   const draft = kept === null ? [] : await draftMap(path, kept);
   const lines = [...listFirstProblems(problems, problemCount), ...notes, ...draft];
   return new UsageError(`${nameInput(path)} cannot be checked:`, lines);
-}
-
-/** The error for a history whose operations no single model supports. */
-export function refuseOperations(path: string, history: History): UsageError {
-  const { names } = columnsOf(history);
-  const models = Object.entries(MODEL_OPERATIONS).map(
-    ([model, known]) => `  ${model}: ${Object.keys(known).join(", ")}`,
-  );
-  return new UsageError(`${nameInput(path)}: unknown operations:`, [
-    `operations: ${names.join(", ")} (expected the operations of one object)`,
-    ...models,
-    `or transactions of r, w and append; or select the workload with --workload`,
-  ]);
 }
 
 type Problems = Pick<IsolationDetails, "problems" | "problemCount">;

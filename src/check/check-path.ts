@@ -5,6 +5,7 @@ import {
   checkHistory,
   type CheckOptions,
   HistoryError,
+  requireKnownOperations,
   selectOperations,
 } from "../../checker/check-history.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
@@ -28,7 +29,6 @@ import {
   type Input,
   onlyKeys,
   refusal,
-  refuseOperations,
   refuseTransactions,
 } from "./check-input.js";
 import {
@@ -151,12 +151,12 @@ function checkRead(
   };
   // This call only throws for a key that the history does not have.
   if (keys !== null) onlyKeys(read.history, keys);
+  const selected = selectOperations(read.history, selection);
+  if (run === null || choosesModel) requireKnownOperations(selected, workload, search.model);
 
   const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
   const decided: { readonly [checker: string]: Verdict<unknown> } =
-    workload === null
-      ? { linearizable: checkLinearizable(selectOperations(read.history, selection), search) }
-      : {};
+    workload === null ? { linearizable: checkLinearizable(selected, search) } : {};
   const ofRun: CheckOptions =
     run === null
       ? {}
@@ -194,7 +194,6 @@ function checkRead(
   const details = (isolation?.details ?? null) as IsolationDetails | null;
   if (run === null && details !== null) refuseTransactions(path, details);
   const model = decided["linearizable"]?.details as { model?: string } | undefined;
-  if (run === null && model?.model === "none") throw refuseOperations(path, history);
 
   const cheaper =
     decided["linearizable"]?.status === "unknown" ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;

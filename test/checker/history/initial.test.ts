@@ -110,7 +110,7 @@ describe("a first operation init gives the initial rows", () => {
 
   test("but a later one is refused", () => {
     expect(() => judge(inTurn("txn [[:rp true nil]] -> [[:rp true {}]]", "init {:x 0}"))).toThrow(
-      "init is no transaction",
+      "does not know init (1)",
     );
   });
 });

@@ -88,14 +88,18 @@ test.each<[what: string, text: string, verdict: string]>([
     inTurn("transfer {}", 'read nil -> {0 "5"}', 'read nil -> {0 "6"}'),
     "unknown",
   ],
-  ["a log that is read as a whole", inTurn("write 1", "write 2", "read nil -> [1 2]"), "unknown"],
+  [
+    "a log that is read as a whole",
+    inTurn("write 1", "write 2", "read nil -> [1 2]"),
+    expect.stringContaining("no model was found"),
+  ],
   [
     "registers beside transactions",
     inTurn("write 1", "read nil -> nil", "txn [[:w x 1]]"),
-    "write is no transaction, but others are: check them in separate files; read is no transaction, but others are: check them in separate files",
+    expect.stringContaining("rw-register does not know write (1), read (1)"),
   ],
 ])("%s", (_, text, verdict) => {
-  expect(verdictOf(text)).toBe(verdict);
+  expect(verdictOf(text)).toEqual(verdict);
 });
 
 /** A write of 1, with further members, and a later read of nothing. */
