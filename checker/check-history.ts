@@ -15,7 +15,7 @@ import type { FindReading } from "./history/search-readings.js";
 import { findUnusedAnswer, findUnusedCounts, findUnusedMember } from "./history/unused.js";
 import { assumeInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
 import type { History } from "./history/operation.js";
-import { columnsOf, withChanges } from "./history/operation-columns.js";
+import { columnsOf, OK, withChanges } from "./history/operation-columns.js";
 import { type Problem, type ReadHistory, readHistory, type ReadOptions } from "./history/reader.js";
 import { suggestModel } from "./history/suggest-model.js";
 import { transactionsOf } from "./history/transactions.js";
@@ -36,6 +36,7 @@ import { type CheckableWorkload, checkerForWorkload, checkWorkload } from "./wor
 import { checkCompletion } from "./run/completion.js";
 import { readRunRecord } from "./run/run-record.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
+import { formatCount } from "./base/text.js";
 
 type Expected = ClaimName | ConsistencyName | LevelName;
 
@@ -294,6 +295,8 @@ function createJudge(
   const record = readRunRecord(read.history);
   const fromRunRecord: JudgeOptions["knownVerdicts"] =
     record === null ? {} : { completed: checkCompletion(read.history, record) };
+  const recovered =
+    record === null && options.allowVacuous !== true ? findMissingRecovery(read.history) : null;
 
   // Where the states of the replicas were not recorded, the final reads stand for them.
   const hasFinalReads =
@@ -320,11 +323,36 @@ function createJudge(
       workload: workload ?? undefined,
       knownVerdicts: {
         ...fromRunRecord,
+        ...(recovered === null ? {} : { recovered }),
         ...(usesFinalReads ? { converges: checkFinalReads(history) } : {}),
         ...(reading === read.history ? options.knownVerdicts : {}),
       },
     });
     return { history, verdict, notes: [] };
+  };
+}
+
+/** An unknown verdict if nothing shows that the database came back after its last fault, or null. */
+function findMissingRecovery(history: History): Verdict<null> | null {
+  const end = history.faults.findLast(({ phase }) => phase === "end");
+  if (end === undefined) return null;
+
+  const { type, invoked } = columnsOf(history);
+  const later = type.filter((_, row) => invoked[row]! > end.index);
+  if (later.includes(OK)) return null;
+
+  const seen =
+    later.length === 0
+      ? "no operation began"
+      : `${formatCount(later.length, "operation")} began and none succeeded`;
+  const because = `after the last fault had ended (#${end.index}), ${seen}, so nothing shows that the database came back. --allow-vacuous accepts that.`;
+  return {
+    checker: "recovered",
+    role: "evidence",
+    status: "unknown",
+    because,
+    witness: [],
+    details: null,
   };
 }
 

@@ -216,3 +216,24 @@ test.each(["write 2", "cas [1 2]", "delete nil"])(
     );
   },
 );
+
+test.each([
+  ["kill", "start"],
+  ["stop-node", "start-node"],
+])("a pass needs a success after %s and %s", (begin, end) => {
+  const fault = events(...[begin, begin, end, end].map((f) => `:nemesis info ${f} nil`));
+  const refused = events("1 invoke read nil", "1 fail read nil");
+  const after = (...parts: string[]) =>
+    checkHistory([inTurn("write 1", "read nil -> 1"), ...parts].join("\n")).verdict;
+
+  expect(after(fault, refused, refused)).toMatchObject({
+    status: "unknown",
+    because: expect.stringContaining("2 operations began and none succeeded"),
+  });
+  expect(after(fault)).toMatchObject({
+    status: "unknown",
+    because: expect.stringContaining("no operation began"),
+  });
+  expect(after(fault, refused, inTurn("read nil -> 1")).status).toBe("valid");
+  expect(after(inTurn("read nil"), fault, refused).status).toBe("invalid");
+});
