@@ -40,6 +40,7 @@ import {
   type TxnHistory,
   WRITE,
 } from "./transaction-columns.js";
+import { formatCount } from "../base/text.js";
 
 /**
  * One value for all keys, values by key, or "observed": for each key, the value that its first
@@ -367,7 +368,7 @@ function searchInitial(
 }
 
 /**
- * Asks the user about initial values, and names the first key that has one. `ifMixed` is the value
+ * Asks the user about initial values, and lists the values that were found. `ifMixed` is the value
  * of `--initial` to propose if the keys begin differently.
  */
 function askForInitial(
@@ -380,9 +381,12 @@ function askForInitial(
   const option = values.every(([, value]) => canonical(value) === text) ? shellWord : ifMixed;
 
   const what = key === null ? "the object" : `key ${key}`;
-  const hasMore = values.some(([other, value]) => other !== key && value !== null);
-  const more = hasMore ? ", and other keys may have had values too" : "";
-  return `${what} may have held ${text} before the history began${more}: add --initial ${option} if so, or --initial null if not`;
+  const byKey = new Map(values.filter(([, value]) => value !== null));
+  const isMixed = option === ifMixed;
+  const all = isMixed ? ` (found by key: ${JSON.stringify(Object.fromEntries(byKey))})` : "";
+  const more =
+    !isMixed && byKey.size > 1 ? `, like ${formatCount(byKey.size - 1, "other key")}` : "";
+  return `${what} may have held ${text} before the history began${more}: add --initial ${option} if so, or --initial null if not${all}`;
 }
 
 /** A read, or a cas that succeeded, which may have seen the initial value of its key. */

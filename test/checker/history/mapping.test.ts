@@ -271,7 +271,7 @@ describe("another initial value", () => {
     expect(verdictOf(text, { initial: { kind: "observed" } })).toBe("valid");
     expect(verdictOf(text, { initial: { kind: "value", value: null } })).toBe("invalid");
     expect(verdictOf(calls(read(7, { key: "a" }), read(8, { key: "b" })))).toMatch(
-      /^unknown: .*--initial observed/,
+      /^unknown: .*--initial observed.*found by key: \{"a":7,"b":8\}/,
     );
     expect(verdictOf(calls(write(4, { type: "info" }), read(0, { type: "ok" })))).toMatch(
       /^unknown: /,
