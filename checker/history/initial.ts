@@ -41,6 +41,8 @@ import {
   WRITE,
 } from "./transaction-columns.js";
 import { formatCount } from "../base/text.js";
+import { amountOf } from "../model/counter.js";
+import { suggestModel } from "./suggest-model.js";
 
 /**
  * One value for all keys, values by key, or "observed": for each key, the value that its first
@@ -534,7 +536,7 @@ export const assumeInitial =
     }
 
     const first = shown.find((one) => accused.has(one.key));
-    if (first === undefined) return null;
+    if (first === undefined) return assumeInitialCount(history, judge);
 
     // Keys with an initial value are checked more slowly. That check is unnecessary if the
     // violation remains when all answers that may depend on an initial value are ignored.
@@ -567,6 +569,22 @@ export const assumeInitial =
       isRemote: isSuspect && !ZEROS.has(text) && !repeatsValues(history),
     };
   };
+
+/** A counter may show where it began in the answer to its first update, which is the new or the old count. */
+const assumeInitialCount: FindReading = (history, judge) => {
+  if (suggestModel(history) !== "counter") return null;
+
+  const firstEnd = history.operations.find(({ type }) => type === "ok")?.completed ?? -1;
+  for (const op of history.operations.filter(({ invoked }) => invoked < firstEnd)) {
+    if (op.f === "read" || typeof op.result !== "number" || op.result === op.value) continue;
+    for (const value of [op.result - amountOf(op), op.result]) {
+      const reading = withInitial(history, { kind: "value", value });
+      if (judge(reading).some(({ status }) => status === "invalid")) continue;
+      return { history: reading, because: askForInitial([[op.key, value]], "observed") };
+    }
+  }
+  return null;
+};
 
 function repeatsValues({ operations }: History): boolean {
   const writes = operations.filter(isPut).map(({ key, value }) => canonical([key, value]));

@@ -27,7 +27,7 @@ const ANY = ARGUMENT | NEW_COUNT | OLD_COUNT;
 export type CounterState = number | readonly [count: number, conventions: number];
 
 /** By how much an update changes the count. */
-const amountOf = (op: Operation): number =>
+export const amountOf = (op: Operation): number =>
   (op.f === "decrement" ? -1 : 1) * (op.value === null ? 1 : (parseInteger(op.value) ?? 0));
 
 const numberIn = (result: Json): Json | undefined =>

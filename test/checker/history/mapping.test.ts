@@ -285,6 +285,13 @@ describe("another initial value", () => {
     );
   });
 
+  test("of a counter may show only in the answers to its updates", () => {
+    expect(verdictOf(inTurn("decrement 6 -> 94", "increment 2 -> 96"))).toMatch(
+      /^unknown: .*--initial 100 /,
+    );
+    expect(verdictOf(inTurn("decrement 6 -> 94", "increment 2 -> 102"))).toBe("invalid");
+  });
+
   test("is ruled out in the history of a run", () => {
     const events = ["invoke", "ok"].map((type) => ({ process: 0, type, f: "read", value: 0 }));
     const start = { process: "nemesis", type: "info", f: "start", phase: "run", value: {} };
