@@ -41,7 +41,7 @@ import {
   CHECKERS_OF_FINAL_STATE,
   WORKLOAD_CHECKERS,
 } from "./workload/workload.js";
-import { errorMessage } from "./base/text.js";
+import { errorMessage, formatCount } from "./base/text.js";
 import { checkCompletion, checkRecovery, type CompletionDetails } from "./run/completion.js";
 import { checkLogs } from "./run/logs.js";
 import { nameFaults } from "./run/fault-names.js";
@@ -245,8 +245,11 @@ const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
       : checkConvergence(chooseHistory(history, claims, verdictOf), {
           isWeak: !latestWriteWins && !claims.includes("linearizable"),
         }),
-  durable: (_, { claims }, verdictOf) =>
-    claims.includes("durable") ? checkDurability(verdictOf("converges")) : null,
+  durable: (history, { claims, workload }, verdictOf) =>
+    claims.includes("durable")
+      ? (findLossInWorkload(history, workload, verdictOf) ??
+        checkDurability(verdictOf("converges")))
+      : null,
   intact: checkIntact,
   robust: (history) => {
     const record = readRunRecord(history);
@@ -259,6 +262,23 @@ const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   protocol: (history, { claims }) => (claims.includes("protocol") ? checkProtocol(history) : null),
   statistics: (history, { statistics = true }) => (statistics ? checkPerformance(history) : null),
 };
+
+/** A file has no states of replicas, but the checker of its workload may have proven a loss. */
+function findLossInWorkload(
+  history: History,
+  workload: CheckableWorkload | undefined,
+  verdictOf: GetVerdict,
+): Verdict<null> | null {
+  const checker = checkerForWorkload(workload?.name ?? "register");
+  const { lostWrites, witness = [] } = (checker && verdictOf(checker)) ?? {};
+  if (lostWrites === undefined || lostWrites.count === 0 || readRunRecord(history) !== null) {
+    return null;
+  }
+
+  const because = `The last reads lack ${formatCount(lostWrites.count, "acknowledged write")}.`;
+  const proof = witness.length > 0 ? witness : [...columnsOf(history).finalReads];
+  return { checker: "durable", status: "invalid", because, witness: proof, details: null };
+}
 
 function checkersFor(workload: CheckableWorkload | undefined): { readonly [name: string]: Check } {
   const name = workload === undefined ? null : checkerForWorkload(workload.name);
