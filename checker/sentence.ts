@@ -36,14 +36,14 @@ export function answeringNodePhrase(op: Pick<Operation, "node" | "redirectedTo">
 /** A longer key would push the rest of its sentence out of sight. */
 const KEY_LENGTH_MAX = 40;
 
+/** Puts "key" before a key that could be taken for a value, such as 7, in short forms like `x = 1`. */
+export const markKey = (key: string): string => (/^[a-z]/i.test(key) ? key : `key ${key}`);
+
 /** The phrase for a key. `rest` is what follows the key in it, such as its value. */
 export function keyPhrase(key: Json, rest = ""): Phrase {
   const id = typeof key === "string" ? key : JSON.stringify(key);
-  return {
-    kind: "key",
-    id,
-    text: (id.length > KEY_LENGTH_MAX ? `${id.slice(0, KEY_LENGTH_MAX - 1)}…` : id) + rest,
-  };
+  const name = id.length > KEY_LENGTH_MAX ? `${id.slice(0, KEY_LENGTH_MAX - 1)}…` : id;
+  return { kind: "key", id, text: rest === "" ? `key ${name}` : markKey(name) + rest };
 }
 
 /** Capitalizes the first word, unless it is a name such as n2, and adds the full stop. */

@@ -110,7 +110,7 @@ export const describeNode = (sessions: Sessions, node: number): string => {
 };
 
 export const describeOperation = (op: Operation): string => {
-  const key = op.key === null ? "" : `${formatValue(op.key)} = `;
+  const key = op.key === null ? "" : `key ${formatValue(op.key)} = `;
   const value = formatValue(op.f === "read" ? op.result : op.value);
   return `client ${clientOf(op)}'s ${op.f} of ${key}${value} (#${op.invoked})`;
 };

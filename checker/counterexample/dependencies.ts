@@ -28,6 +28,7 @@ import {
   formatPredicate,
   TransactionNames,
 } from "./transaction-names.js";
+import { formatCount } from "../base/text.js";
 
 interface Contradiction {
   /** All transactions of the proof, as numbered in the history. */
@@ -49,7 +50,7 @@ export const explainContradiction = (
     derivation === null
       ? {
           type: `${level}-cycle-exists`,
-          because: `${core.txns} transactions contain a cycle that ${level} forbids, which is not shown`,
+          because: `the reads and writes of ${formatCount(core.txns, "transaction")} fit no order that ${level} allows`,
           edges: [],
         }
       : explainDerivation(history, core, derivation, names);
@@ -180,6 +181,15 @@ const describeCycle = (edges: readonly ShownEdge[], length: number): string => {
 /** Maximum number of edges in a sentence; further ones are counted. */
 const STEPS_MAX = 8;
 
+/** The micro-operations that a dependency is about. Each is `NO_STEP` if it has none of that kind. */
+interface Steps extends Pick<ShownEdge, "unseenOrder"> {
+  readonly write: number;
+  readonly nextWrite: number;
+  readonly read: number;
+}
+
+const NO_STEP = -1;
+
 /** Describes dependencies. In the sentences, `a` and `b` are the names of `from` and `to`. */
 class DependencyText {
   readonly #history: TxnHistory;
@@ -208,8 +218,9 @@ class DependencyText {
       return { from, to, kind, because: this.#sentence(dependency), ...none };
     }
 
-    const value = this.#valueOf(dependency.version);
-    const nextValue = this.#valueOf(dependency.next);
+    const steps = this.#findSteps(dependency);
+    const value = this.#valueOf(steps.write);
+    const nextValue = this.#valueOf(steps.nextWrite);
     const place = (txn: number, mop: number): number =>
       findStep(this.#history, this.#committed.id[txn]!, mop);
     return {
@@ -220,14 +231,9 @@ class DependencyText {
       key: this.#history.keyName(this.#committed.keyId[dependency.key]!),
       value,
       nextValue: kind === "wr" ? null : nextValue,
-      fromMop: place(
-        dependency.from,
-        kind === "rw" ? this.#readOf(dependency) : this.#writeOf(dependency.version),
-      ),
-      toMop: place(
-        dependency.to,
-        kind === "wr" ? this.#readOf(dependency) : this.#writeOf(dependency.next),
-      ),
+      unseenOrder: steps.unseenOrder,
+      fromMop: place(dependency.from, kind === "rw" ? steps.read : steps.write),
+      toMop: place(dependency.to, kind === "wr" ? steps.read : steps.nextWrite),
     };
   }
 
@@ -246,16 +252,17 @@ class DependencyText {
     }
 
     const key = this.#formatKey(dependency.key);
-    const value = formatElement(this.#valueOf(dependency.version));
-    const next = formatElement(this.#valueOf(dependency.next));
+    const steps = this.#findSteps(dependency);
+    const value = formatElement(this.#valueOf(steps.write));
+    const next = formatElement(this.#valueOf(steps.nextWrite));
     if (this.#committed.cumulative) {
-      return this.#listSentence(dependency, { a, b, key, value, next });
+      return this.#listSentence(dependency, steps, { a, b, key, value, next });
     }
     if (isMissedRow(this.#committed, dependency.read)) {
       const predicate = formatPredicate(
         this.#history,
         this.#committed.id[dependency.kind === "rw" ? dependency.from : dependency.to]!,
-        this.#readOf(dependency),
+        steps.read,
       );
       const change = (to: string): string =>
         to === "null" ? `deleted ${key}` : `wrote ${key} = ${to}`;
@@ -276,23 +283,23 @@ class DependencyText {
 
   #listSentence(
     dependency: Dependency,
+    steps: Steps,
     { a, b, key, value, next }: { readonly [part in "a" | "b" | "key" | "value" | "next"]: string },
   ): string {
-    const { versionStart, ordered } = this.#committed;
-    const isNextObserved =
-      dependency.next < versionStart[dependency.key]! + ordered[dependency.key]!;
-    const unobservedNote = isNextObserved
-      ? ""
-      : " (no read shows it, so it came after all that were read)";
-
+    if (steps.unseenOrder === "inferred") {
+      return `${b}'s append of ${next} to ${key} must follow ${a}'s of ${value}`;
+    }
+    if (steps.unseenOrder === "missing") {
+      return `a read of ${key} has ${value}, which ${a} appended, but lacks ${next}, which ${b} appended`;
+    }
     if (dependency.kind === "ww") {
-      return `${a} appended ${value} to ${key}, and ${b} appended ${next} after it${unobservedNote}`;
+      return `${a} appended ${value} to ${key}, and ${b} appended ${next} after it`;
     }
 
-    const [, , read] = mopValue(this.#history, this.#readOf(dependency));
+    const [, , read] = mopValue(this.#history, steps.read);
     const seen = Array.isArray(read) && read.length > 0 ? formatElement(read) : "empty";
     if (dependency.kind === "rw") {
-      return `${a} read ${key} as ${seen}, without ${next}, which ${b} appended to it${unobservedNote}`;
+      return `${a} read ${key} as ${seen}, without ${next}, which ${b} appended to it`;
     }
     const isLastElement =
       Array.isArray(read) && formatElement((read as readonly Json[]).at(-1) ?? null) === value;
@@ -325,8 +332,8 @@ class DependencyText {
       return `${a} completed (event ${completed}) before client ${txnClient[to]} completed its transaction before ${b} (event ${txnBegun[to]! - 1})`;
     }
 
-    const gap = txnInvokedTime[to]! - txnCompletedTime[from]!;
-    const time = gap > 0 ? `${(gap / 1e6).toFixed(3)} ms ` : "";
+    const gapMs = ((txnInvokedTime[to]! - txnCompletedTime[from]!) / 1e6).toFixed(3);
+    const time = Number(gapMs) > 0 ? `${gapMs} ms ` : "";
     return `${a} completed (event ${completed}) ${time}before ${b} was invoked (event ${txnInvoked[to]})`;
   }
 
@@ -369,44 +376,72 @@ class DependencyText {
     return formatKey(this.#history.keyName(this.#committed.keyId[key]!));
   }
 
-  #valueOf(version: number): Json {
-    return version < 0
-      ? null
-      : this.#history.elementValue(this.#history.mopTarget[this.#writeOf(version)]!);
+  #valueOf(write: number): Json {
+    return write === NO_STEP ? null : this.#history.elementValue(this.#history.mopTarget[write]!);
   }
 
-  /** The last write of the version's writer to its key. */
-  #writeOf(version: number): number {
+  /** The writes of a version's writer to its key, the last one first. */
+  #listWrites(version: number): readonly number[] {
     const { versionWriter, versionKey } = this.#committed;
-    return this.#findMops(versionWriter[version]!, versionKey[version]!, WRITE).at(-1)!;
+    if (version < 0) return [NO_STEP];
+    return this.#findMops(versionWriter[version]!, versionKey[version]!, WRITE).toReversed();
   }
 
-  /**
-   * Finds the read that the dependency is about. It returned the version and, if it read a list,
-   * not the next version.
-   */
-  #readOf({ kind, from, to, key, version, next, read }: Dependency): number {
-    const step = this.#committed.readStep?.[read];
-    const reads = this.#findMops(kind === "rw" ? from : to, key, READ);
-    if (step !== undefined) {
-      // The lowest bit of `readStep` marks a missed row, and the others hold the micro-operation.
-      const firstMopOfStep = step >> 1;
-      return reads.find((mop) => mop >= firstMopOfStep)!;
+  /** Finds the micro-operations that show a dependency. */
+  #findSteps(dependency: Dependency): Steps {
+    const { kind, from, to, key, version, next } = dependency;
+    const { mopTarget } = this.#history;
+    const writes = this.#listWrites(version);
+    const nextWrites = this.#listWrites(next);
+    const reads = kind === "ww" ? [NO_STEP] : this.#findMops(kind === "rw" ? from : to, key, READ);
+
+    // A read may show only some of a transaction's writes, so the last one need not be the right one.
+    const choices = writes.flatMap((write) =>
+      nextWrites.flatMap((nextWrite) => reads.map((read) => ({ write, nextWrite, read }))),
+    );
+    if (kind === "ww") {
+      return this.#committed.cumulative ? this.#findShownOrder(choices) : choices[0]!;
     }
 
-    // An element of -1 sets no condition on a list, and stands for a register's initial state.
-    const element = (ofVersion: number): number =>
-      ofVersion < 0 ? -1 : this.#history.mopTarget[this.#writeOf(ofVersion)]!;
-    const wanted = element(version);
-    const missing = kind === "rw" ? element(next) : -1;
-    const shows = (mop: number): boolean => {
-      const target = this.#history.mopTarget[mop]!;
-      if (!this.#committed.cumulative) return wanted < 0 ? target < 0 : target === wanted;
-      const seen =
-        target < 0 ? [] : this.#history.lists[target]!.slice(0, this.#history.mopLength[mop]);
-      return (wanted < 0 || seen.includes(wanted)) && (missing < 0 || !seen.includes(missing));
+    const step = this.#committed.readStep?.[dependency.read];
+    const shows = (steps: Steps): boolean => {
+      if (this.#committed.cumulative) return this.#isShownByRead(kind, steps);
+      // The lowest bit of `readStep` marks a missed row, and the others hold the micro-operation.
+      if (step !== undefined) return steps.read >= step >> 1;
+      const seen = mopTarget[steps.read]!;
+      return version < 0 ? seen < 0 : seen === mopTarget[steps.write];
     };
-    return reads.find(shows) ?? reads[0]!;
+    return choices.find(shows) ?? choices[0]!;
+  }
+
+  /** Whether the list that was read has the first append and, for rw, lacks the next one. */
+  #isShownByRead(kind: Dependency["kind"], { write, nextWrite, read }: Steps): boolean {
+    const has = (mop: number) =>
+      listRead(this.#history, read).includes(this.#history.mopTarget[mop]!);
+    return (write === NO_STEP || has(write)) && (kind !== "rw" || !has(nextWrite));
+  }
+
+  /** Two appends that some read has in this order, or else of which a read has only the first. */
+  #findShownOrder(choices: readonly Steps[]): Steps {
+    const { lists, listKey, mopKey, mopTarget } = this.#history;
+    const ofKey = lists.filter((_, list) => listKey[list] === mopKey[choices[0]!.write]);
+    const isInOrder = ({ write, nextWrite }: Steps): boolean =>
+      ofKey.some((list) => {
+        const at = list.indexOf(mopTarget[write]!);
+        return at !== -1 && list.includes(mopTarget[nextWrite]!, at);
+      });
+
+    const shown = choices.find(isInOrder);
+    if (shown !== undefined) return shown;
+
+    const missing = choices.find(({ write, nextWrite }) =>
+      ofKey.some(
+        (list) => list.includes(mopTarget[write]!) && !list.includes(mopTarget[nextWrite]!),
+      ),
+    );
+    return missing === undefined
+      ? { ...choices[0]!, unseenOrder: "inferred" }
+      : { ...missing, unseenOrder: "missing" };
   }
 
   /** The reads or the writes of one key by one transaction, in their order. */

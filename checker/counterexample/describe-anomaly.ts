@@ -40,6 +40,9 @@ export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
   if (!edges.some(isOrder)) return nameDependencyCycle(anomaly);
 
   const kinds = edges.map((edge) => (isOrder(edge) ? "order" : edge.kind)).sort();
+  if (kinds.join() === "order,ww" && edges.some(({ unseenOrder }) => unseenOrder === "missing")) {
+    return "lost append";
+  }
   if (kinds.join() === "order,wr") return "read from the future";
   return kinds.join() === "order,rw,wr" && isInversion(edges)
     ? "new-old inversion"
@@ -158,7 +161,7 @@ export function describeAnomaly(anomaly: ExplainedAnomaly): {
     return { what: cycle, why: [], edges };
   }
 
-  const ran = ` ran ${overlap(first, second) ? "overlapping" : "two"} transactions, and neither saw what the other wrote`;
+  const ran = ` ran ${overlap(first, second) ? "overlapping" : "two"} transactions, and each missed a write of the other`;
   return {
     what: finishSentence([nameOf(first.name), " and ", nameOf(second.name), ran]),
     why: cycle,
@@ -188,7 +191,7 @@ const findForgottenWrite = ({ transactions, edges }: ExplainedAnomaly): Sentence
  * description.
  */
 const describeEdge = (
-  { kind, from, to, key, value, nextValue }: ShownEdge,
+  { kind, from, to, key, value, nextValue, unseenOrder }: ShownEdge,
   nameOf: (name: string) => Phrase,
 ): Sentence | null => {
   const keyName = keyPhrase(key);
@@ -212,6 +215,18 @@ const describeEdge = (
       keyName,
       ", which ",
       nameOf(from),
+      " wrote",
+    ];
+  }
+  if (unseenOrder === "inferred") return null;
+  if (unseenOrder === "missing") {
+    return [
+      "a read of ",
+      keyName,
+      ` has ${formatShort(value)}, which `,
+      nameOf(from),
+      ` wrote, but lacks ${formatShort(nextValue)}, which `,
+      nameOf(to),
       " wrote",
     ];
   }

@@ -15,6 +15,7 @@ import {
 } from "../history/transaction-columns.js";
 import { isArray } from "../base/json.js";
 import { formatList } from "../base/text.js";
+import { markKey } from "../sentence.js";
 
 export class TransactionNames {
   readonly #history: TxnHistory;
@@ -88,8 +89,6 @@ export const formatElement = (value: Json): string => {
   return `[${head}, ... (${value.length - HEAD_SHOWN - TAIL_SHOWN} more), ${tail}]`;
 };
 
-/**
- * Formats a key for a sentence. Numbers are prefixed with "key", to distinguish them from values.
- */
+/** Formats a key for a sentence, so that it cannot be taken for a value. */
 export const formatKey = (key: Json): string =>
-  typeof key === "string" ? key : `key ${formatElement(key)}`;
+  markKey(typeof key === "string" ? key : formatElement(key));

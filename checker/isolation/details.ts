@@ -54,6 +54,11 @@ export interface ShownEdge {
   readonly value: Json;
   /** The version at the end of the edge, if it is another one (ww and rw). */
   readonly nextValue: Json;
+  /**
+   * For ww on a list, if no read has both elements: either a read has `value` and the next one is
+   * `missing`, or their order is `inferred` from other dependencies.
+   */
+  readonly unseenOrder?: "missing" | "inferred";
   /** Positions of the micro-operations in `value` of both transactions; null for an order. */
   readonly fromMop: number | null;
   readonly toMop: number | null;

@@ -202,10 +202,12 @@ const describeWorstRead = (worst: ProvenStaleRead, { found, reads }: Tally): str
   const newer = formatValue(valueWritten(overwriter));
   const overwritten = `client ${clientOf(overwriter)}'s ${overwriter.f} ${overwriter.f === "cas" ? "to" : "of"} ${newer} (#${overwriter.invoked}) had completed`;
 
+  // In a history without times, every age is 0.
+  const age = stale.staleForMs === 0 ? "" : ` ${formatMs(stale.staleForMs)}`;
   const [low, high] = wilsonInterval(found.length, reads);
   const share = `${formatPercent(found.length / reads)}, 95 % interval ${formatPercent(low).slice(0, -2)}-${formatPercent(high)}`;
   return (
-    `${capital(describeRead(read))} ${formatMs(stale.staleForMs)} after ${overwritten} ` +
+    `${capital(describeRead(read))}${age} after ${overwritten} ` +
     `(at least ${formatCount(stale.versionsBehind, "version")} behind). ` +
     `${found.length} of ${formatCount(reads, "read")} ${found.length === 1 ? "is" : "are"} stale (${share}).`
   );
@@ -213,7 +215,7 @@ const describeWorstRead = (worst: ProvenStaleRead, { found, reads }: Tally): str
 
 /** Such as `client 2 read "x" = 1 on n2 (#10)`. */
 const describeRead = (read: Operation): string => {
-  const key = read.key === null ? "" : `${formatValue(read.key)} = `;
+  const key = read.key === null ? "" : `key ${formatValue(read.key)} = `;
   const node = read.node === null ? "" : ` on ${describeAnsweringNode(read)}`;
   return `client ${clientOf(read)} read ${key}${formatValue(valueRead(read))}${node} (#${read.invoked})`;
 };

@@ -50,7 +50,7 @@ const reversalOf = (read: GroupRead, writes: ReadonlyMap<string, KeyWrite>): rea
   if (endOf(earliestMissed.op) > latestSeen.op.invoked) return [];
 
   const because =
-    `client ${clientOf(read.op)} saw the write of ${JSON.stringify(latestSeen.key)} (#${latestSeen.op.invoked}) but not that of ` +
-    `${JSON.stringify(earliestMissed.key)} (#${earliestMissed.op.invoked}), which had completed before the other began`;
+    `client ${clientOf(read.op)} saw the write of key ${JSON.stringify(latestSeen.key)} (#${latestSeen.op.invoked}) but not that of ` +
+    `key ${JSON.stringify(earliestMissed.key)} (#${earliestMissed.op.invoked}), which had completed before the other began`;
   return [{ kind: "reversal", because, proof: [earliestMissed.op, latestSeen.op, read.op] }];
 };

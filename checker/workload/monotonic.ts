@@ -75,7 +75,7 @@ export const checkMonotonic = (
 
   if (read.torn !== null) {
     const { op, key } = read.torn;
-    const because = `client ${clientOf(op)} read two values of ${key} in one transaction without changing it (#${op.invoked})`;
+    const because = `client ${clientOf(op)} read two values of key ${key} in one transaction without changing it (#${op.invoked})`;
     return { status: "invalid", checker, because, witness: collectWitness([op]), details };
   }
 
@@ -144,7 +144,7 @@ const parseObservations = (history: History): Read => {
 
       const level = parseLevel(value);
       if (level === null) {
-        return refuse(`read ${JSON.stringify(value)} of ${key}, expected a number`);
+        return refuse(`read ${JSON.stringify(value)} of key ${key}, expected a number`);
       }
 
       const hasChangedByItself = seen.has(key) && seen.get(key) !== level && !added.has(key);
@@ -244,7 +244,7 @@ const explainPrecedence = (a: Observation, b: Observation): string => {
   for (const [key, level] of a.seen) {
     const other = b.seen.get(key);
     if (other !== undefined && level < other) {
-      return `client ${clientOf(a.op)} read ${key} = ${formatLevel(level)} (#${a.op.invoked}) before client ${clientOf(b.op)} read ${formatLevel(other)} (#${b.op.invoked})`;
+      return `client ${clientOf(a.op)} read key ${key} = ${formatLevel(level)} (#${a.op.invoked}) before client ${clientOf(b.op)} read ${formatLevel(other)} (#${b.op.invoked})`;
     }
   }
   return `client ${clientOf(a.op)}'s transaction (#${a.op.invoked}) completed before client ${clientOf(b.op)}'s (#${b.op.invoked}) began`;

@@ -223,7 +223,7 @@ const describePhantomRead = (
     write === null
       ? "which was never written"
       : `but the write of that key (#${write.op.invoked}) failed, wrote another value or began later`;
-  const because = `client ${clientOf(op)} read ${JSON.stringify(key)} = ${JSON.stringify(value)} (#${op.invoked}), ${why}`;
+  const because = `client ${clientOf(op)} read key ${JSON.stringify(key)} = ${JSON.stringify(value)} (#${op.invoked}), ${why}`;
   return { kind: "phantom", because, proof: [op] };
 };
 

@@ -60,6 +60,9 @@ function measureLimit(limit: Limit, history: History, verdict: Judged): LimitRes
 
   const fresh = findDetails(verdict.verdicts, "fresh") as StalenessDetails | null;
   if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
+  if (metric === "staleness" && fresh.stale > 0 && fresh.staleForMs?.max === 0) {
+    return undecided("reads were stale, but the times of the history do not show for how long");
+  }
   const count = metric === "inversions" ? fresh.inversions : fresh.stale;
   return compare(
     limit,

@@ -242,6 +242,7 @@ const isolation = z.object({
           key: json,
           value: json,
           nextValue: json,
+          unseenOrder: z.enum(["missing", "inferred"]).optional(),
           fromMop: position,
           toMop: position,
         }),

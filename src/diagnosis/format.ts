@@ -11,8 +11,9 @@ import {
 import type { Json } from "../../checker/history/event.js";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
-import { returnsValue, signatureOf } from "../../checker/model/signatures.js";
+import { returnsValue, signatureOf, isPredicateStep } from "../../checker/model/signatures.js";
 import { isArray } from "../../checker/base/json.js";
+import { markKey } from "../../checker/sentence.js";
 
 export { formatDuration, formatList, formatNumber, formatPercent, formatRate };
 
@@ -108,7 +109,7 @@ const formatTransaction = (f: string, mops: readonly MicroOperation[], max: numb
  * lists are shortened to their end.
  */
 const formatMicroOperation = ([f, name, value]: MicroOperation): string => {
-  const what = `${f} ${formatKey(name)}`;
+  const what = `${f} ${isPredicateStep(f) ? formatKey(name) : markKey(formatKey(name))}`;
   if (value === null) return f === "w" ? `${what} nil` : what;
   if (!isArray(value) || value.length <= LIST_MAX) return `${what} ${formatJson(value, 40)}`;
 

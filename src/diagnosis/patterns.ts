@@ -20,6 +20,10 @@ const PATTERNS = new Map<string, Words>(
       "a client can end a node or stop all writes with one request",
     ],
     "lost write": ["acknowledged writes were lost", "a write that the database confirmed is gone"],
+    "lost append": [
+      "an acknowledged append is missing",
+      "a read has a later append to the list, but not this one",
+    ],
     "missing initial value": [
       "initial data was missing",
       "a read finds nothing where a value was from the start",

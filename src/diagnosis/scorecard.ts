@@ -169,8 +169,10 @@ function scoreStaleReads(verdict: RunVerdict): Score {
   ]);
 
   const count = read("stale");
-  const age = formatDuration(read("staleForMs", "max"));
-  const extent = count === 0 ? "" : ` (${formatPercent(count / total)}), up to ${age} out of date`;
+  // In a history without times, every age is 0.
+  const ageMs = read("staleForMs", "max");
+  const age = ageMs === 0 ? "" : `, up to ${formatDuration(ageMs)} out of date`;
+  const extent = count === 0 ? "" : ` (${formatPercent(count / total)})${age}`;
   return {
     name: STALE,
     status: check.status,
@@ -200,7 +202,7 @@ function scoreLostWrites(verdict: RunVerdict, hasRegisters: boolean): Score {
   if (count === 0 && possibly > 0) {
     // A test that expects `durable` asks only what is missing at the end.
     const status = check === undefined ? "unknown" : "valid";
-    const detail = `none is missing at the end, but ${missed}`;
+    const detail = hasRegisters ? `none is missing at the end, but ${missed}` : missed;
     return { ...row, status, answer: NONE_PROVEN, detail };
   }
 

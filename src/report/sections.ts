@@ -26,6 +26,7 @@ import { drawCut, drawNodes } from "./reach.js";
 import { answeringNodePhrase, type Phrase, type Sentence } from "../../checker/sentence.js";
 import type { Picture, Violation } from "../diagnosis/violations.js";
 import { renderTrace } from "./trace-section.js";
+import { markKey } from "../../checker/sentence.js";
 
 /**
  * Renders a part of a sentence. The name of a client, node, key or fault becomes a button, which
@@ -278,9 +279,9 @@ function listDeliverySteps({ delivery }: Violation, faults: Payload["faults"]): 
 
 const describeMicroOp = ([f, key, argument]: readonly [string, Json, Json]): string => {
   if (isPredicateStep(f)) return `${f === "scan" ? "scans" : "selects"} ${formatPredicate(f, key)}`;
-  if (f === "r") return `reads ${formatKey(key)}`;
-  if (f === "w" && argument === null) return `deletes ${formatKey(key)}`;
-  return `writes ${JSON.stringify(argument)?.slice(0, 20)} to ${formatKey(key)}`;
+  if (f === "r") return `reads ${markKey(formatKey(key))}`;
+  if (f === "w" && argument === null) return `deletes ${markKey(formatKey(key))}`;
+  return `writes ${JSON.stringify(argument)?.slice(0, 20)} to ${markKey(formatKey(key))}`;
 };
 
 const describeStep = ({ f, type, key, value }: ShownOperation): string => {

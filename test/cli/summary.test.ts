@@ -73,9 +73,9 @@ test("a stale read does not hide that the replicas have diverged", () => {
 test("a write skew names the clients and the writes that they missed", () => {
   const text = summarize(brokenRun("G2-item"));
   expect(text).toContain(
-    `Client 1 and client 2 ran overlapping transactions, and neither saw what the
-other wrote. Client 1 read y without 2, which client 2 wrote; client 2 read x
-without 2, which client 1 wrote.`,
+    `Client 1 and client 2 ran overlapping transactions, and each missed a write of
+the other. Client 1 read key y without 2, which client 2 wrote; client 2 read
+key x without 2, which client 1 wrote.`,
   );
 });
 

@@ -71,7 +71,7 @@ test("a transaction is formatted as its micro-operations, and truncated if it is
       ],
       40,
     ),
-  ).toBe('txn r x [1,2], w 5 "a"');
+  ).toBe('txn r x [1,2], w key 5 "a"');
   expect(transaction([["r", "x", [1, 2, 3, 4, 5, 6, 7, 8]]], 40)).toBe("txn r x […,4,5,6,7,8]");
   expect(
     transaction(

@@ -137,6 +137,7 @@ const TWINS: readonly (readonly [string, string, string, string, object?])[] = [
     "[2 1]",
     "[1]",
   ],
+  ["lost append", "txn [[:append :x 1]]; txn [[:append :x 2]]; txn [[:r :x ?]]", "[2]", "[2 1]"],
   [
     "reordered transactions",
     "txn [[:append :x 1]]; txn [[:append :x 2]]; txn [[:r :x ?]]",

@@ -354,7 +354,7 @@ test("a lost update of a deleted key is called a lost update", () => {
     describeTransactions("strict-serializable", ...before, one![0], other![0], one![1], other![1]),
   ).toEqual([
     "lost update",
-    "Client 2 and client 3 ran overlapping transactions, and neither saw what the other wrote.",
+    "Client 2 and client 3 ran overlapping transactions, and each missed a write of the other.",
   ]);
 });
 
@@ -388,7 +388,7 @@ test("transactions that ran one after the other are not said to overlap", () => 
     ...alone(2, ["r", "y", null], ["w", "x", 1]),
   ];
   expect(describeTransactions("serializable", ...events)?.[1]).toBe(
-    "Client 1 and client 2 ran two transactions, and neither saw what the other wrote.",
+    "Client 1 and client 2 ran two transactions, and each missed a write of the other.",
   );
 });
 
@@ -425,9 +425,11 @@ test("the description of write skew names the clients and the writes that they m
   const [[pattern, what, why] = []] = describe(brokenRun("G2-item"));
   expect(pattern).toBe("write skew");
   expect(what).toMatch(
-    /^Client \d+ and client \d+ ran overlapping transactions, and neither saw what the other wrote\.$/,
+    /^Client \d+ and client \d+ ran overlapping transactions, and each missed a write of the other\.$/,
   );
-  expect(why).toMatch(/^Client \d+ read \S+ without \S+, which client \d+ wrote; client \d+ read /);
+  expect(why).toMatch(
+    /^Client \d+ read key \S+ without \S+, which client \d+ wrote; client \d+ read /,
+  );
 });
 
 for (const [name, input] of Object.entries(WORKLOADS)) {

@@ -11,6 +11,9 @@ import type { LatencyColumns } from "../../../checker/run/latency.js";
 import type { View } from "./view.js";
 import { countBelow } from "../../../checker/base/lists.js";
 
+/** The age of a stale read that the times of its history do not show. It is below a nanosecond. */
+export const UNKNOWN_AGE_MS = 2 ** -24;
+
 export const OK = 0;
 export const FAILED = 1;
 
@@ -86,7 +89,7 @@ export const readOperations = (table: OperationColumns, payload: Payload): Opera
   for (const [event, ms] of payload.stale?.worst ?? []) {
     const at = find(event);
     // A stale read must get a value above 0, because 0 means that a read was not stale.
-    if (at !== null) staleMs[at] = Math.max(ms, 0.001);
+    if (at !== null) staleMs[at] = ms > 0 ? ms : UNKNOWN_AGE_MS;
   }
   const isProof = new Uint8Array(count);
   const proofs = payload.violations.flatMap(({ violation: { observed, operations } }) =>

@@ -14,7 +14,7 @@ import {
   renderSetup,
   renderWhy,
 } from "../sections.js";
-import { createFilter, FAILED, OK, type Operations } from "./operations.js";
+import { createFilter, FAILED, OK, type Operations, UNKNOWN_AGE_MS } from "./operations.js";
 import { type Tab, TABS, type View } from "./view.js";
 
 export interface PanelData {
@@ -72,7 +72,7 @@ const renderOperation = (i: number, { operations }: PanelData): Html => {
 ${nodeName === "" ? EMPTY_HTML : fact("Node", html`<button type="button" class="name" data-node="${nodeName}">${nodeName}</button>`)}
 ${fact("Start", formatTime(start[i]! * 1e9, 4))}${fact("Took", formatDuration(duration[i]! * 1000))}${fact("Outcome", OUTCOMES[outcome[i]!] ?? "")}
 ${error === "" ? EMPTY_HTML : fact("Error", error)}
-${staleMs[i]! > 0 ? fact("Stale", html`<b class="invalid">overwritten ${formatDuration(staleMs[i]!)} before the read began</b>`) : EMPTY_HTML}
+${staleMs[i]! > 0 ? fact("Stale", html`<b class="invalid">overwritten ${staleMs[i] === UNKNOWN_AGE_MS ? "" : formatDuration(staleMs[i]!)} before the read began</b>`) : EMPTY_HTML}
 ${fact("Event", html`<code>history.jsonl:${invoked[i]! + 1}</code>`)}</dl>
 ${
   writes.length === 0

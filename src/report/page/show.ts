@@ -8,7 +8,7 @@ import { html, type Html } from "../chart/html.js";
 import { formatDuration, formatTime, escapeInvisible } from "../../diagnosis/format.js";
 import { describeExample, renderExample, renderVerdict } from "../sections.js";
 import type { PageData } from "./data.js";
-import { type Operations, readOperations } from "./operations.js";
+import { type Operations, readOperations, UNKNOWN_AGE_MS } from "./operations.js";
 import { renderPanel, renderTabs } from "./panel.js";
 import { showPlots } from "./plots.js";
 import { listenToPointer } from "./pointer.js";
@@ -408,7 +408,8 @@ function describeHit(hit: Hit, operations: Operations): string | null {
   ];
 
   const staleMs = operations.staleMs[i]!;
-  if (staleMs > 0) lines.push(`stale: overwritten ${formatDuration(staleMs)} earlier`);
+  if (staleMs === UNKNOWN_AGE_MS) lines.push("stale");
+  else if (staleMs > 0) lines.push(`stale: overwritten ${formatDuration(staleMs)} earlier`);
   return escapeInvisible(lines.join("\n"));
 }
 

@@ -19,7 +19,7 @@ import {
 import type { FaultOnPage, Payload } from "../payload.js";
 import { NODE_STATES } from "../plot-legend.js";
 import { writeNames } from "./names.js";
-import { createFilter, FAILED, type Operations } from "./operations.js";
+import { createFilter, FAILED, type Operations, UNKNOWN_AGE_MS } from "./operations.js";
 import type { View } from "./view.js";
 
 const COLOURS = [
@@ -650,14 +650,10 @@ export class Timeline {
     const { staleMs, count } = this.#operations;
     const separator = this.#isSmall ? ", " : "\n";
     const oldest = summary.stale.reduce((most, i) => Math.max(most, staleMs[i]!), 0);
+    const age = oldest === UNKNOWN_AGE_MS ? "" : `${separator}up to ${formatDuration(oldest)} old`;
     // The page knows only the most stale reads, so for the whole run the count is the checker's.
     const staleCount = this.#isWhole(view) ? (stale?.count ?? 0) : summary.stale.length;
-    writeHead(
-      "stale",
-      staleCount === 0
-        ? "none"
-        : `${formatNumber(staleCount)}${separator}up to ${formatDuration(oldest)} old`,
-    );
+    writeHead("stale", staleCount === 0 ? "none" : `${formatNumber(staleCount)}${age}`);
     writeHead("violations", `${violations.length} shown`);
     writeHead(
       "operations",

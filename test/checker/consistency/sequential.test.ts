@@ -56,7 +56,7 @@ test("keys cannot be checked separately: each key has an order, but both togethe
 test("the reason names the operations", () => {
   const verdict = checkSequential(programs("wx1 ry_", "wy1 rx_"));
   expect(verdict.because).toBe(
-    'No order: client 0\'s write (#2) precedes its read (#6); client 0\'s read of "y" = null (#6) returned the initial value, so it precedes client 1\'s write of "y" = 1 (#4); client 1\'s write (#4) precedes its read (#8); client 1\'s read of "x" = null (#8) returned the initial value, so it precedes client 0\'s write of "x" = 1 (#2).',
+    'No order: client 0\'s write (#2) precedes its read (#6); client 0\'s read of key "y" = null (#6) returned the initial value, so it precedes client 1\'s write of key "y" = 1 (#4); client 1\'s write (#4) precedes its read (#8); client 1\'s read of key "x" = null (#8) returned the initial value, so it precedes client 0\'s write of key "x" = 1 (#2).',
   );
   expect(verdict.witness).toEqual([2, 3, 4, 5, 6, 7, 8, 9]);
 });

@@ -60,7 +60,7 @@ test("reading the initial value after an own write breaks read-your-writes, and 
   });
   const verdict = checkSession(sessions("wx1 rx_"), "read-your-writes");
   expect(verdict.because).toBe(
-    'Violated (read-your-writes): client 0\'s read of "x" = null (#2) should have seen client 0\'s write of "x" = 1 (#0).',
+    'Violated (read-your-writes): client 0\'s read of key "x" = null (#2) should have seen client 0\'s write of key "x" = 1 (#0).',
   );
   expect(verdict.witness).toEqual([0, 1, 2, 3]);
 });
@@ -75,7 +75,7 @@ test("returning to an older value violates monotonic reads", () => {
   expect(verdict.status).toBe("invalid");
   expect(verdict.witness).toEqual([0, 1, 2, 3, 6, 7, 8, 9]);
   expect(verdict.because).toContain(
-    'client 2\'s read of "x" = 2 (#6) had to see client 0\'s write of "x" = 1 (#0)',
+    'client 2\'s read of key "x" = 2 (#6) had to see client 0\'s write of key "x" = 1 (#0)',
   );
 });
 

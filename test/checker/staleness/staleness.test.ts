@@ -39,7 +39,7 @@ test("a read of an overwritten value is stale from the moment the newer write co
   ]);
   expect(verdict.witness).toEqual([0, 1, 2, 3, 10, 11]);
   expect(verdict.because).toBe(
-    'Client 2 read "x" = 1 on n2 (#10) 7.00 ms after client 1\'s write of 2 (#2) had completed ' +
+    'Client 2 read key "x" = 1 on n2 (#10) 7.00 ms after client 1\'s write of 2 (#2) had completed ' +
       "(at least 1 version behind). 1 of 1 read is stale (100 %, 95 % interval 21-100 %).",
   );
 });
@@ -106,7 +106,7 @@ test("a successful cas is a read of the old value and a write of the new one", (
   const lost = check(w(0, 1, 1), cas(2, 3, 1, 2), cas(4, 5, 1, 3));
   expect(lost.details.worst[0]).toMatchObject({ invoked: 4, overwrittenBy: 2 });
   expect(lost.because).toMatch(
-    /^Client 2 read "x" = 1 \(#4\) 1\.00 ms after client 1's cas to 2 \(#2\) had completed/,
+    /^Client 2 read key "x" = 1 \(#4\) 1\.00 ms after client 1's cas to 2 \(#2\) had completed/,
   );
   expect(check(w(0, 1, 1), cas(2, 3, 7, 2, { type: "fail" }), r(4, 5, 1)).status).toBe("valid");
 });
@@ -155,7 +155,7 @@ test("a phantom value is not stale, and makes the verdict unknown", () => {
   const verdict = check(w(0, 1, 1), r(2, 3, 9), r(4, 5, 1));
   expect(verdict.status).toBe("unknown");
   expect(verdict.details).toMatchObject({ reads: 1, unwritten: 1 });
-  expect(verdict.because).toContain('client 1 read "x" = 9 (#2)');
+  expect(verdict.because).toContain('client 1 read key "x" = 9 (#2)');
 });
 
 test("without ok reads the verdict is unknown", () => {

@@ -130,14 +130,14 @@ test("a long fork names both reads and both writes", () => {
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3, 4, 5, 6, 7] });
   expect(verdict.because).toBe(
-    '1 long fork: client 2 saw the write of "x" but not that of "y" (#4), client 3 the reverse (#6)',
+    '1 long fork: client 2 saw the write of "x" but not that of key "y" (#4), client 3 the reverse (#6)',
   );
 });
 
 test("a causal reversal names the read and both writes, and is not a long fork", () => {
   const history = historyOf([...wrote(0, "x"), ...wrote(1, "y"), ...read(2, null, 1)]);
   expect(checkCausalReverse(history).because).toContain(
-    'client 2 saw the write of "y" (#2) but not that of "x" (#0)',
+    'client 2 saw the write of key "y" (#2) but not that of key "x" (#0)',
   );
   expect(checkLongFork(history).status).toBe("valid");
 });
@@ -268,8 +268,8 @@ test("monotonic: a cycle is described step by step, and negative amounts are rej
   );
   expect(verdict.status).toBe("invalid");
   expect(verdict.details.cycle.map(({ because }) => because).toSorted()).toEqual([
-    'client 1 read "y" = nil (#4) before client 2 read 1 (#6)',
-    'client 2 read "x" = nil (#6) before client 1 read 1 (#4)',
+    'client 1 read key "y" = nil (#4) before client 2 read 1 (#6)',
+    'client 2 read key "x" = nil (#6) before client 1 read 1 (#4)',
   ]);
   expect(checkMonotonic(historyOf([...ok(0, [["add", "x", -1]], [["add", "x", -1]])])).status).toBe(
     "unknown",
