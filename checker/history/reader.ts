@@ -119,7 +119,9 @@ export type ReadResult =
     };
 
 /** The format is detected once this many bytes have arrived, or the input has ended. */
-const HEAD_BYTES = 1 << 16;
+const HEAD_BYTES = 4096;
+/** The most bytes in which the format is looked for. */
+const HEAD_BYTES_MAX = 1 << 16;
 /** The memory for the whole file is estimated once this many events have been read. */
 const SAMPLE_EVENTS = 1000;
 /** Memory is reserved for a little more than the estimate. */
@@ -352,11 +354,15 @@ export class HistoryReader {
 
     const hasByteOrderMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
     if (hasByteOrderMark) scanner.at = 3;
-    const headEnd = Math.min(end, scanner.at + HEAD_BYTES);
+    const headEnd = Math.min(end, scanner.at + HEAD_BYTES_MAX);
     const text = decodeLatin1(bytes.subarray(scanner.at, headEnd));
 
     this.#formatProblem = findEncodingProblem(text);
-    if (this.#formatProblem === null) this.#begin(recognise(text));
+    if (this.#formatProblem !== null) return;
+
+    // Text may still turn out to be a log of Jepsen.
+    const format = recognise(text);
+    if (format !== "text" || isLast || end >= HEAD_BYTES_MAX) this.#begin(format);
   }
 
   #begin(format: Format): void {
