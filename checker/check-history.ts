@@ -176,7 +176,7 @@ function separateInit(
  * @param asked what must hold, and whatever the history does not say about itself
  * @example
  * const { verdict } = checkHistory(readFileSync("history.jsonl"), { expect: "causal" });
- * @throws HistoryError if the input is invalid, or has operations or answers that would not be checked
+ * @throws HistoryError if the input is invalid, or has operations or answers that nothing checks
  */
 export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): CheckedHistory {
   const read = loadHistory(given, asked);
@@ -332,7 +332,9 @@ function createJudge(
   };
 }
 
-/** An unknown verdict if nothing shows that the database came back after its last fault, or null. */
+/**
+ * An unknown verdict if nothing shows that the database came back after its last fault, or null.
+ */
 function findMissingRecovery(history: History): Verdict<null> | null {
   const end = history.faults.findLast(({ phase }) => phase === "end");
   if (end === undefined) return null;

@@ -147,7 +147,9 @@ export const assumeEmptyAnswer: FindReading = (history) => {
   };
 };
 
-/** The values of acquire and release count as the owners of one lock, but may name several locks. */
+/**
+ * The values of acquire and release count as the owners of one lock, but may name several locks.
+ */
 export const assumeNamedLocks: FindReading = (history) => {
   const { names, keys, values, value, process } = columnsOf(history);
   if (keys.length > 0 || !names.every((name) => name === "acquire" || name === "release")) {

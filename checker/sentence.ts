@@ -36,7 +36,9 @@ export function answeringNodePhrase(op: Pick<Operation, "node" | "redirectedTo">
 /** A longer key would push the rest of its sentence out of sight. */
 const KEY_LENGTH_MAX = 40;
 
-/** Puts "key" before a key that could be taken for a value, such as 7, in short forms like `x = 1`. */
+/**
+ * Puts "key" before a key that could be taken for a value, such as 7, in short forms like `x = 1`.
+ */
 export const markKey = (key: string): string => (/^[a-z]/i.test(key) ? key : `key ${key}`);
 
 /** The phrase for a key. `rest` is what follows the key in it, such as its value. */

@@ -181,7 +181,9 @@ const describeCycle = (edges: readonly ShownEdge[], length: number): string => {
 /** Maximum number of edges in a sentence; further ones are counted. */
 const STEPS_MAX = 8;
 
-/** The micro-operations that a dependency is about. Each is `NO_STEP` if it has none of that kind. */
+/**
+ * The micro-operations that a dependency is about. Each is `NO_STEP` if it has none of that kind.
+ */
 interface Steps extends Pick<ShownEdge, "unseenOrder"> {
   readonly write: number;
   readonly nextWrite: number;
@@ -395,7 +397,7 @@ class DependencyText {
     const nextWrites = this.#listWrites(next);
     const reads = kind === "ww" ? [NO_STEP] : this.#findMops(kind === "rw" ? from : to, key, READ);
 
-    // A read may show only some of a transaction's writes, so the last one need not be the right one.
+    // A read may show only some of a transaction's writes, so each of them is tried.
     const choices = writes.flatMap((write) =>
       nextWrites.flatMap((nextWrite) => reads.map((read) => ({ write, nextWrite, read }))),
     );

@@ -570,7 +570,10 @@ export const assumeInitial =
     };
   };
 
-/** A counter may show where it began in the answer to its first update, which is the new or the old count. */
+/**
+ * A counter may show where it began in the answer to its first update, which is the new or the old
+ * count.
+ */
 const assumeInitialCount: FindReading = (history, judge) => {
   if (suggestModel(history) !== "counter") return null;
 

@@ -82,7 +82,9 @@ export class RecordMap {
   }
 }
 
-/** Rejects what JSON would silently turn into something else: a missing type is ok, and NaN is null. */
+/**
+ * Rejects what JSON would silently turn into something else: a missing type is ok, and NaN is null.
+ */
 function formatOperation(operation: unknown): string {
   if (typeof operation !== "object" || operation === null || operation instanceof Promise) {
     throw new TypeError(`it returned ${String(operation)} (expected an operation or null)`);

@@ -79,7 +79,10 @@ export class RecordReader {
   readonly #micro: MicroOperations;
   /** The names that have no field, each with the line on which it first occurs. */
   readonly unusedNames = new Map<string, number>();
-  /** Whether records are whole operations instead of events. Null until the first one has decided it. */
+  /**
+   * Whether records are whole operations instead of events. Null until the first one has decided
+   * it.
+   */
   hasCalls: boolean | null = null;
   /** The name by which this file calls each field. */
   readonly #spellings = new Map<number, string>();

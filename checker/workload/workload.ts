@@ -113,8 +113,8 @@ const OF_SETS = ["add", "broadcast", "read"];
 const OF_QUEUES = ["enqueue", "dequeue", "drain"];
 
 /**
- * The operations that each checker takes into account. It would pass over any other. A workload with
- * several lists can be recorded in several ways, and a history must keep to one of them.
+ * The operations that each checker takes into account. It would pass over any other. A workload
+ * with several lists can be recorded in several ways, and a history must keep to one of them.
  */
 export const KNOWN_OPERATIONS: {
   readonly [name in WorkloadChecker]: readonly (readonly string[])[];

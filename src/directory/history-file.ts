@@ -26,8 +26,8 @@ const ZSTD = [0x28, 0xb5, 0x2f, 0xfd];
  *
  * A file that cannot be read, or is damaged, is a problem like any other, at line 0.
  *
- * A pipe can be read only once. So its beginning is added to `kept`, and a second call with the same
- * list reads that instead.
+ * A pipe can be read only once. So its beginning is added to `kept`, and a second call with the
+ * same list reads that instead.
  */
 export async function readHistoryFile(
   path: string,
