@@ -508,6 +508,15 @@ function checkTransactions(
         arrows.some((seen) => seen.kind === "wr" && seen.a === b && seen.b.end < a.begin),
       ),
     "read from the future": () => arrows.some(({ kind, a, b }) => kind === "wr" && b.end < a.begin),
+    "lost append": () =>
+      arrows.some(
+        ({ kind, a, b, key, value, nextValue }) =>
+          kind === "ww" &&
+          b.end < a.begin &&
+          found.calls
+            .flatMap((call) => readsOf(call, key))
+            .some((list) => shows(list, value) && !shows(list, nextValue)),
+      ),
     "reordered transactions": () => isOrdered,
     "dependency cycle": () => arrows.length > 1,
     "dirty write": () => arrows.every(({ kind }) => kind === "ww"),
