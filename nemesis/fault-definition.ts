@@ -59,8 +59,11 @@ export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
    * drawn faults never hit a client.
    */
   aimAtClient?(client: string, nodes: readonly NodeName[], pick: LabelledDraw): Partial<Values<F>>;
-  /** Faults of this kind take their nodes down. */
-  readonly stopsNodes?: true;
+  /**
+   * How faults of this kind take nodes away, if they do. Nodes that are "restarting" go down and
+   * come back while the fault lasts. The begin event names the `nodes`, or has the `grudge` of a cut.
+   */
+  readonly takesAway?: "down" | "restarting" | "paused" | "cut off";
 
   inject(context: InjectionContext, fault: Values<F>, begin: Begin): Promise<InjectionResult>;
   /** Describes a fault for people. `whom` names the nodes, or the number of links. */

@@ -7,13 +7,13 @@
  * `broken`.
  */
 
-import { setMaxListeners } from "node:events";
-import { definitionOf, nameFault, type TimedFault } from "./fault.js";
+import { nameFault, type TimedFault } from "./fault.js";
 import { Injector, type InjectorOptions } from "./inject/injector.js";
 import type { System, FaultDetails } from "./system.js";
 import { sleepUntil } from "./timeout.js";
 import { REAL_TIME, type Time } from "./time.js";
 import { errorMessage } from "../checker/base/text.js";
+import { stopsNodes } from "./schedule/draw-faults.js";
 
 /**
  * Each fault has a begin and an end event. A fault that stops nodes, or a custom one, begins before
@@ -54,11 +54,6 @@ export interface RunScheduleOptions {
   readonly startedAt?: number;
   readonly injector?: InjectorOptions;
   /**
-   * An injector that overlapping schedules share. The caller must then call its `revertAll` after
-   * the last schedule. By default the schedule has an injector of its own.
-   */
-  readonly sharedInjector?: Injector;
-  /**
    * Called when a fault is fully in effect. The function that it returns is called just before the
    * fault is reverted.
    */
@@ -98,15 +93,22 @@ export interface ScheduleResult {
  * await runSchedule({ system: { targets }, schedule: [{ id: "f1", atMs: 0, forMs: 500, fault }] });
  */
 export async function runSchedule(options: RunScheduleOptions): Promise<ScheduleResult> {
-  const { schedule, system } = options;
+  const { run, revertAll } = createFaultRunner(options);
+  const outcomes = await Promise.all(options.schedule.map((timed) => run(timed)));
+  return { outcomes, ...(await revertAll()) };
+}
+
+/**
+ * Runs faults that are given one by one. In the result, `run` resolves when its fault is reverted,
+ * which its signal can bring about early. `revertAll` must follow when no fault runs any more, and
+ * throws what a callback has thrown.
+ */
+export function createFaultRunner(options: Omit<RunScheduleOptions, "schedule">) {
+  const { system } = options;
   const time = options.injector?.time ?? REAL_TIME;
   const startMs = options.startedAt ?? time.nowMs();
-  const injector = options.sharedInjector ?? new Injector(system, options.injector);
+  const injector = new Injector(system, options.injector);
   const stop = new AbortController();
-  const ended =
-    options.signal === undefined ? stop.signal : AbortSignal.any([options.signal, stop.signal]);
-  // Every scheduled fault adds a listener.
-  setMaxListeners(0, ended);
   const errors: string[] = [];
   const thrown: unknown[] = [];
 
@@ -128,7 +130,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   });
 
   /** Resolves with false if no write was acknowledged in time. */
-  const waitForWrite = async (untilMs: number): Promise<boolean> => {
+  const waitForWrite = async (untilMs: number, ended: AbortSignal): Promise<boolean> => {
     const written = new AbortController();
     waitingForWrite.add(written);
     await sleepUntil(untilMs, AbortSignal.any([ended, written.signal]), time);
@@ -137,18 +139,18 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   };
 
   // The controller of each removal of a member is aborted when that fault is over.
-  const removals = new Map(
-    schedule
-      .filter(({ fault }) => fault.f === "remove")
-      .map((removal) => [removal, new AbortController()] as const),
-  );
+  const removals = new Map<TimedFault, AbortController>();
 
   /**
    * A database may take seconds to change its members. Nodes that go down meanwhile could leave it
    * without a majority for good, which the schedule did not ask for. Resolves with a removal that
    * should have ended before `atMs`, and has not by `untilMs`.
    */
-  const findOverdueRemoval = async (atMs: number, untilMs: number): Promise<string | null> => {
+  const findOverdueRemoval = async (
+    atMs: number,
+    untilMs: number,
+    ended: AbortSignal,
+  ): Promise<string | null> => {
     for (const [removal, { signal }] of removals) {
       const overlapsByPlan = removal.atMs + removal.forMs > atMs || removal.atMs === atMs;
       if (overlapsByPlan || signal.aborted) continue;
@@ -158,7 +160,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     return null;
   };
 
-  const run = async (timed: TimedFault): Promise<FaultOutcome> => {
+  const run = async (timed: TimedFault, ended: AbortSignal): Promise<FaultOutcome> => {
     const { id, atMs, forMs, after, withinMs, fault } = timed;
     const f = nameFault(fault);
     const notBegun = (evidence: string): FaultOutcome => ({
@@ -198,8 +200,8 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     if (!(await sleepUntil(startMs + atMs, ended, time))) {
       return notBegun("the run ended before the fault began");
     }
-    if (removals.size > 0 && definitionOf(fault.f).stopsNodes === true) {
-      const overdue = await findOverdueRemoval(atMs, atMs + forMs);
+    if (removals.size > 0 && stopsNodes(fault.f)) {
+      const overdue = await findOverdueRemoval(atMs, atMs + forMs, ended);
       if (overdue !== null) {
         return reject(`skipped: the change of members ${overdue} has not ended`);
       }
@@ -221,7 +223,7 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
       if (!isReported) return reject(`unsupported: the system does not report ${what}`);
       const untilMs = startMs + atMs + (withinMs ?? Infinity);
       hasFollowed = await (after === "write"
-        ? waitForWrite(untilMs)
+        ? waitForWrite(untilMs, ended)
         : waitForNewLeader(system, untilMs, ended, time));
       if (ended.aborted) return notBegun(`${missed} before the run ended`);
     }
@@ -256,12 +258,18 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
     return { id, f, begun: true, ...evidence };
   };
 
-  const outcomes = await Promise.all(
-    schedule.map((timed) => run(timed).finally(() => removals.get(timed)?.abort())),
-  );
-  const broken = options.sharedInjector ? [] : (await injector.revertAll()).map(errorMessage);
-  if (thrown.length > 0) throw thrown[0];
-  return { outcomes, errors, broken };
+  return {
+    run: (timed: TimedFault, reverting?: AbortSignal): Promise<FaultOutcome> => {
+      const signals = [stop.signal, options.signal, reverting].filter((one) => one !== undefined);
+      if (timed.fault.f === "remove") removals.set(timed, new AbortController());
+      return run(timed, AbortSignal.any(signals)).finally(() => removals.get(timed)?.abort());
+    },
+    revertAll: async (): Promise<Omit<ScheduleResult, "outcomes">> => {
+      const broken = (await injector.revertAll()).map(errorMessage);
+      if (thrown.length > 0) throw thrown[0];
+      return { errors, broken };
+    },
+  };
 }
 
 /** Interval between two queries for the leader. */

@@ -79,6 +79,7 @@ const FORWARDED = [
   "warning",
   "note",
   "learned",
+  "waiting",
   "progress",
 ] as const;
 

@@ -9,7 +9,6 @@ export const UNIT_TESTS = [
   "test/checker/history/outcome.test.ts",
   "test/nemesis/schedule/**/*.test.ts",
   "test/nemesis/{timings,run-schedule,network/latency}.test.ts",
-  "test/batch/fewer-nodes.test.ts",
   "test/reference/server/conformance.test.ts",
   "test/reference/server/{protocol,quorum}/**/*.test.ts",
 ];

@@ -20,7 +20,7 @@ import {
   readRunRecord,
 } from "./run-record.js";
 import { describeFailure, listSilentNodes, listServiceKinds } from "./services.js";
-import { countSituations, type Reached } from "./situations.js";
+import { countSituations, type Reached, describeMissed, listMissed } from "./situations.js";
 import {
   effectsOf,
   effectsOfRow,
@@ -60,6 +60,8 @@ const NO_COVERAGE: Coverage = { trials: "", served: "", readBack: "", untested: 
 export interface CompletionDetails extends Coverage {
   /** The situations that the database went through; null if the run had no faults. */
   readonly reached: Reached | null;
+  /** Whether a takeover or another situation is all that a pass lacks. */
+  readonly hasMissedAim: boolean;
   readonly interrupted: boolean;
   /** Whether the run was interrupted, or ended after its baseline. */
   readonly endedEarly: boolean;
@@ -93,6 +95,11 @@ export function checkCompletion(
     ...before,
   ];
 
+  // Whatever else is missing explains why the trials fell short, so it is said instead.
+  const reached = countSituations(history);
+  const missedAim = reasons.length === 0 ? explainMissedAim(record!, reached) : "";
+  if (missedAim !== "") reasons.push(missedAim);
+
   const coverage = record === null ? NO_COVERAGE : describeCoverage(history, record);
   const parts = {
     "Served by": coverage.served,
@@ -115,7 +122,8 @@ export function checkCompletion(
     role: "evidence",
     witness: [],
     details: {
-      reached: countSituations(history),
+      reached,
+      hasMissedAim: missedAim !== "",
       interrupted,
       endedEarly: interrupted || silent !== null,
       recovered: atEnd.length === 0,
@@ -123,6 +131,12 @@ export function checkCompletion(
       ...coverage,
     },
   };
+}
+
+/** Says what the trials were to bring about and did not. Empty if a pass needs nothing more. */
+function explainMissedAim({ requires, failover }: RunRecord, reached: Reached | null): string {
+  if (requires.includes("takeovers") && failover?.blocked !== undefined) return failover.blocked;
+  return requires.includes("aims") ? describeMissed(listMissed(reached)).slice(0, -1) : "";
 }
 
 /**

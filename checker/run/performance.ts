@@ -33,6 +33,7 @@ import { listTrials, readRunRecord, type RecordedTrial } from "./run-record.js";
 import { classifyOperations, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
 import { errorName } from "./services.js";
 import { listSlowServices } from "./slow-services.js";
+import { hasFailedOver, listOutages } from "./outages.js";
 
 /** The number of windows over which latency is reported: enough for a curve across a page. */
 const WINDOWS = 60;
@@ -333,6 +334,14 @@ class Selection {
       ({ kind, error, time }) => kind === this.#kind && error === "" && time / 1e6 > fault.toMs,
     );
     const isOpen = gaps.some((gap) => gap.isOpen) && wasProbed !== true;
+
+    // If kvtest itself stopped asking, the recovery was not seen, which does not mean that none came.
+    const wasCutByQuiet = (gap: Gap): boolean =>
+      gap.isOpen &&
+      this.#history.run?.some(({ f, time }) => f === "quiet" && time / 1e6 >= gap.fromMs) === true;
+    if (isOpen && gaps.some(wasCutByQuiet)) {
+      return { outageMs, recoveryMs: servedMs - fault.toMs, isCut: true };
+    }
     return { outageMs, recoveryMs: isOpen ? null : servedMs - fault.toMs };
   }
 
@@ -341,6 +350,7 @@ class Selection {
     const periods = faults.length > 0 ? faults : intersectRanges(this.#samples.periods, [trial]);
     const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
     const outages = this.#findOutages(rows);
+    const takeovers = listOutages(this.#history).filter(hasFailedOver);
 
     // An outage lasts through a fault if it covers the second half of the fault. The end of a fault
     // is recorded only after it has been reverted, so service may return a moment earlier.
@@ -353,7 +363,7 @@ class Selection {
       name: trial.name,
       ...this.#measureService(rows.filter(counts), outages, periods),
       hasStopped:
-        !trial.hasFailedOver &&
+        !takeovers.some(({ from }) => trial.from < from && from < trial.to) &&
         faults.some((fault) => outages.some((outage) => lastsThrough(outage, fault))),
       nodes: this.#measurePlaces([rows], this.#nameNode, { counts, periods }),
     };

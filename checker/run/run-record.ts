@@ -39,16 +39,15 @@ export type RunEventValues = {
   readonly logged: LoggedFailure;
   readonly unsent: readonly UnsentEntry[];
   readonly trial: TrialStart;
-  /**
-   * A trial has waited for the cluster to go on without a node. `ms` is the time from the fault
-   * until it did, or null if it did not within the trial.
-   */
-  readonly failover: { readonly ms: number | null };
-  /** What the trial that measures the failover has found. */
-  readonly measured: Failover;
+  /** A fault has taken nodes away, and is fully in effect. */
+  readonly away: OutageStart;
+  /** The probe keys were sent to the nodes that are not away. */
+  readonly keys: ProbedKeys;
   /** A fault that has kept nodes away is about to be reverted. */
-  readonly absence: Absence;
-  /** On purpose, the clients send nothing for a while. */
+  readonly back: { readonly fault: string };
+  /** What the trials have found out about the failover. */
+  readonly measured: Failover;
+  /** On purpose, the clients send no writes, or nothing, for a while. */
   readonly quiet: null;
   /**
    * The time of a trial is over and its faults are reverted. The clients go on until the database
@@ -82,29 +81,41 @@ export type RunEventValues = {
   readonly files: FileFindings;
 };
 
-/** Whether a cluster goes on without its leader, or without any one node if it has no leader. */
+/** Whether the other nodes serve every key while one node is away. */
 export type Failover = {
-  /** How long the cluster takes to go on; null if it does not go on. */
+  /** How long it takes until the last key is served; null if keys stay blocked. */
   readonly ms: number | null;
-  /** How long kvtest waited in vain for the cluster to go on. Absent if kvtest did not wait. */
-  readonly waitedMs?: number;
+  /** The nodes whose keys were taken over, if each node was taken away in turn. */
+  readonly nodes?: readonly string[];
+  /** What was seen, in words, if keys stayed blocked although the definition does not say so. */
+  readonly blocked?: string;
 };
 
-const ABSENCE_KINDS = ["down", "paused", "cut off"] as const;
+export const OUTAGE_KINDS = ["down", "paused", "cut off"] as const;
 
-/** A time in which a fault kept some nodes from the majority. */
-export type Absence = {
+export type OutageStart = {
   readonly fault: string;
   readonly nodes: readonly string[];
-  readonly how: (typeof ABSENCE_KINDS)[number];
-  /** The first event for which the fault was fully in effect. */
-  readonly from: number;
-  /** For how long the fault was in effect. */
-  readonly ms: number;
-  /** Whether one of the nodes is known to have led. */
-  readonly isLeader: boolean;
+  readonly how: (typeof OUTAGE_KINDS)[number];
   /** Whether the fault followed an acknowledgement at once. */
   readonly isAfterWrite: boolean;
+};
+
+/** What became of each probe key while nodes were away; see `outages.ts`. */
+export type ProbedKeys = {
+  readonly atOnce: readonly ServedKey[];
+  readonly takenOver: readonly ServedKey[];
+  readonly blocked: readonly string[];
+};
+
+export type ServedKey = {
+  readonly key: string;
+  /** The node that acknowledged the write, after any redirect. */
+  readonly node: string;
+  /** The time since the outage began. */
+  readonly ms: number;
+  /** The event that followed the acknowledgement. */
+  readonly index: number;
 };
 
 /** Files that may falsify a test. The paths are those that the nodes see. */
@@ -128,6 +139,8 @@ export type Baseline = {
    * was found.
    */
   readonly rate: number | null;
+  /** Set if kvtest can write keys of its own, and learns which node has acknowledged them. */
+  readonly canProbeKeys?: boolean;
   /** The node that leads; null if none does, or if kvtest cannot find out which. */
   readonly leader: string | null;
   /**
@@ -149,8 +162,6 @@ export type TrialStart = {
   readonly faults: readonly string[];
   /** The ids of the situations that the trial is meant to bring about (see `situations.ts`). */
   readonly aims?: readonly string[];
-  /** The clients do not wait between operations, so none is ever due. */
-  readonly isFullSpeed?: true;
   /**
    * For a trial that assigns roles, such as "leader", to nodes: the node that plays the role in the
    * name of the trial, or else the node that plays `role`. `isConfirmed` is false if no leader was
@@ -182,6 +193,11 @@ export type RunPlan = {
   readonly operations?: { readonly [f: string]: Json };
   /** Whether the reads after each trial are all that the checker of the workload needs. */
   readonly readsBack?: boolean;
+  /**
+   * What a pass needs besides its checks: that no keys stayed blocked ("takeovers"), and that the
+   * trials reached their situations ("aims"). Whoever joins several runs judges the aims instead.
+   */
+  readonly requires: readonly string[];
   /** Whether kvtest would notice that a node exits. */
   readonly seesExits: boolean;
   /** Writes are sent to the leader, so the node that accepts one leads. */
@@ -221,9 +237,6 @@ type LostService = {
 /** A trial as the history records it. Fields without a unit are event indexes. */
 export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "faults" | "cast"> {
   readonly aims: readonly string[];
-  readonly isFullSpeed: boolean;
-  /** Whether a fault was ended because the cluster had gone on in spite of it. */
-  readonly hasFailedOver: boolean;
   /** The event with which the trial began. */
   readonly from: number;
   /**
@@ -342,8 +355,6 @@ export interface RunRecord extends RunPlan {
   readonly baseline: Baseline | null;
   /** Undefined if the failover was neither stated nor measured. */
   readonly failover: Failover | undefined;
-  /** The absences whose faults took effect, in the order of their ends. */
-  readonly absences: readonly Recorded<Absence>[];
   readonly exits: readonly Recorded<NodeExit>[];
   readonly logged: readonly Recorded<LoggedFailure>[];
   /** Never empty: a history that records no trials counts as one trial. */
@@ -373,92 +384,85 @@ export interface RunRecord extends RunPlan {
  * Reads the events about the run. Returns null for histories that kvtest did not record. The events
  * are untrusted, so a malformed field counts as no evidence.
  */
-export const readRunRecord = memoize(
-  ({ run = [], faults: ofFaults }: History): RunRecord | null => {
-    if (run.length === 0) return null;
+export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null => {
+  if (run.length === 0) return null;
 
-    const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
-    const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
+  const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
+  const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
 
-    const plan = fieldsOf(last("start")?.value);
-    const { operations = null } = plan;
-    const { shared, earlier } = fieldsOf(last("files")?.value);
-    const unrecovered = last("unrecovered");
-    const { lost, waitedMs, isUserLimit } = fieldsOf(unrecovered?.value);
-    const leftOut = fieldsOf(last("left-out")?.value);
-    const trials = parseTrials(run);
-    const effective = new Set(
-      ofFaults.flatMap(({ fault, value }) => (fieldsOf(value)["effective"] === true ? fault : [])),
-    );
+  const plan = fieldsOf(last("start")?.value);
+  const { operations = null } = plan;
+  const { shared, earlier } = fieldsOf(last("files")?.value);
+  const unrecovered = last("unrecovered");
+  const { lost, waitedMs, isUserLimit } = fieldsOf(unrecovered?.value);
+  const leftOut = fieldsOf(last("left-out")?.value);
+  const trials = parseTrials(run);
 
-    const { interrupted } = fieldsOf(last("end")?.value);
-    let end: "interrupted" | "complete" | "missing" = "missing";
-    if (interrupted === true) end = "interrupted";
-    else if (interrupted === false && last("start")) end = "complete";
+  const { interrupted } = fieldsOf(last("end")?.value);
+  let end: "interrupted" | "complete" | "missing" = "missing";
+  if (interrupted === true) end = "interrupted";
+  else if (interrupted === false && last("start")) end = "complete";
 
-    return {
-      faults: [
-        ...textsOf(plan["faults"]),
-        ...trials.flatMap(({ faults }) => faults),
-        ...textsOf(leftOut["faults"]),
-      ],
-      baseline: parseBaseline(last("baseline")?.value),
-      failover: parseFailover(
-        last("measured")?.value ?? fieldsOf(last("baseline")?.value)["failover"],
-      ),
-      absences: all("absence")
-        .flatMap(parseAbsence)
-        .filter(({ fault }) => effective.has(fault)),
-      nodes: textsOf(plan["nodes"]),
-      hasRegisters: plan["hasRegisters"] === true,
-      writesUntilSnapshot: toNumber(plan["writesUntilSnapshot"]) || Infinity,
-      serving: textsOf(plan["serving"]),
-      optional: textsOf(plan["optional"]),
-      ...(isObject(operations) && { operations }),
-      readsBack: plan["readsBack"] === true,
-      seesExits: plan["seesExits"] === true,
-      ...(plan["writesShowLeader"] === true && { writesShowLeader: true }),
-      ...(plan["writing"] !== undefined && { writing: textsOf(plan["writing"]) }),
-      load: parseLoad(plan["load"]),
-      shapes: textsOf(plan["shapes"]),
-      untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
-      changed: parseRemarks(plan["changed"]),
-      harmful: parseRemarks(plan["harmful"]),
-      refusalAdvice: textsOf([plan["refusalAdvice"] ?? null])[0],
-      exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
-      logged: all("logged").flatMap(parseLogged),
-      trials,
-      unrecovered: unrecovered
-        ? {
-            index: unrecovered.index,
-            time: unrecovered.time,
-            lost: parseServices(lost),
-            isUserLimit: isUserLimit === true,
-            waitedMs: toNumber(waitedMs),
-          }
-        : null,
-      probes: all("probe").flatMap(({ index, time, value }) =>
-        parseServices([value]).map((service) => ({ index, time, ...service })),
-      ),
-      late: all("late").map(({ index, time, value }) => ({
+  return {
+    faults: [
+      ...textsOf(plan["faults"]),
+      ...trials.flatMap(({ faults }) => faults),
+      ...textsOf(leftOut["faults"]),
+    ],
+    baseline: parseBaseline(last("baseline")?.value),
+    failover: parseFailover(
+      last("measured")?.value ?? fieldsOf(last("baseline")?.value)["failover"],
+    ),
+    nodes: textsOf(plan["nodes"]),
+    hasRegisters: plan["hasRegisters"] === true,
+    writesUntilSnapshot: toNumber(plan["writesUntilSnapshot"]) || Infinity,
+    serving: textsOf(plan["serving"]),
+    optional: textsOf(plan["optional"]),
+    requires: textsOf(plan["requires"]),
+    ...(isObject(operations) && { operations }),
+    readsBack: plan["readsBack"] === true,
+    seesExits: plan["seesExits"] === true,
+    ...(plan["writesShowLeader"] === true && { writesShowLeader: true }),
+    ...(plan["writing"] !== undefined && { writing: textsOf(plan["writing"]) }),
+    load: parseLoad(plan["load"]),
+    shapes: textsOf(plan["shapes"]),
+    untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
+    changed: parseRemarks(plan["changed"]),
+    harmful: parseRemarks(plan["harmful"]),
+    refusalAdvice: textsOf([plan["refusalAdvice"] ?? null])[0],
+    exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
+    logged: all("logged").flatMap(parseLogged),
+    trials,
+    unrecovered: unrecovered
+      ? {
+          index: unrecovered.index,
+          time: unrecovered.time,
+          lost: parseServices(lost),
+          isUserLimit: isUserLimit === true,
+          waitedMs: toNumber(waitedMs),
+        }
+      : null,
+    probes: all("probe").flatMap(({ index, time, value }) =>
+      parseServices([value]).map((service) => ({ index, time, ...service })),
+    ),
+    late: all("late").map(({ index, time, value }) => ({
+      index,
+      time,
+      ms: toNumber(fieldsOf(value)["ms"]),
+    })),
+    unwritable:
+      all("unwritable").map(({ index, time, value }) => ({
         index,
         time,
-        ms: toNumber(fieldsOf(value)["ms"]),
-      })),
-      unwritable:
-        all("unwritable").map(({ index, time, value }) => ({
-          index,
-          time,
-          why: textsOf([value]).join(),
-        }))[0] ?? null,
-      finalFrom: last("final")?.index ?? null,
-      ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
-      hasFinalReads: last("final-reads") !== undefined,
-      waits: parseWaits(run),
-      end,
-    };
-  },
-);
+        why: textsOf([value]).join(),
+      }))[0] ?? null,
+    finalFrom: last("final")?.index ?? null,
+    ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
+    hasFinalReads: last("final-reads") !== undefined,
+    waits: parseWaits(run),
+    end,
+  };
+});
 
 /** Whether the data was read back after this trial, from replicas that had come to rest. */
 export function isReadAtRest(record: RunRecord, { from, to }: RecordedTrial): boolean {
@@ -478,37 +482,21 @@ export function isCutShort(history: History): boolean {
 
 function parseBaseline(value: Json | undefined): Baseline | null {
   if (value === undefined) return null;
-  const { services, failed, failAbsent, rate, leader } = fieldsOf(value);
+  const { services, failed, failAbsent, rate, leader, canProbeKeys } = fieldsOf(value);
   return {
     services: parseServices(services),
     failed: parseServices(failed),
     failAbsent: textsOf(failAbsent),
+    canProbeKeys: canProbeKeys === true || undefined,
     rate: typeof rate === "number" ? rate : null,
     leader: typeof leader === "string" ? leader : null,
   };
 }
 
 function parseFailover(value: Json | undefined): Failover | undefined {
-  const { ms, waitedMs } = fieldsOf(value);
+  const { ms, blocked = null } = fieldsOf(value);
   if (typeof ms === "number") return { ms };
-  return ms === null ? { ms, waitedMs: toNumber(waitedMs) || undefined } : undefined;
-}
-
-function parseAbsence({ index, time, value }: RunEvent): Recorded<Absence> | [] {
-  const { fault, nodes, how: kind, from, ms, isLeader, isAfterWrite } = fieldsOf(value);
-  const how = ABSENCE_KINDS.find((one) => one === kind);
-  if (typeof fault !== "string" || how === undefined || !isCount(from)) return [];
-  return {
-    index,
-    time,
-    fault,
-    nodes: textsOf(nodes),
-    how,
-    from,
-    ms: toNumber(ms),
-    isLeader: isLeader === true,
-    isAfterWrite: isAfterWrite === true,
-  };
+  return ms === null ? { ms, blocked: textsOf([blocked])[0] } : undefined;
 }
 
 const parseServices = (value: Json = null): readonly FailedService[] =>
@@ -570,7 +558,7 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
     const stop = trialEvents.find(({ f }) => f === "read-back" || f === "final") ?? next;
     const end = trialEvents.find(({ f }) => f === "reverted") ?? stop;
 
-    const { name, family, faults, aims, isFullSpeed, cast } = fieldsOf(begin?.value);
+    const { name, family, faults, aims, cast } = fieldsOf(begin?.value);
     const { role, node, isConfirmed } = fieldsOf(cast);
     return {
       name: typeof name === "string" ? name : "",
@@ -584,10 +572,6 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
         },
       }),
       aims: textsOf(aims),
-      isFullSpeed: isFullSpeed === true,
-      hasFailedOver: trialEvents.some(
-        ({ f, value }) => f === "failover" && fieldsOf(value)["ms"] !== null,
-      ),
       from: begin?.index ?? -1,
       reverted: end?.index ?? Infinity,
       stopped: stop?.index ?? Infinity,
@@ -655,10 +639,10 @@ function parseLogged({ index, time, value }: RunEvent): Recorded<LoggedFailure> 
   return { index, time, node, text, isForbidden: isForbidden === true };
 }
 
-const fieldsOf = (value: Json | undefined): { readonly [name: string]: Json | undefined } =>
+export const fieldsOf = (value: Json | undefined): { readonly [name: string]: Json | undefined } =>
   typeof value === "object" && value !== null && !isArray(value) ? value : {};
 
-const textsOf = (value: Json | undefined): readonly string[] =>
+export const textsOf = (value: Json | undefined): readonly string[] =>
   value !== undefined && isArray(value) ? value.filter((one) => typeof one === "string") : [];
 
 /**

@@ -3,15 +3,23 @@
  * goes through. Defects need situations, so a pass counts them, whichever trial brought them about.
  * They are like the "sometimes" assertions of Antithesis, but seen from the outside.
  *
- * Each situation is a predicate over a scene (`absences.ts`): an absence of some nodes, and the
- * requests around it. An *obstacle* is a reason why a database cannot get into a situation.
+ * Each situation is a predicate over an outage and the requests around it (`outages.ts`).
+ * An *obstacle* is a reason why a database cannot get into a situation.
  */
 
 import { addTo, countEach } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatNumber } from "../base/text.js";
 import type { History } from "../history/operation.js";
-import { createTimeline, isAt, type Request, type Scene, type Timeline } from "./absences.js";
+import {
+  observeOutages,
+  isAt,
+  type Request,
+  type ObservedOutage,
+  type ObservedRun,
+  findFailoverMs,
+  hasFailedOver,
+} from "./outages.js";
 import { listLeaderships } from "./leaders.js";
 import { readRunRecord } from "./run-record.js";
 
@@ -19,25 +27,30 @@ import { readRunRecord } from "./run-record.js";
 export const LONG_MS = 10_000;
 
 /** Returns why the database cannot get into a situation, or false if nothing is in the way. */
-type Obstacle = (timeline: Timeline) => string | false;
+type Obstacle = (observed: ObservedRun) => string | false;
 
 interface Situation {
   readonly name: string;
   readonly obstacles: readonly Obstacle[];
-  /** Whether the situation came about during this absence of nodes, or just after it. */
-  readonly occursIn: (scene: Scene, timeline: Timeline) => boolean;
+  /** Whether the situation came about during this outage, or just after it. */
+  readonly occursIn: (outage: ObservedOutage, observed: ObservedRun) => boolean;
 }
 
 const needsPeers: Obstacle = ({ record }) => record.nodes.length < 2 && "there is only one node";
 
-const needsElections: Obstacle = ({ record: { baseline, failover, trials }, scenes }) => {
-  const hasLeader = Boolean(baseline?.leader) || trials.some(({ cast }) => cast !== undefined);
-  if (!hasLeader) return "no leader was found";
-  // `failover.ms` is null only if the leader is known not to be replaced.
-  if (failover?.ms !== null || scenes.some(hasFailedOver)) return false;
-  return failover.waitedMs === undefined
-    ? "the database states that its leader is never replaced"
-    : `no node took over from the leader within ${Math.round(failover.waitedMs / 1000)} s`;
+const needsFailover: Obstacle = ({ record: { baseline, failover }, outages }) => {
+  if (!baseline?.canProbeKeys) return "kvtest cannot send writes of its own to single nodes";
+  if (failover?.ms !== null || outages.some(hasFailedOver)) return false;
+  return failover.blocked ?? "the database states that it has no failover";
+};
+
+const needsOwners: Obstacle = ({ record, outages }) => {
+  const harmless = outages.filter(({ keys }) => findFailoverMs(keys) !== null);
+  return (
+    !outages.some(hasFailedOver) &&
+    record.nodes.every((node) => harmless.some(({ nodes }) => nodes.includes(node))) &&
+    "every probe key was served at once, whichever node was away"
+  );
 };
 
 const needsKeys: Obstacle = ({ record }) =>
@@ -46,14 +59,14 @@ const needsKeys: Obstacle = ({ record }) =>
 const needsClientsEverywhere: Obstacle = ({ record: { serving, nodes } }) =>
   serving.length < nodes.length && "the clients do not stay with each node";
 
-const needsWritesWithoutNode: Obstacle = ({ scenes }) => {
-  const ofFollowers = scenes.filter(({ isLeader, nodes }) => !isLeader && nodes.length === 1);
-  const hasStopped = ofFollowers.length > 0 && scenes.every(({ missed }) => missed.length === 0);
-  return hasStopped && "no write succeeds while a node is away";
-};
+const needsWritesWithoutNode: Obstacle = ({ record, outages }) =>
+  record.failover?.ms === null &&
+  outages.some(({ nodes }) => nodes.length === 1) &&
+  outages.every(({ missed }) => missed.length === 0) &&
+  "no write succeeded while a node was away";
 
-const needsWritesOnBothSides: Obstacle = ({ scenes }) => {
-  const cuts = scenes.filter(({ how }) => how === "cut off");
+const needsWritesOnBothSides: Obstacle = ({ outages }) => {
+  const cuts = outages.filter(({ how }) => how === "cut off");
   const isOneSided = cuts.every(({ own, missed }) => own.length === 0 || missed.length === 0);
   return cuts.length > 0 && isOneSided && "only one side of a partition accepts writes";
 };
@@ -63,103 +76,106 @@ const needsDeletes: Obstacle = ({ record }) =>
   "the test has no deletes";
 
 /** The obstacles that all situations about elections share. */
-const OF_ELECTIONS = [needsPeers, needsElections, needsWritesWithoutNode];
+const OF_ELECTIONS = [needsPeers, needsFailover, needsOwners];
 /** The obstacles that all situations about the reads of single keys share. */
 const OF_READS = [needsPeers, needsKeys, needsClientsEverywhere];
 
 const shareKey = (a: Request, b: Request): boolean => a.key !== null && a.key === b.key;
 
-const hasFailedOver = ({ isLeader, missed }: Scene): boolean => isLeader && missed.length > 0;
-
-/** The event at which the other nodes first acknowledged a write; infinity if they did not. */
-const findFirstWrite = ({ missed }: Scene): number =>
-  missed.reduce((first, { ended }) => Math.min(first, ended), Infinity);
+/** The event at which the first key had been taken over; infinity if none was. */
+const findTakeover = ({ keys }: ObservedOutage): number =>
+  Math.min(...keys.takenOver.map(({ index }) => index));
 
 /**
  * Whether one of the requests is a read that an absent node could only answer with an old value.
  */
-const asksForMissed = (scene: Scene, requests: readonly Request[]): boolean =>
+const asksForMissed = (outage: ObservedOutage, requests: readonly Request[]): boolean =>
   requests.some(
     (read) =>
       !read.isWrite &&
-      isAt(scene, read) &&
-      scene.missed.some((write) => write.ended < read.sent && shareKey(write, read)),
+      isAt(outage, read) &&
+      outage.missed.some((write) => write.ended < read.sent && shareKey(write, read)),
   );
 
-const isAskedWhileCutOff = (scene: Scene): boolean =>
-  scene.how === "cut off" && asksForMissed(scene, scene.during);
+const isAskedWhileCutOff = (outage: ObservedOutage): boolean =>
+  outage.how === "cut off" && asksForMissed(outage, outage.during);
 
-/** Whether `scene` takes other nodes away than `earlier`, and begins after it and before `end`. */
-const follows = (scene: Scene, earlier: Scene, end: number): boolean =>
-  earlier.from <= scene.from &&
-  scene.from <= end &&
-  !scene.nodes.some((node) => earlier.nodes.includes(node));
+/** Whether `outage` takes other nodes away than `earlier`, and begins after it and before `end`. */
+const follows = (outage: ObservedOutage, earlier: ObservedOutage, end: number): boolean =>
+  earlier.from <= outage.from &&
+  outage.from <= end &&
+  !outage.nodes.some((node) => earlier.nodes.includes(node));
 
-const isReadAfter = (index: number, { key }: Request, { lastReads }: Timeline): boolean =>
+const isReadAfter = (index: number, { key }: Request, { lastReads }: ObservedRun): boolean =>
   key !== null && (lastReads.get(key) ?? -1) > index;
 
 const SITUATIONS = {
+  "all-served": {
+    name: "the other nodes served every probe key while a node was away",
+    obstacles: [needsPeers, needsFailover],
+    occursIn: ({ keys }) => findFailoverMs(keys) !== null,
+  },
   failover: {
-    name: "another node acknowledged a write while the leader was away",
+    name: "other nodes took over the keys of a node that was away",
     obstacles: OF_ELECTIONS,
     occursIn: hasFailedOver,
   },
   "deposed-read": {
     name: "a deposed leader, still cut off, was asked for a key that its successor had written",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
-    occursIn: (scene) => scene.isLeader && isAskedWhileCutOff(scene),
+    occursIn: (outage) => hasFailedOver(outage) && isAskedWhileCutOff(outage),
   },
   "resumed-read": {
     name: "a deposed leader, just resumed, was asked for a key that its successor had written",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
-    occursIn: (scene) =>
-      scene.isLeader && scene.how === "paused" && asksForMissed(scene, scene.atReturn),
+    occursIn: (outage) =>
+      hasFailedOver(outage) && outage.how === "paused" && asksForMissed(outage, outage.atReturn),
   },
   "open-write": {
     name: "a write was open at a leader when it lost office, and its key was read afterwards",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
-    occursIn: (scene, timeline) =>
-      hasFailedOver(scene) &&
-      scene.during.some(
+    occursIn: (outage, observed) =>
+      hasFailedOver(outage) &&
+      outage.during.some(
         (one) =>
           one.isWrite &&
           one.type !== "fail" &&
-          isAt(scene, one) &&
-          one.sent < findFirstWrite(scene) &&
-          isReadAfter(scene.to, one, timeline),
+          isAt(outage, one) &&
+          one.sent < findTakeover(outage) &&
+          isReadAfter(outage.to, one, observed),
       ),
   },
   "early-read": {
     name: "a read was answered that had arrived before a new leader's first acknowledged write",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
-    occursIn(scene) {
-      const firstWrite = findFirstWrite(scene);
+    occursIn(outage) {
+      const firstWrite = findTakeover(outage);
       const isEarly = ({ sent, type }: Request) =>
-        scene.from <= sent && sent < firstWrite && type === "ok";
+        outage.from <= sent && sent < firstWrite && type === "ok";
       return (
-        hasFailedOver(scene) &&
-        scene.during.some((one) => !one.isWrite && !isAt(scene, one) && isEarly(one))
+        hasFailedOver(outage) &&
+        outage.during.some((one) => !one.isWrite && !isAt(outage, one) && isEarly(one))
       );
     },
   },
   "behind-votes": {
     name: "a node that had missed writes was back for the next election",
     obstacles: OF_ELECTIONS,
-    occursIn: (scene, { scenes }) =>
-      hasFailedOver(scene) &&
-      scenes.some(
+    occursIn: (outage, { outages }) =>
+      hasFailedOver(outage) &&
+      outages.some(
         (behind) =>
           behind.missed.length > 0 &&
-          follows(scene, behind, behind.to) &&
-          behind.to < findFirstWrite(scene),
+          follows(outage, behind, behind.to) &&
+          behind.to < findTakeover(outage),
       ),
   },
   "second-loss": {
     name: "a second node was lost before the leader had been replaced",
     obstacles: OF_ELECTIONS,
-    occursIn: (scene, { scenes }) =>
-      scene.isLeader &&
-      scenes.some((second) => follows(second, scene, Math.min(scene.to, findFirstWrite(scene)))),
+    occursIn: (outage, { outages }) =>
+      hasFailedOver(outage) &&
+      outages.some((second) => follows(second, outage, Math.min(outage.to, findTakeover(outage)))),
   },
   conflict: {
     name: "both sides of a partition acknowledged a write of the same key",
@@ -175,9 +191,9 @@ const SITUATIONS = {
   "isolated-write": {
     name: "a write was sent to a node that was cut off from the majority",
     obstacles: [needsPeers],
-    occursIn: (scene) =>
-      scene.how === "cut off" &&
-      scene.during.some((one) => one.isWrite && one.sent >= scene.from && isAt(scene, one)),
+    occursIn: (outage) =>
+      outage.how === "cut off" &&
+      outage.during.some((one) => one.isWrite && one.sent >= outage.from && isAt(outage, one)),
   },
   "isolated-read": {
     name: "a node that was cut off was asked for a key that the others had written",
@@ -187,12 +203,14 @@ const SITUATIONS = {
   "long-isolated-read": {
     name: `a node was asked for a write that it had missed, in a partition of ${LONG_MS / 1000} s or more`,
     obstacles: [...OF_READS, needsWritesWithoutNode],
-    occursIn: (scene) => Math.round(scene.ms / 1000) >= LONG_MS / 1000 && isAskedWhileCutOff(scene),
+    occursIn: (outage) =>
+      Math.round((outage.toMs - outage.fromMs) / 1000) >= LONG_MS / 1000 &&
+      isAskedWhileCutOff(outage),
   },
   "returning-read": {
     name: "a node that had missed writes was asked for them as it came back",
     obstacles: [...OF_READS, needsWritesWithoutNode],
-    occursIn: (scene) => asksForMissed(scene, scene.atReturn),
+    occursIn: (outage) => asksForMissed(outage, outage.atReturn),
   },
   "far-behind": {
     name: "a node missed many writes (campaign.writesUntilSnapshot)",
@@ -202,25 +220,27 @@ const SITUATIONS = {
   "no-majority": {
     name: "a write was sent while most nodes, but not all, were down",
     obstacles: [needsPeers],
-    occursIn: (scene, { record: { nodes: all, serving } }) =>
-      scene.how === "down" &&
-      scene.nodes.length >= majorityOf(all.length) &&
-      scene.nodes.length < all.length &&
+    occursIn: (outage, { record: { nodes: all, serving } }) =>
+      outage.how === "down" &&
+      outage.nodes.length >= majorityOf(all.length) &&
+      outage.nodes.length < all.length &&
       // Clients that look for a node themselves try the remaining ones.
-      scene.during.some((one) => one.isWrite && (!isAt(scene, one) || serving.length < all.length)),
+      outage.during.some(
+        (one) => one.isWrite && (!isAt(outage, one) || serving.length < all.length),
+      ),
   },
   "all-down": {
-    name: "all nodes died just after an acknowledgement, and the data was read afterwards",
+    name: "all nodes died just after an acknowledgement",
     obstacles: [],
     occursIn: ({ how, nodes, isAfterWrite }, { record }) =>
-      how === "down" &&
-      nodes.length === record.nodes.length &&
-      isAfterWrite &&
-      record.hasFinalReads,
+      how === "down" && nodes.length === record.nodes.length && isAfterWrite,
   },
 } satisfies { readonly [id: string]: Situation };
 
 export type SituationId = keyof typeof SITUATIONS;
+
+// The object above has no other keys.
+export const SITUATION_IDS = Object.keys(SITUATIONS) as readonly SituationId[];
 
 /** How often a situation happened in one or more runs. */
 export interface SituationCount {
@@ -250,17 +270,26 @@ export interface Reached {
 export function countSituations(history: History): Reached | null {
   const record = readRunRecord(history);
   if (record === null || record.nodes.length === 0 || history.faults.length === 0) return null;
-  const timeline = createTimeline(history, record);
+  const observed = observeOutages(history, record);
+
+  // A database that is known to fail over may sometimes do so too quickly for the probes to see it.
+  const possibleTakeovers = (observed.outages.some(hasFailedOver) ? observed.outages : []).map(
+    (outage) => ({ ...outage, keys: { ...outage.keys, takenOver: outage.keys.atOnce } }),
+  );
 
   const situations = Object.entries<Situation>(SITUATIONS).map(
     ([id, { name, obstacles, occursIn }]) => {
-      const found = timeline.scenes.filter((scene) => occursIn(scene, timeline));
+      const found = observed.outages.filter((outage) => occursIn(outage, observed));
       const trials = record.trials.flatMap((trial) => (trial.aims.includes(id) ? trial.name : []));
 
       // The database may have been too slow for a trial. The plan then records it as untested.
       const remark = record.untested?.find(({ what }) => trials.includes(what));
+      const isUnseen =
+        found.length === 0 && possibleTakeovers.some((one) => occursIn(one, observed));
       const obstacle =
-        obstacles.map((find) => find(timeline)).find((why) => why !== false) ?? remark?.why ?? null;
+        obstacles.map((find) => find(observed)).find((why) => why !== false) ??
+        remark?.why ??
+        (isUnseen ? "keys were served too quickly to show a takeover" : null);
       return {
         id,
         name,
@@ -270,29 +299,27 @@ export function countSituations(history: History): Reached | null {
       };
     },
   );
-  return { situations, leaderChanges: countLeaderChanges(history, timeline) };
+  return { situations, leaderChanges: countLeaderChanges(history, observed) };
 }
 
 /** A node that two faults keep away at the same time counts once. */
-const dropOverlaps = (scenes: readonly Scene[]): readonly Scene[] =>
-  scenes.filter(
+const dropOverlaps = (outages: readonly ObservedOutage[]): readonly ObservedOutage[] =>
+  outages.filter(
     ({ from, nodes }, i) =>
-      !scenes
+      !outages
         .slice(0, i)
         .some((earlier) => from <= earlier.to && earlier.nodes.join() === nodes.join()),
   );
 
-function countLeaderChanges(history: History, { scenes, record }: Timeline): number | null {
+function countLeaderChanges(history: History, { outages, record }: ObservedRun): number | null {
   const seen = listLeaderships(history).map(({ node, from }) => ({ at: from, nodes: [node] }));
   if (seen.length === 0) return null;
 
-  // While writes succeeded without some nodes, one of the others must have led.
-  const implied = scenes
-    .filter(({ missed, own }) => missed.length > 0 && own.length === 0)
-    .map((scene) => ({
-      at: scene.to,
-      nodes: record.nodes.filter((node) => !scene.nodes.includes(node)),
-    }));
+  // After a takeover, one of the other nodes must have led.
+  const implied = outages.filter(hasFailedOver).map((outage) => ({
+    at: outage.to,
+    nodes: record.nodes.filter((node) => !outage.nodes.includes(node)),
+  }));
 
   // Count the fewest changes that explain these observations. `possible` holds the nodes that may
   // have led since the last change. A change is needed when an observation rules out all of them.

@@ -34,7 +34,7 @@ export const KILL: FaultDefinition<typeof fields> = {
   words: { signal: parseSignal },
   params: [SIGNALS],
   endVerb: "start",
-  stopsNodes: true,
+  takesAway: "down",
   draw: (context) => ({
     who: drawKilledNodes(context),
     ...(SIGNALS.draw(context, "signal") === "SIGTERM" && { signal: "SIGTERM" }),

@@ -20,7 +20,7 @@ export const REMOVE: FaultDefinition<typeof removeFields> = {
   fields: removeFields,
   findMissingCapability,
   parseSubject: parseNodes,
-  stopsNodes: true,
+  takesAway: "down",
   draw: (context) => ({ who: drawNodes(context, "one") }),
   inject: (context, { who }) => changeMembers(context, who, "remove"),
   describe: (_, nodes) => `${nodes} removed from the cluster`,

@@ -90,6 +90,7 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   },
   words: { mode: (mode) => ({ mode }), flap: parseFlap },
   params: [MODES, ...FLAP_PARAMS],
+  takesAway: "cut off",
   draw: drawPartition,
   aimAtClient: (client, nodes, pick) => ({
     shape: "by-hand",

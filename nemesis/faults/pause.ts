@@ -18,6 +18,7 @@ export const PAUSE: FaultDefinition<typeof fields> = {
   words: { flap: parseFlap },
   params: FLAP_PARAMS,
   endVerb: "resume",
+  takesAway: "paused",
   // A pause loses no data, so it may also hit a majority.
   draw: (context) => ({ who: drawNodes(context, "majority"), ...drawFlap(context) }),
   aimAtClient: (client) => ({ who: [client] }),

@@ -51,7 +51,7 @@ export const CRASH_LOOP: FaultDefinition<typeof crashFields> = {
     "at-slow-calls": () => ({ atSlowCalls: true }),
   },
   params: [UP, DOWN],
-  stopsNodes: true,
+  takesAway: "restarting",
   draw: (context) => ({
     who: drawNodes(context, "one"),
     upMs: UP.draw(context, "up"),
@@ -156,7 +156,7 @@ export const ROLLING: FaultDefinition<typeof rollingFields> = {
   findUnsupportedOption: (limits, { signal = "SIGTERM" }) => findSignalProblem(limits, { signal }),
   parseSubject: parseNodes,
   words: { down: parseDowntime, gap: (text) => ({ gapMs: parseTime(text) }), signal: parseSignal },
-  stopsNodes: true,
+  takesAway: "restarting",
   draw: ({ nodes, pick, forMs }) => {
     // The restart covers as many nodes as there is time for.
     const count = Math.max(1, Math.min(nodes.length, Math.floor(forMs / TURN_MS)));

@@ -39,7 +39,7 @@ const findKind = (name: string) => DRAWN_KINDS.find((kind) => kind === name) ?? 
 
 /** Whether faults with this name take their nodes down. */
 export const stopsNodes = (name: string): boolean =>
-  definitionOf(findKind(name)).stopsNodes === true;
+  ["down", "restarting"].includes(definitionOf(findKind(name)).takesAway ?? "");
 
 /**
  * Draws one fault for each name, in the same order. At most one of them should stop nodes: the

@@ -44,6 +44,8 @@ export interface RunRequest extends Pick<WorkerJob, "needsNewCluster"> {
    * not repeat their findings about unusual keys and values. Default: false.
    */
   readonly usesLearned?: boolean;
+  /** Called if the run only waits for its database, and a second cluster would not disturb it. */
+  readonly onWaiting?: () => void;
 }
 
 interface RunnerOptions {
@@ -78,8 +80,10 @@ export class Runner {
   /** The workers without a job, each with the cluster that it keeps (see `identifyCluster`). */
   readonly #idle = new Map<TestWorker, string | null>();
 
-  /** What the runs have learned about each database (see `identifyDatabase`). */
-  readonly #learned = new Map<string, Learned>();
+  /** The failover that runs have measured for each database (see `identifyDatabase`). */
+  readonly #failovers = new Map<string, Learned["failover"]>();
+  /** The unusual data that has been reported for each database, whatever its settings. */
+  readonly #failedShapes = new Map<string, Learned["failedShapes"]>();
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -106,13 +110,21 @@ export class Runner {
    * interrupted or stopped; nothing is left of it then.
    */
   async evaluate<Name extends EvaluationName>(
-    { test, kept, mayShareCluster = false, needsNewCluster, usesLearned = false }: RunRequest,
+    {
+      test,
+      kept,
+      mayShareCluster = false,
+      needsNewCluster,
+      usesLearned = false,
+      onWaiting,
+    }: RunRequest,
     evaluation: Name,
     stop?: AbortSignal,
   ): Promise<EndedRun<EvaluationResult<Name>> | null> {
     const signal =
       stop === undefined ? this.#options.signal : AbortSignal.any([this.#options.signal, stop]);
     const began = performance.now();
+    const { name } = test.test.database;
     try {
       signal.throwIfAborted();
       // A test with code of the user never shares a cluster, because that code may leave state in
@@ -121,12 +133,15 @@ export class Runner {
         mayShareCluster && test.database.canReconnect === true && !hasOwnCode(test.test);
 
       const database = identifyDatabase(test);
-      const options = kept && {
-        ...kept,
-        learned: usesLearned ? this.#learned.get(database) : undefined,
+      const known = {
+        failover: this.#failovers.get(database),
+        failedShapes: this.#failedShapes.get(name),
       };
-      const learned = (facts: Learned): void =>
-        void this.#learned.set(database, { ...this.#learned.get(database), ...facts });
+      const options = kept && { ...kept, learned: usesLearned ? known : undefined };
+      const learned = ({ failover, failedShapes }: Learned): void => {
+        if (failover !== undefined) this.#failovers.set(database, failover);
+        if (failedShapes !== undefined) this.#failedShapes.set(name, failedShapes);
+      };
 
       // A job with an evaluation returns the result of `evaluateTest`.
       const send = (watching: RunObserver) =>
@@ -135,7 +150,8 @@ export class Runner {
           { options, evaluation, keepsCluster, needsNewCluster },
           { signal: stop, observer: watching },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
-      const observer = { ...completeObserver(this.#options.observer), learned };
+      const waiting = onWaiting && (await isPrivate(test)) ? onWaiting : () => undefined;
+      const observer = { ...completeObserver(this.#options.observer), learned, waiting };
       const ended = await keepProof(test, { observer }, send);
       if (ended === null || "result" in ended) return ended;
 
@@ -146,7 +162,7 @@ export class Runner {
     } catch (error) {
       // The failed run may have learned of a finding about unusual data that no verdict reports. So
       // what was learned is forgotten, and the next run makes the finding again.
-      this.#learned.delete(identifyDatabase(test));
+      this.#failedShapes.delete(name);
       if (signal.aborted) return null;
       return {
         result: null,
@@ -199,10 +215,8 @@ export class Runner {
     const { label, output = "ignore" } = this.#options;
     // Notes are dropped here, because each command has printed them before its first run.
     const programs = await requireResources(test, () => undefined);
-    const isPrivate = (await chooseNetwork(test.test, null, () => undefined)) === "outside";
-
     const worker = new TestWorker({
-      privateNetwork: isPrivate ? (programs?.env ?? {}) : null,
+      privateNetwork: (await isPrivate(test)) ? (programs?.env ?? {}) : null,
       output,
       label,
     });
@@ -218,6 +232,10 @@ export class Runner {
     return worker;
   }
 }
+
+/** Whether each cluster of the test has a network of its own. */
+const isPrivate = async ({ test }: PlannedTest): Promise<boolean> =>
+  (await chooseNetwork(test, null, () => undefined)) === "outside";
 
 /**
  * Returns the same text for jobs that one worker can do in turn, and null for a job that needs a

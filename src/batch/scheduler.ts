@@ -40,28 +40,38 @@ export class Scheduler {
    * Runs jobs until none is running and `takeJob` has no more. That function must not throw. If it
    * returns undefined, it is asked again when a job ends.
    *
+   * A job that only waits may call `stepAside`, so that another gets its place.
+   *
    * @throws the first error of a job. It stops the other jobs, and is thrown when they have ended.
    */
   async run<Job>(
     takeJob: () => Job | undefined,
-    runJob: (job: Job) => Promise<void>,
+    runJob: (job: Job, stepAside: () => void) => Promise<void>,
   ): Promise<void> {
     const errors: unknown[] = [];
     let running = 0;
+    const occupied = new Set<symbol>();
     const occupyPlace = async (job: Job): Promise<void> => {
+      const place = Symbol("place");
+      const stepAside = (): void => {
+        occupied.delete(place);
+        this.#wake();
+      };
+
       running++;
+      occupied.add(place);
       try {
-        await runJob(job);
+        await runJob(job, stepAside);
       } catch (error) {
         errors.push(error);
         this.stop();
       }
       running--;
-      this.#wake();
+      stepAside();
     };
 
     for (;;) {
-      const job = running < this.places && !this.signal.aborted ? takeJob() : undefined;
+      const job = occupied.size < this.places && !this.signal.aborted ? takeJob() : undefined;
       if (job !== undefined) void occupyPlace(job);
       else if (running === 0) break;
       else await new Promise<void>((resolve) => (this.#wake = resolve));

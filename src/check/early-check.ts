@@ -7,6 +7,7 @@ import { readHistory } from "../../checker/history/reader.js";
 import { findEarlyViolation, type JudgeOptions } from "../../checker/judge.js";
 import type { Verdict } from "../../checker/verdict.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
+import type { History } from "../../checker/history/operation.js";
 
 export interface EarlyCheckOptions {
   readonly file: string;
@@ -29,12 +30,17 @@ export function createEarlyCheck({ file, history, judging, onViolation }: EarlyC
     if (isFound || history.events <= growth * checkedEvents) return isFound;
 
     checkedEvents = history.events;
-    history.flush();
-
-    const read = readHistory(readFileSync(file));
-    const violation = read.ok ? findEarlyViolation(read.history, judging, isSettled) : null;
+    const soFar = readSoFar(file, history);
+    const violation = soFar && findEarlyViolation(soFar, judging, isSettled);
     isFound = violation !== null;
     if (violation !== null) onViolation(violation);
     return isFound;
   };
+}
+
+/** Reads the history of a run that goes on. Returns null if the file is not complete. */
+export function readSoFar(file: string, writer: HistoryWriter): History | null {
+  writer.flush();
+  const read = readHistory(readFileSync(file));
+  return read.ok ? read.history : null;
 }

@@ -59,11 +59,6 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./campaign-command.js")).campaignCommand(),
   },
   {
-    name: "shrink",
-    summary: "reduce an invalid run to a minimal one that still fails",
-    load: async () => (await import("./shrink-command.js")).shrinkCommand(),
-  },
-  {
     name: "doctor",
     summary: "check what works on this machine, and list the databases",
     load: async () => (await import("./doctor-command.js")).doctorCommand(),

@@ -401,13 +401,14 @@ async function learnFailover(
   try {
     if (requirePlan(loaded.value).test.nodes.length < 2) return undefined;
     process.stderr.write(
-      `taking a node away until the others go on, for up to ${patience} (--failover saves this wait)\n`,
+      `taking a node away until the others go on, for up to ${patience} each time (--failover saves this wait)\n`,
     );
 
     const ms = await measureFailoverOf(loaded.value, shutdown.signal);
     if (ms === undefined) say("not measured, because the trial ended early; kvtest ci measures it");
-    else if (ms === null) say(`none: no write succeeded for ${patience} while one node was away`);
-    else say(`writes went on within ${formatDuration(ms)}`);
+    else if (ms === null) {
+      say(`none: keys stayed blocked for ${patience} while one node was away, twice`);
+    } else say(`the other nodes served every key within ${formatDuration(ms)}`);
     return ms;
   } catch (error) {
     // What has been learned about the requests is still worth writing down.

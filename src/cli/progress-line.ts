@@ -26,7 +26,7 @@ const PHASES = {
 
 type Counts = Parameters<RunObserver["progress"]>[0];
 
-export class ProgressLine implements Omit<RunObserver, "cluster" | "learned"> {
+export class ProgressLine implements Omit<RunObserver, "cluster" | "learned" | "waiting"> {
   readonly #out: NodeJS.WriteStream;
   readonly #quiet: boolean;
   readonly #verbose: boolean;

@@ -29,11 +29,11 @@ export class TimeEstimate {
 }
 
 /** Such as `12 of 31 trials done, 3 clusters, about 40 s left`. */
-export function describeTrials({ done, all, meanMs }: TrialProgress, clusters: number): string {
+export function describeTrials({ done, all, leftMs }: TrialProgress, clusters: number): string {
   const left =
-    meanMs === null || done === all
+    leftMs === null || done === all
       ? ""
-      : `, about ${formatRoughly(meanMs * Math.ceil((all - done) / clusters))} left`;
+      : `, about ${formatRoughly(leftMs / Math.min(clusters, all - done))} left`;
   return `${done} of ${formatCount(all, "trial")} done, ${formatCount(clusters, "cluster")}${left}`;
 }
 

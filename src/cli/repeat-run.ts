@@ -178,7 +178,7 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
 
   const needed = countConfirmations(rate);
   if (needed === null) {
-    return `At ${rate.hits} of ${rate.attempts}, the violation is too rare: even ${CONFIRMATIONS_MAX} attempts without it would confirm no fix. kvtest shrink may find a test in which it is more frequent.`;
+    return `At ${rate.hits} of ${rate.attempts}, the violation is too rare: even ${CONFIRMATIONS_MAX} attempts without it would confirm no fix. A campaign may find a trial in which it is more frequent.`;
   }
   if (tally.same > 0) {
     return `Fix it and run the same line. ${needed} attempts without a violation will confirm the fix.`;

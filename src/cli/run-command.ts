@@ -218,11 +218,11 @@ function describeTest(test: TestSpec): string {
   const { workload, database } = test;
   const cas = workload.options["cas"] === false ? " without cas" : "";
   const store = [database.name, ...database.description].join("; ");
-  const upTo = test.nemesis.trials === undefined ? "" : "up to ";
+  const about = test.nemesis.trials === undefined ? "" : "about ";
   return [
     `${workload.name}${cas} on ${test.nodes.length} nodes (${store})`,
     nemesis,
-    `${upTo}${test.timeLimitMs / 1000} s`,
+    `${about}${Math.round(test.timeLimitMs / 100) / 10} s`,
     `${test.concurrency} clients`,
     rate,
     `seed ${test.seed}`,

@@ -30,7 +30,7 @@ import { requireNoInput } from "../core/inputs.js";
 import type { EvaluationResult } from "../batch/evaluations.js";
 import { type MeasuredRun, runFigures } from "../batch/sweep/figures.js";
 import { recommendSetting, type SweepReport } from "../batch/sweep/recommendation.js";
-import { chooseTimeLimit, equalizeTrials } from "../batch/sweep/same-trials.js";
+import { equalizeTrials } from "../batch/sweep/same-trials.js";
 import { runSweep } from "../batch/sweep/run-sweep.js";
 import {
   formatSetting,
@@ -60,6 +60,7 @@ import {
   type SweepPlan,
   remainingTasks,
   writePlan,
+  joinOptions,
 } from "../batch/sweep/sweep-plan.js";
 import { formatSweepTable } from "../batch/sweep/sweep-text.js";
 import { integer, parseValue } from "../option.js";
@@ -368,12 +369,12 @@ async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
 /** Plans the test of each setting. Appends each problem once, for the first setting that has it. */
 function resolveSettings(
   databases: Databases,
-  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
+  plan: Pick<SweepPlan, "fixed" | "settings" | "trials" | "seed">,
   problems: string[],
 ): readonly PlannedSetting[] {
   const known = new Set<string>();
-  return settings.flatMap((setting) => {
-    const parsed = planSetting(databases, { ...fixed, ...setting }, seed);
+  return plan.settings.flatMap((setting, i) => {
+    const parsed = planSetting(databases, joinOptions(plan, i), plan.seed);
     if (parsed.ok) {
       const { test, database } = parsed.value;
       return {
@@ -513,14 +514,12 @@ async function planSweep(
   }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  const combined = combineSettings(axes);
-  const faults = chooseDefaultFaults(databases, { fixed: shared, settings: combined, seed });
-  const withFaults = { ...shared, ...faults };
-  const limit = chooseTimeLimit(databases, { fixed: withFaults, settings: combined, seed });
-  const fixed = { ...withFaults, ...limit };
-  const settings = equalizeTrials(databases, { fixed, settings: combined, seed });
+  const settings = combineSettings(axes);
+  const faults = chooseDefaultFaults(databases, { fixed: shared, settings, seed });
+  const fixed = { ...shared, ...faults };
+  const trials = equalizeTrials(databases, { fixed, settings, seed });
   problems.push(...findPlotProblems(flags.plot, { settings }));
-  const tests = resolveSettings(databases, { fixed, settings, seed }, problems);
+  const tests = resolveSettings(databases, { fixed, settings, trials, seed }, problems);
   if (problems.length > 0) {
     throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
   }
@@ -530,14 +529,6 @@ async function planSweep(
   }
   if ("nemesis" in faults) {
     log(`no fault is named, so adding --nemesis ${faults["nemesis"].replaceAll(",", "+")}`);
-  }
-  if ("timeLimit" in limit) {
-    log(`a trial without a majority needs more time, so adding ${formatArguments(limit)}`);
-  }
-  if (settings.some((setting) => "trials" in setting) && flags["trials"] === undefined) {
-    log(
-      "other trials would fit into the time limit of each setting, so all get the same ones, however long they take",
-    );
   }
 
   const given = [
@@ -552,6 +543,7 @@ async function planSweep(
     fixed,
     axes: axes.map(({ flag }) => flag),
     settings,
+    trials,
     repeat,
     seed,
   };
@@ -591,7 +583,7 @@ function chooseDefaultFaults(
 ): Setting {
   const loaded = [...databases.values()];
   const isNamed = [fixed, ...settings, ...loaded.map(({ options }) => options)].some((options) =>
-    ["nemesis", "faults", "trials", "random"].some((name) => name in options),
+    ["nemesis", "faults", "trials"].some((name) => name in options),
   );
   if (isNamed || loaded.some(({ faults }) => faults.length > 0)) return {};
 

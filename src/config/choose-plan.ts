@@ -23,7 +23,7 @@ import {
   splitSettings,
 } from "./options.js";
 import { describeDraws, drawIntervals, listUsualShapes, findKinds } from "../plan/drawn-faults.js";
-import { createRandomPlan, type RandomInput } from "../plan/random-plan.js";
+import { createRandomPlan, type RandomInput, RANDOM_TRIALS } from "../plan/random-plan.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
 
@@ -33,17 +33,13 @@ import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
  */
 export function readNemesis(
   options: GivenOptions,
-  test: Pick<TestSpec, "nodes" | "datacenters"> & Pick<NemesisConfig, "own" | "leaseMs">,
+  test: Pick<TestSpec, "nodes" | "datacenters"> &
+    Pick<NemesisConfig, "own" | "leaseMs" | "intervalMs">,
   problems: string[],
 ): NemesisConfig {
-  const { nodes, datacenters, own, leaseMs } = test;
-  const {
-    nemesis,
-    faults: script,
-    nemesisInterval,
-    random,
-    trials,
-  } = readOptions(NEMESIS_OPTIONS, options, problems);
+  const { nodes, datacenters, own, leaseMs, intervalMs } = test;
+  const { nemesis, faults: script, trials } = readOptions(NEMESIS_OPTIONS, options, problems);
+  const random = trials?.join() === RANDOM_TRIALS;
 
   const written = nemesis.join();
   const known = someOf([...DRAWN_KINDS, ...(own ?? [])], 'or "all" or "none"');
@@ -72,8 +68,6 @@ export function readNemesis(
     problems.push(
       `${plans[0]} cannot be combined with ${plans[1]} (each says which trials there are)`,
     );
-  } else if (written === "none" && nemesisInterval !== undefined) {
-    problems.push(`${plans[0]} requires --nemesis`);
   }
 
   // The settings have the types that their schemas return.
@@ -120,9 +114,9 @@ export function readNemesis(
     ...(between && { between }),
     ...(leaseMs !== undefined && { leaseMs }),
     ...(params.length > 0 && { params: Object.fromEntries(params) }),
-    ...(trials && { trials }),
-    ...(random === true && { random }),
-    ...(nemesisInterval !== undefined && { intervalMs: nemesisInterval }),
+    ...(trials && !random && { trials }),
+    ...(random && { random }),
+    ...(intervalMs !== undefined && { intervalMs }),
     ...(script !== undefined && { script }),
   };
 }

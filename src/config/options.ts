@@ -95,7 +95,7 @@ export const LOAD_OPTIONS = {
     placeholder: "[name]",
     group: "Test:",
   }),
-  timeLimit: option("how long clients run", duration({ min: 0.1, max: 86_400 }, "s"), {
+  timeLimit: option("how long new trials begin", duration({ min: 0.1, max: 86_400 }, "s"), {
     alias: "duration",
     default: 15,
     group: "Test:",
@@ -141,21 +141,16 @@ export const NEMESIS_OPTIONS = {
     group: "Faults:",
   }),
   trials: option(
-    "run the trials with these names, however long they take: all, a part of a name, or 'not NAME'",
+    "run the trials with these names, however long they take: all, a part of a name, or 'not NAME'; random: the trials of a campaign, until the time limit",
     list(),
     {
       placeholder: "<names>",
     },
   ),
-  random: option("draw trials until the time limit, as a campaign does", SWITCH),
-  nemesisInterval: option(
-    "instead of trials, inject a fault of each kind in every interval of this length, as Maelstrom does",
-    duration({ min: 0.01, max: 86_400 }, "s"),
-  ),
 };
 
 /** Each of these options says which trials there are, so a test has at most one of them. */
-export const PLAN_OPTIONS = ["faults", "trials", "random", "nemesisInterval"];
+export const PLAN_OPTIONS = ["faults", "trials"];
 
 export const HOST_OPTIONS = {
   hosts: option("remote hosts, as ssh knows them, such as db-1,db-2,db-3", list(), {
@@ -303,9 +298,6 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   const choosesFaults = has("nemesis") || has("faults");
   if (choosesFaults) replaced.push("nemesis", "faults", "trials");
   if (PLAN_OPTIONS.some(has)) replaced.push(...PLAN_OPTIONS);
-  // An interval in `base` is meant for tests with faults, so a test without faults drops it.
-  const drawn = choosesFaults ? given["nemesis"] : base["nemesis"];
-  if (formatValue(drawn ?? "none") === "none") replaced.push("nemesisInterval");
   if (["hosts", "datacenters", "endpoints"].some(has)) replaced.push("nodes");
 
   const inherited = base.set ?? {};

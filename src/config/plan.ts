@@ -13,7 +13,7 @@ import {
   type TestSpec,
   type ScheduledTest,
 } from "../core/test-spec.js";
-import { sumDurations, type Trial } from "../core/trial.js";
+import { type Trial, estimateDuration } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
@@ -47,9 +47,8 @@ export function planTest(
 
   const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
     planOnCluster({ ...loaded, options }, cluster, [...earlier]);
-  const { nemesis, faults, trials, random } = loaded.options;
-  const isWholePlan =
-    nemesis === undefined && faults === undefined && (trials !== undefined || random === true);
+  const { nemesis, faults, trials } = loaded.options;
+  const isWholePlan = nemesis === undefined && faults === undefined && trials !== undefined;
   if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
 
   // The whole plan writes unique values by default, because weaker models than linearizability
@@ -155,10 +154,18 @@ export function planOnCluster(
     ...(network && { network }),
     ...(simulated === true && { simulated }),
     timeLimitMs,
+    // By default, every node has a client.
+    concurrency: Math.max(
+      load.concurrency,
+      options["concurrency"] === undefined ? nodes.length : 0,
+    ),
   };
-
   const own = loaded.faults.map(({ name }) => name);
-  const drawn = readNemesis(options, { ...cluster, own, leaseMs: chosen?.leaseMs }, problems);
+  const drawn = readNemesis(
+    options,
+    { ...cluster, own, leaseMs: chosen?.leaseMs, intervalMs: database.faultIntervalMs },
+    problems,
+  );
 
   const written = problems.length > 0 ? null : readWritten(loaded, drawn.script, cluster, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
@@ -205,7 +212,7 @@ export function planOnCluster(
   const { name, options: values = {}, description = [], operations } = workload;
   const test: TestSpec = {
     ...cluster,
-    ...(fixedTrials !== null && { timeLimitMs: sumDurations(fixedTrials) }),
+    ...(fixedTrials !== null && { timeLimitMs: estimateDuration(fixedTrials) }),
     database: info,
     workload: {
       name,
@@ -215,7 +222,6 @@ export function planOnCluster(
       check,
       ...(operations && { operations }),
     },
-    concurrency: load.concurrency,
     ...(load.operations !== undefined && { operations: load.operations }),
     rate: load.rate,
     timeoutMs:

@@ -19,6 +19,7 @@ import {
   mergeOptions,
 } from "./options.js";
 import { PLANNED_KINDS } from "../plan/scripts.js";
+import { RANDOM_TRIALS } from "../plan/random-plan.js";
 
 /**
  * The faults of each hazard. A hazard is something that a correct database need not survive. It
@@ -145,7 +146,7 @@ export function listPossibleFaults(
     if (params.some(([, words]) => words.length === 0)) return [];
 
     // Planning a test with this kind alone shows whether it can run, and what it still claims.
-    const alone = { nemesis: kind, random: true, set: usable, timeLimit: 1, seed: 0 };
+    const alone = { nemesis: kind, trials: RANDOM_TRIALS, set: usable, timeLimit: 1, seed: 0 };
     const tried = replan(planned, mergeOptions(loaded.options, alone));
     return tried.ok
       ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) }
@@ -169,7 +170,7 @@ export function expandAllFaults(
     return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
   }
 
-  const isDrawn = options["nemesisInterval"] !== undefined;
+  const isDrawn = calm.database.faultIntervalMs !== undefined;
   const defaults = {
     timeLimit: Math.max(calm.test.timeLimitMs / 1000, TURN_S * faults.length),
     set: mergeParams(faults.filter(({ kind }) => isDrawn || !PLANNED_KINDS.includes(kind))),

@@ -18,7 +18,6 @@ import { planTest } from "./plan.js";
 import { needsUserCode } from "./recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
 import { createPlan } from "./choose-plan.js";
-import { sharePlan } from "../plan/standard-plan.js";
 import type { RunTestOptions } from "./run-test-options.js";
 import type { Test } from "./test.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
@@ -162,7 +161,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
     };
     const plan = createPlan(planned);
     const result = await run(
-      { ...planned, test: spec, plan: pickTrial === undefined ? plan : sharePlan(plan, pickTrial) },
+      { ...planned, test: spec, plan, pickTrial },
       {
         ...rest,
         out,

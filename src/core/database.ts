@@ -75,6 +75,8 @@ export interface ConfiguredDatabase {
   readonly workloads?: { readonly [name: string]: Workload };
   /** Which faults the database must survive, and how quickly it reacts. */
   readonly campaign: Tolerance;
+  /** If set, faults come at this interval in a single trial, as Maelstrom has them. */
+  readonly faultIntervalMs?: number;
   /** Whether a cluster from `start` can serve several runs. Default: no. */
   readonly canReconnect?: boolean;
   /** Regular expressions for the lines of a log that fail the run. Default: none. */
@@ -83,11 +85,6 @@ export interface ConfiguredDatabase {
   guarantees(faults: readonly string[]): Guarantees;
   /** The reasons why this database cannot run the test, besides those that `support` shows. */
   findProblems?(test: TestSpec): readonly string[];
-  /**
-   * The settings that must change if only these of its nodes remain, or null if they are too few.
-   * Without this method, no setting changes.
-   */
-  restrict?(remaining: readonly string[]): Given | null;
   /**
    * Finds the programs of the database. `say` is called before anything that can take long.
    * @throws UsageError with what is missing
@@ -185,10 +182,7 @@ export interface Promised {
 export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock"] as const;
 export type Hazard = (typeof HAZARDS)[number];
 
-/**
- * A run with a time limit measures no failover. Unless the definition states a failover time, the
- * run assumes that a failover takes this long.
- */
+/** Where no failover is stated or measured, times are chosen as if it took this long. */
 export const FAILOVER_MS = 2000;
 /** This many writes are enough for most stores to take a snapshot and to drop the log before it. */
 export const WRITES_UNTIL_SNAPSHOT = 1250;
@@ -208,8 +202,8 @@ export function findStatedFailover({
 /** Which faults a cluster must survive, and how quickly it reacts. */
 export interface Tolerance {
   /**
-   * How long the cluster takes to replace a lost node, ms. Null: it never replaces its leader.
-   * `kvtest init` writes it down. Default: `ci` and campaigns measure it.
+   * How long the other nodes take to serve every key of a lost node, ms. Null: its keys stay blocked.
+   * `kvtest init` writes it down. Default: runs measure it.
    */
   readonly failoverMs?: number | null;
   /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
@@ -325,6 +319,11 @@ export interface ClusterClients {
    * behaves that way.
    */
   readonly openDirect?: ClusterClients["open"];
+  /**
+   * Called when nodes are cut off from the majority, so that both sides keep their clients. Returns
+   * the function to call before the cut ends.
+   */
+  readonly noteCut?: (nodes: readonly string[]) => () => void;
   /** Writes are sent only to the leader. */
   readonly writesShowLeader?: boolean;
   /** Nodes that must each accept writes. Default: one node is enough. */

@@ -36,6 +36,8 @@ export interface RunObserver {
   warning(this: void, text: string): void;
   /** Something that the user should know before the start, such as where programs come from. */
   note(this: void, text: string): void;
+  /** The run has been waiting for the database for a long time, so the machine has room for another. */
+  waiting(): void;
   /** A fact that later clusters of the same database need not find out again. */
   learned(facts: Learned): void;
   /** The completed operations so far, several times a second. */
@@ -54,6 +56,7 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   clientError: (node, message) => given.clientError?.(node, message),
   warning: (text) => given.warning?.(text),
   note: (text) => given.note?.(text),
+  waiting: () => given.waiting?.(),
   learned: (facts) => given.learned?.(facts),
   progress: (counts) => given.progress?.(counts),
   cluster: (cluster) => given.cluster?.(cluster),

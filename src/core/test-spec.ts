@@ -196,6 +196,8 @@ export interface NemesisConfig {
   readonly intervalMs?: number;
   /** Set if the trials are drawn during the run instead of being planned. */
   readonly random?: true;
+  /** Set if blocked keys and missed situations are results, as in a sweep, and allow a pass. */
+  readonly mayMissAims?: true;
   /**
    * The clients hold leases of this length, so faults hit single clients too, and trials outlast a
    * lease. The field is absent if the workload has no leases.
@@ -206,8 +208,7 @@ export interface NemesisConfig {
   /** Severity of the faults, where it differs from the defaults. */
   readonly params?: FaultParams;
   /**
-   * The trials that `--trials` names. By default, the run has the trials that fit into the time
-   * limit.
+   * The trials that `--trials` names. By default, trials begin until the time limit.
    */
   readonly trials?: readonly string[];
   /**
@@ -228,6 +229,16 @@ export interface NemesisConfig {
   /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
   readonly script?: string;
 }
+
+/** Whether the trials of a test are those of the standard plan, or were when it first ran. */
+export const hasStandardTrials = ({
+  trials,
+  faults,
+  script,
+  random,
+  intervalMs,
+}: NemesisConfig): boolean =>
+  trials !== undefined || (faults.length > 0 && (script ?? random ?? intervalMs) === undefined);
 
 /**
  * The clients that planned and drawn faults hit. With leases, the first client mostly holds a

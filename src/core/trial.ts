@@ -4,10 +4,12 @@
  */
 
 import type { Baseline, Failover, Remark } from "../../checker/run/run-record.js";
-import { type FaultKind, listClients, type TimedFault } from "../../nemesis/fault.js";
+import { type FaultKind, listClients, type TimedFault, type Fault } from "../../nemesis/fault.js";
 import { CLIENTS } from "../../nemesis/system.js";
+import type { SituationId } from "../../checker/run/situations.js";
+import type { Outage } from "../../checker/run/outages.js";
 
-/** One experiment of a run, as plain data. */
+/** One experiment of a run, as plain data. `faults.json` has the trials in this form. */
 export interface Trial {
   /** In the user's words, such as "leader isolated". */
   readonly name: string;
@@ -16,28 +18,17 @@ export interface Trial {
    * node isolated". The default is `name`.
    */
   readonly family?: string;
+  /** What is done, in order, while the clients work. Afterwards all faults are reverted. */
+  readonly actions: readonly Action[];
+  /** The situations that the trial is to bring about. Default: none. */
+  readonly aims?: readonly SituationId[];
   /**
-   * Each step begins when the faults of the previous step are reverted, without waiting for the
-   * database to recover.
-   */
-  readonly steps: readonly Step[];
-  /**
-   * Set if the faults name roles (see `listRoles`) instead of nodes. The roles get their nodes when
-   * the trial starts.
+   * Set if the actions name roles (see `listRoles`) instead of nodes. The roles get their nodes when
+   * the trial starts, and anew after each recovery.
    */
   readonly hasRoles?: true;
   /** The role or the node that the trial is about, if it is about a single node. */
   readonly subject?: string;
-  /**
-   * The first step begins when so many writes have been acknowledged. The default is one write, so
-   * that there is something to lose.
-   */
-  readonly warmUpWrites?: number;
-  /**
-   * With "max", the clients do not wait between operations. With "fill", the warm-up writes new
-   * objects at full speed. Absent: the clients keep the rate of the test.
-   */
-  readonly load?: "max" | "fill";
   /**
    * Where several clusters share the trials, every cluster runs this trial after its other trials.
    * By default only one cluster runs a trial.
@@ -48,57 +39,65 @@ export interface Trial {
    * family, it skips this trial.
    */
   readonly repeatedIn?: string;
-  /**
-   * Set if the trial finds out whether the cluster fails over. The rest of the plan depends on its
-   * result.
-   */
+  /** Set if the trial measures the failover. The rest of the plan depends on its result. */
   readonly measuresFailover?: true;
-  /**
-   * The ids of the situations that the trial is to bring about; see `checker/run/situations.ts`.
-   */
-  readonly aims?: readonly string[];
 }
 
-/** A period of a trial with its own faults. */
-export interface Step {
-  /** The times of these faults count from the beginning of the step. */
-  readonly faults: readonly TimedFault[];
-  readonly forMs: number;
+export type Action =
+  | Injection
+  /** Reverts the fault with this name, or "all" faults. */
+  | { readonly revert: string }
+  | Wait
+  /** Replaces the load. A trial begins with `{}`, which is the load of the test. */
+  | { readonly load: Load };
+
+/**
+ * Injects a fault. The next action follows when the fault is in effect. With `forMs`, it follows at
+ * once, and the fault ends by itself.
+ */
+export interface Injection extends Partial<Pick<TimedFault, "forMs" | "after" | "withinMs">> {
+  readonly inject: Fault;
+  /** The name by which `revert` and the history know the fault. */
+  readonly as: string;
+}
+
+/**
+ * What a trial can wait for.
+ * - time: nothing but the limit.
+ * - asked: if keys were taken over, the clients have sent `count` more requests to both sides.
+ * - writes: the nodes that are not away have acknowledged `count` more writes.
+ * - election: those nodes begin to talk to each other, or acknowledge a write.
+ * - takeover: those nodes have served every probe key.
+ * - recovery: every probe key is served, and the roles have their nodes. The trial ends here if
+ *   that does not happen, or if keys stayed blocked earlier in the trial.
+ */
+export const CONDITIONS = ["time", "asked", "writes", "election", "takeover", "recovery"] as const;
+
+export interface Wait {
+  readonly until: (typeof CONDITIONS)[number];
+  /** Default: 1. */
+  readonly count?: number;
+  /** The longest wait. Default: as long as the database may take to recover. */
+  readonly limitMs?: number;
+}
+
+/** How the load differs from that of the test. */
+export interface Load {
   /**
-   * The event that ends the step, once all its faults are in effect. `forMs` is then only a limit.
-   * - a number: so many writes are acknowledged by the nodes that the faults have left alone.
-   * - "failover": one such write is acknowledged.
-   * - "election": those nodes begin to talk to each other, or acknowledge a write.
-   * - absent: the step lasts for its time.
+   * - max: the clients do not wait between operations.
+   * - fill: likewise, and they write new objects.
+   * - reads: they leave out their writes.
+   * - none: they send nothing.
    */
-  readonly until?: number | "failover" | "election";
-  /** How long the step goes on after the event of `until`. By default it ends at once. */
-  readonly thenMs?: number;
-  /**
-   * How long the faults of the previous step stay after the first fault of this step. By default
-   * they are reverted before this step.
-   */
-  readonly overlapMs?: number;
-  /**
-   * Set if the step begins only when writes succeed again, and the roles then get their nodes anew.
-   */
-  readonly isAfterRecovery?: true;
-  /**
-   * How long clients wait for a reply, from just before the first fault until the end of the step.
-   * If the last fault hits the links to one node, only the clients of that node use this timeout.
-   * The default is the timeout of the test.
-   */
-  readonly timeoutMs?: number;
-  /**
-   * From this time until `forMs`, the clients send nothing, even if the next step has begun.
-   * By default they never pause.
-   */
-  readonly quietFromMs?: number;
-  /**
-   * The client threads that wait for a reply until the step is over, or for `thenMs` if it ends
-   * with an event, and then as long as in the test. Absent: none.
-   */
-  readonly waitingClients?: readonly number[];
+  readonly requests?: "max" | "fill" | "reads" | "none";
+  /** Only the clients of these nodes send requests. */
+  readonly nodes?: readonly string[];
+  /** How long clients wait for a reply: all of them, those `at` one node, or those listed. */
+  readonly timeout?: {
+    readonly ms: number;
+    readonly at?: string;
+    readonly clients?: readonly number[];
+  };
 }
 
 export const NO_FAULT = "no fault";
@@ -113,84 +112,73 @@ export const listRoles = (count: number): readonly string[] =>
     return i === count - 1 ? "follower" : `follower-${i + 1}`;
   });
 
-export const listFaults = (trials: readonly Trial[]): readonly TimedFault[] =>
-  trials.flatMap(({ steps }) => steps.flatMap(({ faults }) => faults));
+export const listFaults = (
+  trials: readonly Trial[],
+): readonly Pick<TimedFault, "id" | "fault" | "after">[] =>
+  trials
+    .flatMap(({ actions }) => actions.filter((action) => "inject" in action))
+    .map(({ as: id, inject: fault, after }) => ({ id, fault, after }));
 
-/** The total time of the steps of these trials, without the warm-ups, recoveries and read-backs. */
-export const sumDurations = (trials: readonly Trial[]): number =>
-  trials.flatMap(({ steps }) => steps).reduce((ms, { forMs }) => ms + forMs, 0);
+export const listWaits = ({ actions }: Trial): readonly Wait[] =>
+  actions.filter((action) => "until" in action);
 
-/** The time for which a step usually waits for its event: about as long as an election. */
-const EVENT_MS = 2000;
+/** Whether the trial has this load at some time. */
+export const hasLoad = ({ actions }: Trial, requests: Load["requests"]): boolean =>
+  actions.some((action) => "load" in action && action.load.requests === requests);
 
-/** Like `sumDurations`, if the events that steps wait for come as soon as they usually do. */
-export function estimateDuration(trials: readonly Trial[]): number {
-  const estimateStep = ({ forMs, until, thenMs = 0 }: Step): number => {
-    if (until === undefined) return forMs;
-    const waitMs = until === 0 ? 0 : EVENT_MS;
-    return Math.min(forMs, waitMs + thenMs);
-  };
-  return trials.flatMap(({ steps }) => steps).reduce((ms, step) => ms + estimateStep(step), 0);
-}
+/** What a wait usually takes, for each of its `count`. */
+const USUAL_MS = {
+  time: Infinity,
+  asked: 2,
+  writes: 5,
+  election: 500,
+  takeover: 1500,
+  recovery: 500,
+};
 
-/** The same trial with other faults. `change` returns null to leave a fault out. */
-export const changeFaults = (
-  trial: Trial,
-  change: (fault: TimedFault) => TimedFault | null,
-): Trial => ({
-  ...trial,
-  steps: trial.steps.map((step) => ({
-    ...step,
-    faults: step.faults.flatMap((fault) => change(fault) ?? []),
-  })),
-});
+/** The time that the waits of these trials usually take, in ms. */
+export const estimateDuration = (trials: readonly Trial[]): number =>
+  trials
+    .flatMap(listWaits)
+    .reduce(
+      (ms, { until, count = 1, limitMs = Infinity }) =>
+        ms + Math.min(limitMs, count * USUAL_MS[until]),
+      0,
+    );
 
 /** What a plan learns from a trial. */
 export interface TrialResult {
-  /** A result for each step that began. */
-  readonly steps: readonly StepResult[];
-  /** How many of the trial's `warmUpWrites` were not acknowledged in time. Default: none. */
-  readonly missingWrites?: number;
-  /** Whether the trial left out steps because the writes did not go on. Default: no. */
-  readonly hasStalled?: boolean;
-  /** What a trial with `measuresFailover` has found. */
+  /** The name of each fault that took effect. */
+  readonly effective: readonly string[];
+  readonly outages: readonly Outage[];
+  /** What is known about the failover after the trial. */
   readonly failover?: Failover;
   /** The time since the first trial of the run began. */
   readonly elapsedMs: number;
 }
 
-export interface StepResult {
-  /**
-   * The time from the fault until the cluster went on. It is null if the step did not wait for a
-   * failover, or if none came.
-   */
-  readonly failoverMs: number | null;
-  /**
-   * If the step waited for writes, how many of them were not acknowledged in time. Default: none.
-   */
-  readonly missingWrites?: number;
-  /**
-   * Whether nodes were away, and the writes that the step waited for did not all come. Default: no.
-   */
-  readonly isOverdue?: boolean;
-  /** The name of each fault that took effect. */
-  readonly effective: readonly string[];
-}
-
 /** What a plan needs to know about its cluster. */
 export type Measured = Pick<Baseline, "leader" | "failover">;
+
+/** What a plan can ask its run. */
+export interface PlanRun extends Measured {
+  /** Lists the aims of the trials so far that have not been reached. */
+  readonly listMissedAims?: () => readonly string[];
+  /** Present if several clusters share the plan. */
+  readonly pickTrial?: PickTrial;
+}
 
 /** Standard, written and random plans all have this type. */
 export interface Plan {
   /**
-   * The trials that can be named before the run. The baseline may still change them, and a random
-   * plan has none.
+   * The trials that are expected before the run. The run may still change them, and a random plan
+   * has none.
    */
   readonly known: readonly Trial[];
   readonly needs: FaultNeeds;
   /**
-   * All trials for a cluster with these measurements, without ids for their faults. Only a plan
-   * that has this function can be shared among clusters.
+   * All trials for a cluster with these measurements, without ids for their faults. Only the
+   * standard plan has this function. It alone can be shared among clusters, and must reach its aims.
    */
   readonly arrange?: (measured: Measured) => {
     readonly trials: readonly Trial[];
@@ -200,12 +188,7 @@ export interface Plan {
    * Yields each trial after receiving the result of the previous trial. Returns what the plan has
    * left out.
    */
-  trials(baseline: Measured): Generator<Trial, readonly Remark[], TrialResult>;
-}
-
-/** A plan whose next trial another process chooses. */
-export interface SharedPlan extends Omit<Plan, "trials"> {
-  trials(baseline: Measured): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
+  trials(run: PlanRun): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
 }
 
 /** Leaves out each trial whose outage another of these trials has too. */

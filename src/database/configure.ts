@@ -250,6 +250,7 @@ export function describeDefinitionSupport(
   { nodes, network = "namespaces" }: Pick<ConfiguredDatabase, "nodes" | "network">,
 ): DatabaseSupport {
   const { attach, leader, membership, maintain, clientNodes = nodes } = definition;
+  const { writeNodes = clientNodes } = definition;
   const findsLeaderByWrites = leader === undefined && isLeaderFoundByWrites(definition);
   const hasLeader = leader !== undefined || findsLeaderByWrites;
   const more: FaultKind[] = [];
@@ -280,7 +281,7 @@ export function describeDefinitionSupport(
           { isProgram: typeof definition.client === "object" },
         ),
     findsLeaderByWrites,
-    hasFailover: typeof leader !== "string",
+    hasFailover: typeof leader !== "string" && (writeNodes === "leader" || writeNodes.length > 1),
     clientNodes: addressedNodes,
   };
 }

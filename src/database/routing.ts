@@ -69,9 +69,12 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
     writeNodes === "leader"
       ? follow((node) => succeeds("write", node))
       : routeAmong(writeNodes, test.nodes);
+  const cutOff: string[] = [];
   const leads =
     clientNodes === "leader" && (operations.includes("write") || operations.includes("transact"))
-      ? createLeaderCheck(homes, options, (node) => probe("write", node, options.openAt))
+      ? createLeaderCheck(homes, { ...options, cutOff }, (node) =>
+          probe("write", node, options.openAt),
+        )
       : null;
   const routeRead: Route =
     leads === null
@@ -85,6 +88,12 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   return {
     ...clients,
     openDirect: open,
+    noteCut(nodes) {
+      cutOff.push(...nodes);
+      return () => {
+        for (const node of nodes) cutOff.splice(cutOff.indexOf(node), 1);
+      };
+    },
     writesShowLeader: writeNodes === "leader" || writeNodes.length === 1,
     ...(writeNodes !== "leader" && writeNodes.length > 1 && { writing: writeNodes }),
     open: (home, mapping, name) =>
@@ -165,13 +174,26 @@ const DISCONNECTED: readonly string[] = ["unreachable", "reset"] satisfies Error
  */
 function createLeaderCheck(
   nodes: readonly string[],
-  { definition, writers, findLeader, warn }: RoutingOptions,
+  {
+    definition,
+    writers,
+    findLeader,
+    warn,
+    cutOff,
+  }: RoutingOptions & { readonly cutOff: readonly string[] },
   write: (node: string) => Promise<Completion>,
 ): (node: string) => Promise<boolean> {
   // Followers that forward writes accept them too, so a write cannot tell them from the leader.
   const allAccept = nodes.length > 1 && writers.length === nodes.length;
   if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept)) {
-    return async (node) => (await findLeader().catch(() => null)) === node;
+    // But a leader that was cut off, and still acknowledges writes, does not forward them.
+    const wasLeader = new Map<string, boolean>();
+    return async (node) => {
+      const isReported = (await findLeader().catch(() => null)) === node;
+      if (isReported || !cutOff.includes(node)) wasLeader.set(node, isReported);
+      if (isReported || wasLeader.get(node) !== true) return isReported;
+      return (await write(node)).type === "ok" && cutOff.includes(node);
+    };
   }
 
   const warnIfAllLead = async (): Promise<void> => {

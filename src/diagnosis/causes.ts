@@ -4,7 +4,6 @@
  */
 
 import { isArray, isObject, sameJson } from "../../checker/base/json.js";
-import { countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import {
   endOf,
@@ -23,12 +22,11 @@ import {
   type Sentence,
 } from "../../checker/sentence.js";
 import type { Miss } from "../../checker/staleness/misses.js";
-import { definitionOf, FAULT_KINDS } from "../../nemesis/fault.js";
-import { isClient } from "../../nemesis/system.js";
 import type { RecordedMessage } from "../core/message.js";
 import { formatDuration } from "./format.js";
 import { type RecordedFault, tookEffect } from "./spans.js";
 import { findDelivery } from "./messages.js";
+import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 
 /** What is known about a run: its operations, faults and messages. */
 export interface Recording {
@@ -148,7 +146,7 @@ export const isUntouched = ({ from, to, nodes }: Scene, { history, faults }: Rec
       (endIndex(fault) < from &&
         !fault.begin.isUninterpreted &&
         nodes.length > 0 &&
-        listNodes(fault).length > 0 &&
+        readTargets(fault.done).length > 0 &&
         describeEffect(fault, nodes, findLeaders(history, 0, to)) === null),
   );
 
@@ -160,7 +158,7 @@ function describeClientEffect(fault: RecordedFault, clients: readonly number[]):
   const client = clients.find((sender) => isArray(hit) && hit.includes(sender));
   if (client === undefined) return null;
 
-  return [cutLinks(fault).length > 0 ? " cut off " : " hit ", clientPhrase(client)];
+  return [readCutLinks(fault.done).length > 0 ? " cut off " : " hit ", clientPhrase(client)];
 }
 
 /** Says what the fault did to one of the nodes or leaders. Returns null if it touched none. */
@@ -181,7 +179,7 @@ function describeEffect(
 
   const isBetweenThem = ({ from, to }: Link): boolean =>
     involved.includes(from) && involved.includes(to);
-  const cut = cutLinks(fault).find(isBetweenThem);
+  const cut = readCutLinks(fault.done).find(isBetweenThem);
   const link = cut ?? listLinks(fault).find(isBetweenThem);
   if (link !== undefined) {
     return [
@@ -192,7 +190,7 @@ function describeEffect(
     ];
   }
 
-  const targets = listNodes(fault);
+  const targets = readTargets(fault.done);
   const hit = involved.find((node) => targets.includes(node));
   if (hit === undefined) return null;
 
@@ -224,15 +222,8 @@ export function describeCauses(causes: readonly Cause[]): Sentence {
   ]);
 }
 
-/** The nodes that lost the most links in a partition: its smaller side. */
-function listCutOff(fault: RecordedFault): readonly string[] {
-  const links = cutLinks(fault).filter(({ from, to }) => !isClient(from) && !isClient(to));
-  const counts = [...countEach(links.flatMap(({ from, to }) => [from, to]))];
-  const most = Math.max(...counts.map(([, count]) => count));
-  const nodes = counts.flatMap(([node, count]) => (count === most ? node : []));
-  // If all nodes lost equally many links, no side is the smaller one.
-  return nodes.length === counts.length ? [] : nodes;
-}
+const listCutOff = ({ away }: RecordedFault): readonly string[] =>
+  away?.how === "cut off" ? away.nodes : [];
 
 /** A directed link between two nodes, or between a node and a client. */
 interface Link {
@@ -257,27 +248,9 @@ export const isEffective = (fault: RecordedFault): boolean =>
 
 /** Whether the fault ended the process of this node. */
 export function hasStopped(fault: RecordedFault, node: string | null): boolean {
-  const kind = FAULT_KINDS.find((known) => known === fault.kind);
-  const isDown = kind !== undefined && definitionOf(kind).stopsNodes === true;
-  return isDown && isEffective(fault) && node !== null && listNodes(fault).includes(node);
-}
-
-/** The nodes that the record of a fault lists. */
-export function listNodes({ done }: RecordedFault): readonly string[] {
-  const names = isObject(done) ? done["nodes"] : null;
-  return Array.isArray(names) ? names.filter((name) => typeof name === "string") : [];
-}
-
-/** Directed links that a partition cut, as recorded. */
-export function cutLinks({ done }: RecordedFault): readonly Link[] {
-  const grudge = isObject(done) ? (done["grudge"] ?? null) : null;
-  if (!isObject(grudge)) return [];
-
-  return Object.entries(grudge).flatMap(([to, senders]) =>
-    Array.isArray(senders)
-      ? senders.filter((from) => typeof from === "string").map((from) => ({ from, to }))
-      : [],
-  );
+  const { how, nodes = [] } = fault.away ?? {};
+  const isDown = how === "down" || how === "restarting";
+  return isDown && isEffective(fault) && nodes.includes(node ?? "");
 }
 
 const faultPhrase = ({ id, name }: Pick<RecordedFault, "id" | "name">): Phrase => ({
@@ -340,7 +313,7 @@ export const findMessage = (
     (each) =>
       each.begin.time <= read.invokedTime &&
       (each.end?.time ?? Number.POSITIVE_INFINITY) >= Math.max(sent, read.invokedTime) &&
-      cutLinks(each).some((link) => link.from === from && link.to === to),
+      readCutLinks(each.done).some((link) => link.from === from && link.to === to),
   );
 
   return {

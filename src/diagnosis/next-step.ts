@@ -11,7 +11,7 @@ export const ADVICE = {
   "the-run-tested-too-little":
     "If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other.",
   "a-situation-was-not-reached":
-    "Look at these trials in the report. If the failover takes longer than campaign.failoverMs of the definition says, correct or remove that field. If few requests were sent, raise the rate.",
+    "Look at these trials in the report. If the failover takes longer than campaign.failoverMs of the definition says, raise that field. If the database has no failover, set it to null.",
   "the-run-failed":
     "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
   "the-run-was-interrupted": "Run it again, and let it finish.",
@@ -66,7 +66,7 @@ export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep
 function chooseStep(verdict: Verdict<unknown>): NextStep | undefined {
   if (verdict.role === "limit") return "a-limit-could-not-be-measured";
 
-  const isInterrupted =
-    (verdict.details as Partial<CompletionDetails> | null)?.interrupted === true;
-  return isInterrupted ? "the-run-was-interrupted" : OF_CHECKER.get(verdict.checker);
+  const { interrupted, hasMissedAim }: Partial<CompletionDetails> = verdict.details ?? {};
+  if (hasMissedAim === true) return "a-situation-was-not-reached";
+  return interrupted === true ? "the-run-was-interrupted" : OF_CHECKER.get(verdict.checker);
 }

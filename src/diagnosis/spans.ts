@@ -4,6 +4,8 @@ import { isObject } from "../../checker/base/json.js";
 import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { nameFaults } from "../../checker/run/fault-names.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
+import { type AbsentNodes, findAbsentNodes } from "../../nemesis/absent-nodes.js";
 
 export interface RecordedFault {
   readonly id: string;
@@ -17,6 +19,8 @@ export interface RecordedFault {
   readonly done: Json;
   /** What shows that the fault took effect, as recorded when it ended. */
   readonly evidence: Json;
+  /** The nodes that the fault took away, or null if there were none. */
+  readonly away: AbsentNodes | null;
 }
 
 /** Lists the faults in the order in which they began. An end without a begin is ignored. */
@@ -36,6 +40,7 @@ export const collectFaults = (history: History): readonly RecordedFault[] => {
         end: end !== null && end.index > begin.index ? end : null,
         done: begin.value,
         evidence: end?.value ?? null,
+        away: findAbsentNodes(begin.f, begin.value, readRunRecord(history)?.nodes ?? []),
       };
     });
 };

@@ -12,9 +12,9 @@ import { levelProblems } from "../../checker/isolation/levels.js";
 import { CLAIM_NAMES } from "../../checker/judge.js";
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
-import { FAULT_PARAMS } from "../../nemesis/fault.js";
+import { FAULT_PARAMS, TRIGGERS } from "../../nemesis/fault.js";
 import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
-import { describeTimedFault, validate } from "../../nemesis/schedule/validate-schedule.js";
+import { validate, describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS, NODE_NAME } from "../../nemesis/system.js";
 import type { DatacenterConfig } from "../core/datacenters.js";
 import type { FieldsOf } from "../core/fields-of.js";
@@ -28,7 +28,16 @@ import {
   type RunConfig,
   type WorkloadInfo,
 } from "../core/test-spec.js";
-import { listRoles, type Step, type Trial } from "../core/trial.js";
+import {
+  listRoles,
+  type Trial,
+  type Action,
+  CONDITIONS,
+  type Injection,
+  type Load,
+  type Wait,
+} from "../core/trial.js";
+import { SITUATION_IDS } from "../../checker/run/situations.js";
 
 const DAY_MS = 86_400_000;
 
@@ -167,6 +176,7 @@ const runConfig = z.strictObject({
     partitions: z.array(z.enum(PARTITION_SHAPES)).readonly(),
     intervalMs: z.number().positive().max(DAY_MS).exactOptional(),
     random: z.literal(true).exactOptional(),
+    mayMissAims: z.literal(true).exactOptional(),
     omitted: z.array(z.strictObject({ what: text, why: text })).exactOptional(),
     trials: words.exactOptional(),
     selectedFrom: z.array(nodeName).readonly().exactOptional(),
@@ -191,44 +201,68 @@ const runConfig = z.strictObject({
 
 const NUMBER = "a positive number";
 
-/** The schema of a trial whose faults may name these nodes or roles. */
-function describeTrial(names: readonly string[]) {
-  const step = z.strictObject({
-    faults: z.array(
-      describeTimedFault(names).refine((fault) => fault.id !== undefined, "a fault needs an id"),
-    ) as z.ZodType<Step["faults"]>,
-    forMs: z.number(NUMBER).positive(NUMBER).max(DAY_MS, "at most a day"),
-    until: z
-      .union(
-        [z.int().nonnegative("a count"), z.enum(["failover", "election"])],
-        'a count, "failover" or "election"',
-      )
-      .exactOptional(),
-    timeoutMs: z
-      .number(NUMBER)
-      .positive(NUMBER)
-      .max(600_000, "at most ten minutes")
-      .exactOptional(),
-    thenMs: z.number(NUMBER).nonnegative(NUMBER).exactOptional(),
-    overlapMs: z.number(NUMBER).nonnegative(NUMBER).max(DAY_MS, "at most a day").exactOptional(),
-    isAfterRecovery: z.literal(true, "true").exactOptional(),
-    quietFromMs: z.number(NUMBER).nonnegative(NUMBER).exactOptional(),
-    waitingClients: z.array(z.int("a client"), "a list of clients").exactOptional(),
-  } satisfies FieldsOf<Step>);
+const milliseconds = z.number(NUMBER).nonnegative(NUMBER).max(DAY_MS, "at most a day");
+const oneOf = <Word extends string>(all: readonly Word[]) =>
+  z.enum(all, `one of ${all.join(", ")}`);
 
+/** The schema of an action that may name these nodes or roles. */
+function describeAction(names: readonly string[]) {
+  const faultName = z.string("a name").min(1, "a name");
+  const timeout = z.strictObject({
+    ms: milliseconds.positive(NUMBER),
+    at: oneOf(names).exactOptional(),
+    clients: z.array(z.int("a client"), "a list of clients").exactOptional(),
+  });
+  const byVerb = {
+    inject: z.strictObject({
+      inject: describeFault(names),
+      as: faultName,
+      forMs: milliseconds.exactOptional(),
+      after: oneOf(TRIGGERS).exactOptional(),
+      withinMs: milliseconds.exactOptional(),
+    } satisfies FieldsOf<Injection>),
+    revert: z.strictObject({ revert: faultName }),
+    until: z
+      .strictObject({
+        until: oneOf(CONDITIONS),
+        count: z.int("a count").nonnegative("a count").exactOptional(),
+        limitMs: milliseconds.exactOptional(),
+      } satisfies FieldsOf<Wait>)
+      .refine(({ until, limitMs }) => until !== "time" || limitMs !== undefined, "needs limitMs"),
+    load: z.strictObject({
+      load: z.strictObject(
+        {
+          requests: oneOf(["max", "fill", "reads", "none"]).exactOptional(),
+          nodes: z.array(oneOf(names), "a list of nodes").exactOptional(),
+          timeout: timeout.exactOptional(),
+        } satisfies FieldsOf<Load>,
+        "an object",
+      ),
+    }),
+  };
+
+  // A union would not say which field of an action is wrong.
+  return z.custom<Action>().superRefine((action, context) => {
+    const [, schema] = Object.entries(byVerb).find(([verb]) => verb in Object(action)) ?? [];
+    if (schema === undefined) context.addIssue(`expected one of ${Object.keys(byVerb).join(", ")}`);
+    for (const issue of schema?.safeParse(action).error?.issues ?? []) {
+      context.addIssue({ ...issue });
+    }
+  });
+}
+
+function describeTrial(names: readonly string[]) {
   return z.strictObject(
     {
       name: z.string("a name").max(10_000, "a short name"),
-      steps: z.array(step, "a list of steps").min(1, "a list of steps"),
+      actions: z.array(describeAction(names), "a list of actions").min(1, "a list of actions"),
       family: z.string("a name").max(10_000, "a short name").exactOptional(),
       repeatedIn: z.string("a name").max(10_000, "a short name").exactOptional(),
       hasRoles: z.literal(true, "true").exactOptional(),
       subject: z.string().max(100).exactOptional(),
-      warmUpWrites: z.int("a count").nonnegative("a count").exactOptional(),
-      load: z.enum(["max", "fill"], "max or fill").exactOptional(),
       isOnEveryCluster: z.literal(true, "true").exactOptional(),
       measuresFailover: z.literal(true, "true").exactOptional(),
-      aims: z.array(z.string().max(100), "a list of situations").exactOptional(),
+      aims: z.array(oneOf(SITUATION_IDS), "a list of situations").exactOptional(),
     } satisfies FieldsOf<Trial>,
     "a trial",
   );

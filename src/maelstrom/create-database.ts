@@ -42,6 +42,11 @@ const count = (max: number) => integer({ min: 1, max });
 
 /** The settings of the nodes, with the names and defaults of the options of `maelstrom test`. */
 export const MAELSTROM_SETTINGS = {
+  nemesisInterval: option(
+    "mean time between two faults of the same kind",
+    duration({ min: 0.01, max: 86_400 }, "s"),
+    { default: 10 },
+  ),
   latency: option("mean latency between nodes", duration({ min: 0, max: 60_000 }, "ms"), {
     default: 0,
   }),
@@ -145,6 +150,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
           ]),
         ),
         campaign: {},
+        faultIntervalMs: settings.nemesisInterval,
         guarantees: () => ({}),
         async start({ test, dir, journal, needs, log, observer: runObserver }) {
           // The workload of the test is one of `workloads` above.

@@ -31,10 +31,6 @@ export const MAELSTROM_OPTIONS = {
     placeholder: "<faults>",
     default: "none",
   }),
-  nemesisInterval: option("mean time between two faults of the same kind", text(), {
-    placeholder: "<s>",
-    default: 10,
-  }),
   testCount: option(
     "number of tests; with --seed, all of them use this seed",
     integer({ min: 1, max: 1e6 }),
@@ -65,7 +61,7 @@ export function translateMaelstromOptions(
   given: Given,
   problems: string[],
 ): { readonly options: Given; readonly bin: string | undefined; readonly testCount: number } {
-  const { bin, nodeCount, testCount, nemesisInterval, ...options } = readOptions(
+  const { bin, nodeCount, testCount, ...options } = readOptions(
     MAELSTROM_OPTIONS,
     { ...given, nodes: given["node"] ?? given["nodes"] },
     problems,
@@ -101,7 +97,6 @@ export function translateMaelstromOptions(
       nodes,
       concurrency: perNode === undefined ? options.concurrency : Number(perNode) * nodes.length,
       nemesis: nemesis.length === 0 ? "none" : nemesis,
-      ...(nemesis.length > 0 && { nemesisInterval }),
       set: {
         ...Object.fromEntries(settings),
         ...(nemesis.includes("partition") && { "partition.shapes": shapes }),

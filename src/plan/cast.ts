@@ -1,13 +1,11 @@
 /**
  * The building blocks of scripts and churn. Pure.
  *
- * The cast of a cluster is its nodes in their roles, together with the times that suit it. A script
- * is a trial before the plan has timed it. A script consists of holds, and each hold is one fault
- * with its duration.
+ * The cast of a cluster is its nodes in their roles, together with the times that suit it.
  */
 
 import type { Failover } from "../../checker/run/run-record.js";
-import type { Fault, TimedFault } from "../../nemesis/fault.js";
+import type { Fault } from "../../nemesis/fault.js";
 import { type Grudge, isolate } from "../../nemesis/schedule/grudge.js";
 import {
   FAILOVER_MS,
@@ -16,33 +14,22 @@ import {
   type ConfiguredDatabase,
 } from "../core/database.js";
 import type { TestSpec } from "../core/test-spec.js";
-import { listRoles, type Measured, type Step, type Trial } from "../core/trial.js";
-import { limitWriteWait } from "./written-plan.js";
+import { listRoles, type Measured, type Action, type Injection, type Wait } from "../core/trial.js";
 
 /** What a plan is made from. */
 export interface PlanInput {
   readonly test: Pick<
     TestSpec,
-    "nodes" | "datacenters" | "timeLimitMs" | "nemesis" | "seed" | "simulated" | "recoveryTimeoutMs"
+    | "nodes"
+    | "datacenters"
+    | "timeLimitMs"
+    | "nemesis"
+    | "seed"
+    | "simulated"
+    | "recoveryTimeoutMs"
+    | "concurrency"
   >;
   readonly database: Pick<ConfiguredDatabase, "support" | "campaign">;
-}
-
-/** A trial before it has a place in the run. */
-export interface Script extends Omit<Trial, "steps"> {
-  readonly family: string;
-  readonly steps: readonly Hold[];
-  /** Why the script cannot run on this cluster. A script without an obstacle can run. */
-  readonly obstacle?: string | undefined;
-}
-
-/** One fault, which is held for a while or until an event. */
-export interface Hold extends Pick<TimedFault, "fault" | "after">, Omit<Step, "faults"> {
-  /**
-   * If present, this hold joins the step of the previous hold, and begins this long after that
-   * hold. Otherwise this hold has a step of its own.
-   */
-  readonly joinsAfterMs?: number;
 }
 
 /** A node or a role, and the words for it in the name of a trial, such as "one follower". */
@@ -61,20 +48,19 @@ export interface Cast {
   readonly nodes: readonly string[];
   /**
    * The nodes whose faults show what a fault of any node does: a leader and a follower, or else
-   * every node.
+   * a few nodes, beginning with those on which keys depend.
    */
   readonly subjects: readonly Subject[];
-  /** The nodes that may be the leader. Without roles, any node may be. */
+  /** The nodes that may be the leader. Without roles, any subject may be. */
   readonly leaders: readonly Subject[];
   /** Whether the cluster goes on without its leader. Undefined: not stated or measured yet. */
   readonly failover: Failover | undefined;
   /** How long a fault lasts so that the timeouts of the cluster expire. */
   readonly holdMs: number;
-  /**
-   * How long a step waits for the other nodes to go on. Null: the run has a time limit, so each
-   * step has a fixed time.
-   */
-  readonly limitMs: number | null;
+  /** The longest wait for the other nodes to go on. */
+  readonly limitMs: number;
+  /** For how long after a takeover the clients ask the old leader and the new one. */
+  readonly deposedMs: number;
   /** How many writes a node must miss so that it needs a snapshot. */
   readonly writesUntilSnapshot: number;
   /** Why all nodes, or most of them, must not be down at once, if there is such a reason. */
@@ -94,32 +80,31 @@ const HOLD_FAILOVERS = 1.5;
  */
 const HOLD_LEASES = 3;
 /**
- * A step waits at most this many times the usual hold, because several elections in a row may end
+ * A trial waits at most this many times the usual hold, because several elections in a row may end
  * in a tie.
  */
 const LIMIT_HOLDS = 6;
 
-/**
- * Gives the nodes their roles, and derives the times from the failover of the cluster. `roomMs` is
- * the longest time for a fault, if the run has a time limit.
- */
-export function createCast(
-  { test, database }: PlanInput,
-  measured: Measured,
-  roomMs?: number,
-): Cast {
+const DEPOSED_MIN_MS = 1000;
+
+/** Gives the nodes their roles, and derives the times from the failover of the cluster. */
+export function createCast({ test, database }: PlanInput, measured: Measured): Cast {
   const { campaign, support } = database;
   const failover = measured.failover ?? findStatedFailover(database);
   const guessedMs = failover ? 0 : FAILOVER_MS;
+  const leasesMs = HOLD_LEASES * (test.nemesis.leaseMs ?? 0);
   const usualMs = Math.max(
     HOLD_MIN_MS,
     HOLD_FAILOVERS * (failover?.ms ?? campaign.failoverMs ?? guessedMs),
     2 * (support.delayMs ?? 0),
-    HOLD_LEASES * (test.nemesis.leaseMs ?? 0),
+    leasesMs,
   );
 
   const hasRoles = measured.leader !== null && test.nodes.length > 1;
-  const named = test.nodes.map((node) => ({ node, name: node }));
+  // Nodes without roles are alike, so the first two and the last stand for all.
+  const named = [...new Set([...(failover?.nodes ?? []), ...test.nodes])]
+    .filter((_, i) => i < 2 || i === test.nodes.length - 1)
+    .map((node) => ({ node, name: node }));
   const leader = { node: "leader", name: "leader" };
   return {
     hasRoles,
@@ -127,8 +112,9 @@ export function createCast(
     subjects: hasRoles ? [leader, { node: "follower", name: "one follower" }] : named,
     leaders: hasRoles ? [leader] : named,
     failover,
-    holdMs: Math.floor(Math.min(usualMs, roomMs ?? Infinity)),
-    limitMs: roomMs === undefined ? Math.floor(LIMIT_HOLDS * usualMs) : null,
+    holdMs: Math.floor(usualMs),
+    limitMs: Math.floor(LIMIT_HOLDS * usualMs),
+    deposedMs: Math.max(DEPOSED_MIN_MS, leasesMs),
     writesUntilSnapshot: campaign.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     againstKillingAll: campaign.withoutFaults?.includes("kill-all")
       ? "the definition lists it under campaign.withoutFaults"
@@ -142,6 +128,10 @@ export const assumeLeader = ({ database }: PlanInput, measured: Measured): Measu
 
 export const hasElections = ({ hasRoles, failover }: Cast): boolean =>
   hasRoles && failover?.ms !== null;
+
+/** Whether keys are expected to depend on this node, and others to take them over. */
+export const isReplaceable = ({ failover }: Cast, node: string): boolean =>
+  failover?.ms !== null && (node === "leader" || failover?.nodes?.includes(node) === true);
 
 export const listOthers = ({ nodes }: Cast, node: string): readonly string[] =>
   nodes.filter((peer) => peer !== node);
@@ -181,28 +171,38 @@ export const delayPastTimeouts = ({ holdMs }: Cast, from: string, to: string): F
  */
 export const IMPATIENT_MS = 50;
 
-/**
- * Turns holds into steps. The first fault begins after `leadMs`, and a step ends with the last of
- * its faults.
- */
-export function toSteps(holds: readonly Hold[], leadMs: number): readonly Step[] {
-  const steps: Step[] = [];
-  for (const { fault, after, forMs, joinsAfterMs, ...ofStep } of holds) {
-    const joined = joinsAfterMs === undefined ? undefined : steps.pop();
-    const earlier = joined?.faults ?? [];
-    const fromMs = earlier.at(-1)?.atMs ?? (steps.length === 0 ? leadMs : 0);
-    const atMs = fromMs + Math.floor(joinsAfterMs ?? 0);
+/** Until `createNumbering` gives it an id, a fault is its own name. */
+export const inject = (fault: Fault): Injection => ({ inject: fault, as: JSON.stringify(fault) });
 
-    const faults = [
-      ...earlier,
-      limitWriteWait({ fault, after, id: "", atMs, forMs: Math.ceil(forMs) }),
-    ];
-    steps.push({
-      ...joined,
-      ...ofStep,
-      faults,
-      forMs: Math.max(...faults.map((timed) => timed.atMs + timed.forMs)),
-    });
-  }
-  return steps;
-}
+/**
+ * Injects a fault directly after a write, because a write that was acknowledged too early is lost
+ * only if the fault comes at once. There may be no write, so the wait for it is limited.
+ */
+export const injectAfterWrite = (fault: Fault): Injection => ({
+  ...inject(fault),
+  after: "write",
+  withinMs: HOLD_MIN_MS,
+});
+
+export const revert = (fault: Fault): Action => ({ revert: inject(fault).as });
+
+export const REVERT_ALL: Action = { revert: "all" };
+
+export const USUAL_LOAD: Action = { load: {} };
+
+export const wait = (ms: number): Wait => ({ until: "time", limitMs: Math.ceil(ms) });
+
+export const awaitWrites = (count: number, limitMs?: number): Wait => ({
+  until: "writes",
+  count,
+  limitMs,
+});
+
+/** So many requests for each node include reads and writes of keys of the other side. */
+const REQUESTS_PER_NODE = 16;
+
+/** Waits until the other nodes serve every key and, at any rate, both sides have been asked. */
+export const awaitTakeover = ({ nodes, limitMs }: Cast): readonly Wait[] => [
+  { until: "takeover", limitMs },
+  { until: "asked", count: REQUESTS_PER_NODE * nodes.length, limitMs },
+];

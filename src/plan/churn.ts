@@ -3,7 +3,8 @@
  *
  * An episode begins when writes succeed and the leader is known. It takes a node away until the
  * others have acknowledged a few writes. Further nodes may follow before the first one is back.
- * The steps name roles and events, so the same trial fits whichever node wins an election.
+ * Each episode draws its load too.
+ * The actions name roles and events, so the same trial fits whichever node wins an election.
  */
 
 import type { SituationId } from "../../checker/run/situations.js";
@@ -18,15 +19,22 @@ import {
   cutOff,
   cutOutgoing,
   hasElections,
-  type Hold,
   IMPATIENT_MS,
   listOthers,
-  type Script,
   slowLinks,
   type PlanInput,
   delayPastTimeouts,
+  awaitWrites,
+  inject,
+  injectAfterWrite,
+  isReplaceable,
+  REVERT_ALL,
+  revert,
+  USUAL_LOAD,
+  wait,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
+import type { Action, Load, Trial } from "../core/trial.js";
 
 export const CHURN = "churn";
 
@@ -41,14 +49,21 @@ interface Outage {
   readonly isPartial?: true;
   /** The situations that this outage brings about. */
   readonly aims?: readonly SituationId[];
+  /** The further situations if it hits an elected leader. */
+  readonly electionAims?: readonly SituationId[];
 }
 
 const OUTAGES: readonly Outage[] = [
   { faults: (_, node) => [{ f: "kill", who: [node] }] },
-  { faults: (_, node) => [{ f: "pause", who: [node] }], aims: ["resumed-read", "returning-read"] },
+  {
+    faults: (_, node) => [{ f: "pause", who: [node] }],
+    aims: ["returning-read"],
+    electionAims: ["resumed-read"],
+  },
   {
     faults: (cast, node) => [cutOff(cast, node)],
-    aims: ["deposed-read", "open-write", "isolated-read"],
+    aims: ["isolated-read"],
+    electionAims: ["deposed-read", "open-write"],
   },
   { faults: (cast, node) => [cutOutgoing(cast, node)] },
   // The node wakes up alone, so that it hears from clients before it hears from its peers.
@@ -77,6 +92,17 @@ const SEQUELS = {
 } as const;
 type Sequel = (typeof SEQUELS)[keyof typeof SEQUELS][number];
 
+/**
+ * Who gets which requests when an episode begins. A steady load on all nodes hides some defects:
+ * their logs grow at the same pace, and each write repairs what a restart has forgotten. The length
+ * of the list differs from that of the others, so that they combine in many ways.
+ */
+const LOADS = ["all", "all", "all", "absent node", "other nodes", "reads", "none"] as const;
+/** The share of the partitions in which a node restarts. */
+const RESTART_SHARE = 0.3;
+/** So many writes of the clients show that the database has recovered from an outage. */
+const RECOVERY_WRITES = 3;
+
 /** Latency stretches the moments of an election, so that requests and faults arrive within them. */
 const LATENCIES_MS = [0, 0, 5, 20, 50, 100];
 /** With a longer latency than this share of a failover, elections may never end. */
@@ -102,7 +128,7 @@ export function drawChurn(
   input: PlanInput,
   cast: Cast,
   { first, count, writes }: { first: number; count: number; writes?: number },
-): Script | null {
+): Trial | null {
   const outages = OUTAGES.filter((outage) =>
     outage
       .faults(cast, cast.nodes[0]!, cast.nodes.at(-1)!)
@@ -113,15 +139,14 @@ export function drawChurn(
 
   const episodes = Array.from({ length: count }, (_, i) => new Episode(input, cast, first + i));
   // A partial outage seldom changes the leader, so it is half as frequent.
-  const steps = episodes.flatMap((episode) =>
+  const actions = episodes.flatMap((episode) =>
     episode.draw([...whole, ...outages], episode === episodes[0] ? writes : undefined),
   );
 
   return {
     name: CHURN,
-    family: CHURN,
     hasRoles: cast.hasRoles || undefined,
-    steps,
+    actions,
     aims: [...new Set(episodes.flatMap(({ aims }) => aims))],
   };
 }
@@ -145,21 +170,28 @@ class Episode {
   readonly #cast: Cast;
   readonly #number: number;
   readonly #pick: LabelledDraw;
-  /** The faults of each step, and when it ends. */
-  readonly #steps: (Omit<Hold, "fault"> & { readonly faults: readonly Fault[] })[] = [];
+  readonly #actions: Action[] = [];
+  readonly #load: (typeof LOADS)[number];
+  /** The faults that keep a node away at the end of `#actions`. */
+  #held: readonly Fault[] = [];
+  /** The timeout of the clients, if they are impatient. */
+  #timeout: Load["timeout"];
 
   constructor(input: PlanInput, cast: Cast, number: number) {
     this.#input = input;
     this.#cast = cast;
     this.#number = number;
     this.#pick = createDraw(input.test.seed, number, CHURN);
+    this.#load = this.#deal(LOADS, "load");
   }
 
-  /** Draws the outage and its sequel, and returns their holds. */
-  draw(outages: readonly Outage[], writes?: number): readonly Hold[] {
+  /** Draws the outage and its sequel, and returns their actions. */
+  draw(outages: readonly Outage[], writes?: number): readonly Action[] {
     const cast = this.#cast;
     const elects = hasElections(cast);
-    const node = elects ? "leader" : this.#deal(cast.nodes, "node");
+    const node = elects
+      ? "leader"
+      : this.#deal(cast.failover?.nodes?.length ? cast.failover.nodes : cast.nodes, "node");
     const [second, third] = shuffle(listOthers(cast, node), this.#pick, "others") as [
       string,
       string?,
@@ -173,29 +205,55 @@ class Episode {
         ? "none"
         : this.#deal<Sequel>(elects ? SEQUELS.withElections : SEQUELS.without, "sequel");
 
-    const faults = outage.faults(cast, node, second);
-    if (sequel === "a follower before") this.#takeAway(drawOther("before"), third!, node);
-    if (sequel === "a loss in the election") {
-      this.#steps.push({ faults, ...this.#await(outage, node), until: "election" });
-    }
-    if (sequel === "a loss in the election" || sequel === "a loss at once") {
-      const loss = drawOther("loss").faults(cast, third!, node);
-      const thenMs = pickOne(MOMENTS_MS, this.#pick("loss/ms"));
-      this.#steps.push({ faults: [...faults, ...loss], forMs: cast.holdMs, until: 0, thenMs });
-    }
-    this.#takeAway(outage, node, second, writes);
-    if (sequel === "each other node") {
-      this.#takeAway(drawOther("second"), second, node);
-      this.#takeAway(drawOther("third"), third!, node);
+    this.#begin(outage, second);
+    if (sequel === "a follower before") {
+      this.#takeAway(drawOther("before"), third!, node);
+      this.#letOthersWrite(third!);
     }
 
-    if (!outage.isPartial) this.aims.push("failover", "early-read", ...(outage.aims ?? []));
-    if (!outage.isPartial && sequel === "a follower before") this.aims.push("behind-votes");
-    if (!outage.isPartial && sequel === "a loss at once") this.aims.push("second-loss");
-    if (!elects && this.aims.includes("isolated-read")) {
-      this.aims.push("conflict", "delete-conflict");
+    this.#setLoad(node);
+    this.#takeAway(outage, node, second);
+    if (sequel === "a loss in the election") this.#add({ until: "election", limitMs: cast.holdMs });
+    if (sequel === "a loss in the election" || sequel === "a loss at once") {
+      const loss = this.#listFaults(drawOther("loss"), third!, node);
+      const lossMs = pickOne(MOMENTS_MS, this.#pick("loss/ms"));
+      this.#add(...loss.map(inject), wait(lossMs), ...loss.map(revert));
     }
-    return this.#listHolds(outage);
+
+    // Probes are writes, so an episode without writes can only wait for the timeouts to expire.
+    const isTimed = outage.isPartial === true || this.#isQuiet;
+    if (!isTimed && isReplaceable(cast, node)) {
+      this.#add({ until: "takeover", limitMs: cast.limitMs });
+    } else if (isTimed || this.#load === "absent node") this.#add(wait(cast.holdMs));
+    this.#drawRestart(node);
+
+    if (this.#load !== "other nodes") this.#add({ load: { timeout: this.#timeout } });
+    if (!outage.isPartial) this.#letOthersWrite(node, writes);
+    for (const next of sequel === "each other node" ? [second, third!] : []) {
+      this.#takeAway(drawOther(next), next, node);
+      this.#add({ load: { timeout: this.#timeout } });
+      this.#letOthersWrite(next);
+    }
+
+    if (!isTimed && this.#load === "all") this.#addAims(outage, sequel);
+    return [...this.#actions, USUAL_LOAD, REVERT_ALL];
+  }
+
+  get #isQuiet(): boolean {
+    return this.#load === "reads" || this.#load === "none";
+  }
+
+  #add(...actions: readonly Action[]): void {
+    this.#actions.push(...actions);
+  }
+
+  #addAims({ aims = [], electionAims = [] }: Outage, sequel: Sequel): void {
+    this.aims.push(...aims);
+    if (hasElections(this.#cast)) this.aims.push("failover", "early-read", ...electionAims);
+    else if (aims.includes("isolated-read")) this.aims.push("conflict", "delete-conflict");
+
+    if (sequel === "a follower before") this.aims.push("behind-votes");
+    if (sequel === "a loss at once") this.aims.push("second-loss");
   }
 
   /**
@@ -211,70 +269,86 @@ class Episode {
     return shuffle(items, round, label)[this.#number % items.length]!;
   }
 
-  /** Adds the steps in which `outage` takes `node` away. */
-  #takeAway(outage: Outage, node: string, other: string, writes?: number): void {
-    const faults = outage.faults(this.#cast, node, other);
-    const overlapMs = pickOne(MOMENTS_MS, this.#pick(`overlap/${node}`));
-    this.#steps.push({ faults, overlapMs, ...this.#await(outage, node, writes) });
-    if (faults.length > 1) {
-      this.#steps.push({
-        faults: faults.slice(0, 1),
-        forMs: this.#cast.holdMs,
-        until: 0,
-        thenMs: ASKING_MS,
-      });
-    }
-  }
-
-  /** Says when the outage of this node ends. */
-  #await({ isPartial }: Outage, node: string, writes?: number): Omit<Hold, "fault"> {
-    const { holdMs, limitMs, failover, leaders } = this.#cast;
-    const mayStopWrites = failover?.ms === null && leaders.some((leader) => leader.node === node);
-    if (isPartial || mayStopWrites) return { forMs: holdMs };
-
-    const few = hasElections(this.#cast) ? WRITES.withElections : WRITES.without;
-    const thenMs = pickOne([0, ASKING_MS], this.#pick(`asking/${node}`));
-    return { forMs: limitMs!, until: writes ?? pickOne(few, this.#pick(`writes/${node}`)), thenMs };
-  }
-
-  /**
-   * Turns the steps into holds, and adds what all steps of the episode have in common: the latency,
-   * and the timeout of the clients.
-   */
-  #listHolds({ isPartial }: Outage): readonly Hold[] {
+  /** Waits for the recovery, and draws the latency and the timeout of the clients. */
+  #begin({ isPartial }: Outage, other: string): void {
     const cast = this.#cast;
+    this.#add({ until: "recovery" }, awaitWrites(RECOVERY_WRITES));
+
+    // A write passes the slow links first, so that the outage begins while messages are under way.
     const latencyMaxMs = hasElections(cast)
       ? LATENCY_SHARE * (cast.failover?.ms ?? Infinity)
       : Infinity;
     const latencyMs = Math.floor(Math.min(this.#deal(LATENCIES_MS, "latency"), latencyMaxMs));
     const delay = slowLinks(cast, cast.nodes, latencyMs);
-    const slow = latencyMs > 0 && isAllowed(this.#input, cast, delay) ? [delay] : [];
-
-    // Slow links get a step of their own first, so that the outage begins while messages are under
-    // way.
-    const steps =
-      slow.length === 0
-        ? this.#steps
-        : [{ faults: [], forMs: cast.holdMs, until: 1 }, ...this.#steps];
+    if (latencyMs > 0 && isAllowed(this.#input, cast, delay)) {
+      this.#add(inject(delay), awaitWrites(1, cast.holdMs));
+    }
 
     // In a partial outage, requests time out although they take effect. Impatient clients send more
-    // requests of that kind.
-    const isImpatient = isPartial || this.#pick("impatient") < IMPATIENT_SHARE;
-    return steps.flatMap(({ faults, ...step }, i) =>
-      [...slow, ...faults.map((fault) => this.#applySettings(fault))].map(
-        (fault, j): Hold => ({
-          ...step,
-          fault,
-          // The first outage directly follows a write, so that the other nodes may not know yet
-          // that the write is committed.
-          after: faults === this.#steps[0]!.faults && j >= slow.length ? "write" : undefined,
-          isAfterRecovery: i === 0 || undefined,
-          overlapMs: i === 0 ? undefined : ((step as Hold).overlapMs ?? 0),
-          joinsAfterMs: j === 0 ? undefined : 0,
-          timeoutMs: isImpatient && faults.length > 0 ? IMPATIENT_MS : undefined,
-        }),
-      ),
+    // requests of that kind. The writes that end an outage need their usual time, so some keep it.
+    const everySecond = [...Array(this.#input.test.concurrency).keys()].filter((i) => i % 2 === 0);
+    if (isPartial) this.#timeout = { ms: IMPATIENT_MS, at: other };
+    else if (this.#pick("impatient") < IMPATIENT_SHARE) {
+      this.#timeout = { ms: IMPATIENT_MS, clients: everySecond };
+    }
+  }
+
+  /** Sets the load for the time until the other nodes go on without `node`. */
+  #setLoad(node: string): void {
+    const loads: Record<(typeof LOADS)[number], Load> = {
+      all: { timeout: this.#timeout },
+      // The clients of a node that cannot answer go on sending only if they give up at once.
+      "absent node": { nodes: [node], timeout: { ms: IMPATIENT_MS } },
+      "other nodes": { nodes: listOthers(this.#cast, node) },
+      reads: { requests: "reads" },
+      none: { requests: "none" },
+    };
+    this.#add({ load: loads[this.#load] });
+  }
+
+  #listFaults(outage: Outage, node: string, other: string): readonly Fault[] {
+    return outage.faults(this.#cast, node, other).map((fault) => this.#applySettings(fault));
+  }
+
+  /** Takes `node` away. The node that was away so far comes back a moment later. */
+  #takeAway(outage: Outage, node: string, other: string): void {
+    const earlier = this.#held;
+    this.#held = this.#listFaults(outage, node, other);
+
+    // The first outage directly follows a write, so that the other nodes may not know yet that the
+    // write is committed.
+    const followsWrite = earlier.length === 0 && !this.#isQuiet;
+    this.#add(
+      ...this.#held.map((fault, i) => (followsWrite && i === 0 ? injectAfterWrite : inject)(fault)),
     );
+    if (earlier.length === 0) return;
+
+    this.#add(wait(pickOne(MOMENTS_MS, this.#pick(`overlap/${node}`))), ...earlier.map(revert));
+  }
+
+  /** Sometimes restarts a node inside a partition, and always if nothing is being written. */
+  #drawRestart(absent: string): void {
+    const who = [pickOne(this.#cast.nodes, this.#pick(`restart/${absent}`))];
+    const crash: Fault = { f: "kill", who };
+    const isDue = this.#isQuiet || this.#pick("restart") < RESTART_SHARE;
+    const isPartition = this.#held.every(({ f }) => f === "partition");
+    if (!isDue || !isPartition || !isAllowed(this.#input, this.#cast, crash)) return;
+
+    const fault = this.#applySettings(crash);
+    this.#add(inject(fault), revert(fault), wait(this.#isQuiet ? this.#cast.holdMs : ASKING_MS));
+  }
+
+  /** Keeps `node` away until it has missed some writes. */
+  #letOthersWrite(node: string, writes?: number): void {
+    const { holdMs, limitMs, failover } = this.#cast;
+    const few = hasElections(this.#cast) ? WRITES.withElections : WRITES.without;
+    const count = writes ?? pickOne(few, this.#pick(`writes/${node}`));
+    this.#add(awaitWrites(count, failover?.ms === null ? holdMs : limitMs));
+    if (this.#pick(`asking/${node}`) < 0.5) this.#add(wait(ASKING_MS));
+
+    const [first, second] = this.#held;
+    if (second !== undefined) this.#add(revert(second), wait(ASKING_MS));
+    this.#held = [first!];
   }
 
   /** Gives a fault the signal or the kind of cut that the test asks for. */

@@ -1,6 +1,6 @@
 /** Draws the faults of a test, for the plans that do not name them. Pure. */
 
-import { FAULT_PARAMS } from "../../nemesis/fault.js";
+import { FAULT_PARAMS, type TimedFault } from "../../nemesis/fault.js";
 import { listSupportedParams } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate } from "../../nemesis/schedule/draw.js";
 import {
@@ -12,9 +12,9 @@ import {
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { DEFAULT_SHAPES, NODES_MIN, type PartitionShape } from "../../nemesis/schedule/grudge.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
-import type { FaultNeeds, Step, Trial } from "../core/trial.js";
-import type { Hold, PlanInput } from "./cast.js";
-import { createNumbering, limitWriteWait } from "./written-plan.js";
+import type { FaultNeeds, Trial } from "../core/trial.js";
+import { type PlanInput, awaitWrites, inject, injectAfterWrite, wait } from "./cast.js";
+import { createNumbering, limitWriteWait, listScheduleActions } from "./written-plan.js";
 
 /** The default shapes of partitions for which the cluster has enough nodes. */
 export const listUsualShapes = (nodes: readonly string[]): readonly PartitionShape[] =>
@@ -82,15 +82,15 @@ const AFTER_WRITE_SHARE = 0.5;
 export const followsWrite = (seed: number, turn: number, kind: string): boolean =>
   stopsNodes(kind) && createDraw(seed, turn, kind)("after") < AFTER_WRITE_SHARE;
 
-/** Draws one fault. `turn` is the number of faults of this kind that the run has drawn before. */
-export function drawHold(
+/** Draws a trial with one fault. `turn` counts the earlier faults of this kind in the run. */
+export function drawSingleFault(
   input: PlanInput,
   kind: string,
   { forMs, turn }: { forMs: number; turn: number },
-): Hold {
+): Trial {
   const [fault] = drawFaults([kind], { ...describeDraws(input), forMs, turn });
-  const after = followsWrite(input.test.seed, turn, kind) ? "write" : undefined;
-  return { fault: fault!, forMs, after };
+  const begin = followsWrite(input.test.seed, turn, kind) ? injectAfterWrite : inject;
+  return { name: kind, actions: [begin(fault!), wait(forMs)] };
 }
 
 /** At most this many kinds of faults overlap, because with more no operation would succeed. */
@@ -100,7 +100,7 @@ const OVERLAPPING_MAX = 3;
 const FAULT_SHARE = 0.45;
 
 /**
- * The one trial of a test with `--nemesis-interval`, as in Maelstrom: in each interval, one fault
+ * The one trial of `kvtest maelstrom`, which does as Maelstrom does: in each interval, one fault
  * of each kind lasts for about half of the time. Up to `OVERLAPPING_MAX` kinds overlap. The kinds
  * take turns instead if there are more, or if several of them stop nodes.
  */
@@ -114,8 +114,8 @@ export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
   const stepMs = Math.floor(timeLimitMs / turns / groups.length);
   const forMs = Math.ceil(FAULT_SHARE * stepMs);
 
-  const drawStep = (group: readonly string[], turn: number): Step => ({
-    faults: drawFaults(group, { ...describeDraws(input), forMs, turn }).map((fault, i) => {
+  const drawStep = (group: readonly string[], turn: number, step: number): readonly TimedFault[] =>
+    drawFaults(group, { ...describeDraws(input), forMs, turn }).map((fault, i) => {
       const kind = group[i]!;
 
       // Nodes are stopped last, so that the other faults have had an effect by then.
@@ -123,21 +123,18 @@ export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
       const share = interpolate(earliest, latest, createDraw(seed, turn, kind)("begin"));
       return limitWriteWait({
         id: "",
-        atMs: Math.floor(stepMs * share),
+        atMs: Math.floor(stepMs * (step + share)),
         forMs,
         fault,
         ...(followsWrite(seed, turn, kind) && { after: "write" }),
       });
-    }),
-    forMs: stepMs,
-  });
-  const steps = Array.from({ length: turns }, (_, turn) =>
-    groups.map((group) => drawStep(group, turn)),
+    });
+  const faults = Array.from({ length: turns }, (_, turn) =>
+    groups.flatMap((group, i) => drawStep(group, turn, turn * groups.length + i)),
   ).flat();
 
-  // The last step also takes the time that rounding has left over.
-  const last = { ...steps.pop()!, forMs: timeLimitMs - steps.length * stepMs };
-  return createNumbering()({ name: "faults at intervals", steps: [...steps, last] });
+  const actions = [awaitWrites(1), ...listScheduleActions(faults, timeLimitMs)];
+  return createNumbering()({ name: "faults at intervals", actions });
 }
 
 /** The kinds of faults that have this setting. */

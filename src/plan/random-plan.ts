@@ -1,5 +1,5 @@
 /**
- * Draws trials one after the other, for `--random` and campaigns. The same seed and results give
+ * Draws trials one after the other, for campaigns. The same seed and results give
  * the same trials.
  *
  * Half of the time goes to churn: episodes in which nodes are taken away as fast as the database
@@ -21,19 +21,14 @@ import {
 import { drawFaults, stopsNodes } from "../../nemesis/schedule/draw-faults.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { NO_FAULT, type Plan, type Trial } from "../core/trial.js";
-import {
-  assumeLeader,
-  type Cast,
-  createCast,
-  type Hold,
-  type Script,
-  toSteps,
-  type PlanInput,
-} from "./cast.js";
+import { assumeLeader, type Cast, createCast, type PlanInput, awaitWrites } from "./cast.js";
 import { drawChurn } from "./churn.js";
 import { describeDraws, findDrawnNeeds, followsWrite } from "./drawn-faults.js";
 import { measureFailover } from "./scripts.js";
-import { createNumbering } from "./written-plan.js";
+import { createNumbering, limitWriteWait, listScheduleActions } from "./written-plan.js";
+
+/** The value of `--trials` that selects this plan, so that a run of a campaign can be repeated. */
+export const RANDOM_TRIALS = "random";
 
 export interface RandomInput extends PlanInput {
   readonly test: TestSpec;
@@ -73,14 +68,9 @@ const GUESSED_LEASE_SHARE = 1 / 12;
 export const createRandomPlan = (input: RandomInput): Plan => ({
   known: [],
   needs: findDrawnNeeds(input, input.test.nemesis.faults),
-  *trials(baseline) {
+  async *trials(baseline) {
     const { nemesis, seed, timeLimitMs, simulated, recoveryTimeoutMs } = input.test;
     const number = createNumbering();
-    const toTrial = ({ steps, ...script }: Script): Trial =>
-      number({
-        ...script,
-        steps: steps.length === 0 ? [{ faults: [], forMs: cast.holdMs }] : toSteps(steps, 0),
-      });
 
     // The length of the faults depends on the time of a failover. If that is not known, the first
     // trial measures it.
@@ -89,7 +79,7 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
     let elapsedMs = 0;
     const measurement = measureFailover(cast, nemesis.faults, recoveryTimeoutMs);
     if (cast.failover === undefined && measurement !== null) {
-      const result = yield toTrial(measurement);
+      const result = yield number(measurement);
       cast = createCast(input, { ...measured, failover: result.failover });
       elapsedMs = result.elapsedMs;
     }
@@ -134,8 +124,8 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
       );
       const kinds = isOver ? owed.slice(0, 1) : drawKinds(leastTriedFirst, pick);
       const isSecondTry = kinds.some((kind) => !effective.has(kind) && countTries(kind) > 0);
-      const result = yield toTrial(
-        churn ?? drawScript(input, cast, { kinds, turn, isLong: isOver || isSecondTry }),
+      const result = yield number(
+        churn ?? drawTrial(input, cast, { kinds, turn, isLong: isOver || isSecondTry }),
       );
 
       if (churn === null) {
@@ -144,7 +134,7 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
         churnMs += result.elapsedMs - elapsedMs;
         episodes += EPISODES;
       }
-      for (const step of result.steps) for (const kind of step.effective) effective.add(kind);
+      for (const kind of result.effective) effective.add(kind);
       elapsedMs = result.elapsedMs;
     }
   },
@@ -152,7 +142,7 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
 
 /**
  * The times of a real cluster have margins for timeouts that kvtest does not know. A simulation has
- * none of those, so its faults last for one failover, and a step waits only as long as a real fault
+ * none of those, so its faults last for one failover, and a trial waits only as long as a real fault
  * would last.
  */
 const shortenForSimulation = (cast: Cast, { database }: PlanInput): Cast => ({
@@ -181,7 +171,7 @@ function drawKinds([first, ...others]: readonly string[], pick: LabelledDraw): r
   return first === "remove" ? [first, second] : [second, first];
 }
 
-/** What `drawScript` draws a trial for. */
+/** What `drawTrial` draws a trial for. */
 interface Wanted {
   readonly kinds: readonly string[];
   /** The number of the trial in the run, which decides its random choices. */
@@ -191,9 +181,9 @@ interface Wanted {
 }
 
 /** Draws one fault of each kind. Each fault begins while the previous fault lasts. */
-function drawScript(input: RandomInput, cast: Cast, wanted: Wanted): Script {
+function drawTrial(input: RandomInput, cast: Cast, wanted: Wanted): Trial {
   const { kinds, turn } = wanted;
-  const { seed, simulated, concurrency } = input.test;
+  const { seed, simulated, concurrency, timeoutMs } = input.test;
   const pick = createDraw(seed, turn, "random faults");
   const name = kinds.join(" and ") || NO_FAULT;
   const forMs = drawLength(input.test, cast, wanted, pick);
@@ -213,15 +203,13 @@ function drawScript(input: RandomInput, cast: Cast, wanted: Wanted): Script {
 
   const isAfterWrite = (kind: string): boolean =>
     followsWrite(seed, turn, kind) || (stopsAll && stopsNodes(kind));
-  const steps = drawFaults(kinds, { ...draws, forMs, turn, stopsAll }).map(
-    (fault, i): Hold => ({
-      fault,
-      forMs,
-      waitingClients,
-      after: isAfterWrite(kinds[i]!) ? "write" : undefined,
-      joinsAfterMs: i === 0 ? undefined : forMs * interpolate(0.1, 0.7, pick("offset")),
-    }),
-  );
+  const offsetMs = Math.floor(forMs * interpolate(0.1, 0.7, pick("offset")));
+  const faults = drawFaults(kinds, { ...draws, forMs, turn, stopsAll }).map((fault, i) => {
+    const after = isAfterWrite(kinds[i]!) ? "write" : undefined;
+    return limitWriteWait({ id: "", fault, atMs: i * offsetMs, forMs, after });
+  });
+  const lengthMs = faults.length === 0 ? cast.holdMs : faults.at(-1)!.atMs + forMs;
+  const timeout = { ms: lengthMs + timeoutMs, clients: waitingClients };
 
   // A simulation never runs at full speed: its time is virtual, so more operations would only make
   // it take longer.
@@ -229,10 +217,11 @@ function drawScript(input: RandomInput, cast: Cast, wanted: Wanted): Script {
     simulated !== true && (kinds.length === 0 || pick("speed") < FULL_SPEED_SHARE);
   return {
     name,
-    family: name,
-    steps,
-    load: isFullSpeed ? "max" : undefined,
-    warmUpWrites: pickOne([1, 10], pick("warm-up")),
+    actions: [
+      { load: { requests: isFullSpeed ? "max" : undefined, timeout } },
+      awaitWrites(pickOne([1, 10], pick("warm-up"))),
+      ...listScheduleActions(faults, lengthMs),
+    ],
   };
 }
 

@@ -11,7 +11,7 @@ import { LONG_MS, type SituationId } from "../../checker/run/situations.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { completeGrudge, isolate } from "../../nemesis/schedule/grudge.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
-import type { Trial } from "../core/trial.js";
+import type { Trial, Action } from "../core/trial.js";
 import {
   type Cast,
   cut,
@@ -19,14 +19,21 @@ import {
   cutOff,
   cutOutgoing,
   hasElections,
-  type Hold,
   IMPATIENT_MS,
   listLinks,
   listOthers,
-  type Script,
   slowLinks,
   type Subject,
   delayPastTimeouts,
+  awaitTakeover,
+  awaitWrites,
+  inject,
+  injectAfterWrite,
+  isReplaceable,
+  REVERT_ALL,
+  revert,
+  USUAL_LOAD,
+  wait,
 } from "./cast.js";
 import { CHURN } from "./churn.js";
 
@@ -46,8 +53,8 @@ const WRITES_BEFORE_ELECTION = 50;
 const BUSY_WRITES = 100;
 /** The time that a trial allows for each of the writes that a database needs until a snapshot. */
 const SLOW_WRITE_MS = 16;
-/** For so long after a failover, clients ask the old leader and the new one. */
-const DEPOSED_MS = 1000;
+/** Where keys are said to stay blocked, the probes try for so long whether that is true. */
+const CHECK_BLOCKED_MS = 200;
 /**
  * How long the clients send nothing. Some databases do certain work only after several idle
  * seconds.
@@ -66,82 +73,75 @@ const LATENCY_MS = { slight: 3, noticeable: 20, slow: 50, lagging: 120 };
  */
 const LAG_SHARE = 0.08;
 
-/**
- * Kills nodes directly after a write, because a write that was acknowledged too early is lost only
- * if the kill comes at once.
- */
-const kill = (who: readonly string[], forMs: number): Hold => ({
-  fault: { f: "kill", who },
-  forMs,
-  after: "write",
-});
+const kill = (...who: readonly string[]): Action => injectAfterWrite({ f: "kill", who });
 
-const pause = (node: string, forMs: number): Hold => ({
-  fault: { f: "pause", who: [node] },
-  forMs,
-});
+const pause = (node: string): Fault => ({ f: "pause", who: [node] });
+
+const hold = (fault: Fault, ms: number): readonly Action[] => [inject(fault), wait(ms)];
+
+/** The beginning of a trial for defects that need a write at the right moment. */
+const BUSY: readonly Action[] = [{ load: { requests: "max" } }, awaitWrites(BUSY_WRITES)];
+
+/** Marks trials whose outages also occur in the trials of another family. */
+const repeatedIn = (family: string | undefined, trials: readonly Trial[]): readonly Trial[] =>
+  trials.map((trial) => ({ ...trial, repeatedIn: family }));
 
 /**
- * The load for defects that need a write at the right moment. A run that must fit into a time limit
- * keeps its rate.
+ * Marks trials as repeated in churn if the cluster has elections. Only then do the outages of churn
+ * last until timeouts expire.
  */
-const busy = ({ limitMs }: Cast): Pick<Trial, "load" | "warmUpWrites"> =>
-  limitMs === null ? {} : { load: "max", warmUpWrites: BUSY_WRITES };
+const repeatedInChurn = (cast: Cast, trials: readonly Trial[]): readonly Trial[] =>
+  repeatedIn(hasElections(cast) ? CHURN : undefined, trials);
 
-/** Marks scripts whose outages also occur in the trials of another family. */
-const repeatedIn = (family: string | undefined, scripts: readonly Script[]): readonly Script[] =>
-  scripts.map((script) => ({ ...script, repeatedIn: family }));
+/** The leader, if the cluster has elections and enough nodes for a majority without it. */
+const listElected = (cast: Cast): readonly Subject[] =>
+  hasElections(cast) && cast.nodes.length > 2 ? cast.leaders : [];
 
-/**
- * Marks scripts as repeated in churn if the cluster has elections. Only then do the outages of
- * churn last until timeouts expire.
- */
-const repeatedInChurn = (cast: Cast, scripts: readonly Script[]): readonly Script[] =>
-  repeatedIn(hasElections(cast) ? CHURN : undefined, scripts);
-
-/** Whether the cluster has elections, and enough nodes for a majority without its leader. */
-const survivesLeader = (cast: Cast): boolean => hasElections(cast) && cast.nodes.length > 2;
-
-/** A script that occurs once in a plan. */
-const single = (name: string, ...steps: readonly Hold[]): Script => ({ family: name, name, steps });
-
-/** One script for each subject. `describe` gets the name of the subject. */
+/** One trial for each subject, whose name takes the place of NODE in the `title`. */
 const forEach = (
   subjects: readonly Subject[],
-  describe: (name: string) => string,
-  holds: (node: string) => Hold | readonly Hold[],
-): readonly Script[] =>
+  title: string,
+  listActions: (node: string) => readonly Action[],
+  aims?: readonly SituationId[],
+): readonly Trial[] =>
   subjects.map(({ node, name }) => ({
-    family: describe("one node"),
-    name: describe(name),
+    family: title.replace("NODE", "one node"),
+    name: title.replace("NODE", name),
     subject: node,
-    steps: [holds(node)].flat(),
+    aims,
+    actions: listActions(node),
   }));
 
 /**
- * Takes each subject away: an elected leader until it is replaced, and any other node until
- * timeouts have expired.
+ * Takes each subject away: until its keys are taken over if that is expected, and otherwise until
+ * timeouts have expired. `aims` are the situations that follow the takeover from a leader.
  */
-function takeEachAway(
+const takeEachAway = (
   cast: Cast,
-  describe: (name: string) => string,
-  away: (node: string) => Omit<Hold, "forMs">,
+  title: string,
+  takeAway: (node: string) => Action,
   aims: readonly SituationId[] = [],
-): readonly Script[] {
-  const { subjects, holdMs, limitMs } = cast;
-  return subjects.flatMap((subject) => {
-    const isReplaced = subject.node === "leader" && hasElections(cast) && limitMs !== null;
-    const end = isReplaced
-      ? ({ forMs: limitMs, until: "failover", thenMs: DEPOSED_MS } as const)
-      : { forMs: holdMs };
-    return forEach([subject], describe, (node) => ({ ...away(node), ...end })).map(
-      (script): Script =>
-        isReplaced
-          ? { ...script, aims: ["failover", ...aims], warmUpWrites: WRITES_BEFORE_ELECTION }
-          : script,
-    );
+): readonly Trial[] =>
+  forEach(cast.subjects, title, (node) => [takeAway(node)]).map((trial): Trial => {
+    const isLeader = trial.subject === "leader";
+    if (!isReplaceable(cast, trial.subject!)) {
+      const check: Action[] = isLeader ? [{ until: "takeover", limitMs: CHECK_BLOCKED_MS }] : [];
+      return { ...trial, actions: [...trial.actions, wait(cast.holdMs), ...check] };
+    }
+
+    return {
+      ...trial,
+      // A node that is named may have lost its keys in an earlier trial.
+      aims: isLeader ? ["all-served", "failover", ...aims] : ["all-served"],
+      actions: [
+        awaitWrites(WRITES_BEFORE_ELECTION),
+        { until: "recovery" },
+        ...trial.actions,
+        ...awaitTakeover(cast),
+        wait(cast.deposedMs),
+      ],
+    };
   });
-}
 
 /** Splits the nodes into a minority with `node` in it, and a majority. */
 function splitOff(
@@ -154,23 +154,33 @@ function splitOff(
 
 /**
  * A node is away until the others have dropped their logs, so that it must catch up from a
- * snapshot.
+ * snapshot. The actions of `goOn` follow its return.
  */
 const missManyWrites = (
-  cast: Cast,
-  describe: (name: string) => string,
-  away: (node: string) => Omit<Hold, "forMs">,
-): readonly Script[] =>
-  forEach(cast.nodes.length < 2 ? [] : cast.subjects.slice(-1), describe, (node) => ({
-    ...away(node),
-    forMs: Math.max(cast.limitMs ?? 0, SLOW_WRITE_MS * cast.writesUntilSnapshot),
-    until: cast.writesUntilSnapshot,
-  })).map((script) => ({ ...script, ...busy(cast), load: "max", aims: ["far-behind"] }));
+  { nodes, subjects, limitMs, writesUntilSnapshot }: Cast,
+  title: string,
+  takeAway: (node: string) => Action,
+  goOn: (node: string) => readonly Action[] = () => [],
+): readonly Trial[] =>
+  forEach(
+    nodes.length < 2 ? [] : subjects.slice(-1),
+    title,
+    (node) => [
+      ...BUSY,
+      takeAway(node),
+      awaitWrites(writesUntilSnapshot, Math.max(limitMs, SLOW_WRITE_MS * writesUntilSnapshot)),
+      USUAL_LOAD,
+      REVERT_ALL,
+      ...goOn(node),
+    ],
+    ["far-behind"],
+  );
 
-export const killAll = (cast: Cast): Script => ({
-  ...single("all nodes killed", kill(cast.nodes, Math.min(RESTART_MS, cast.holdMs))),
+/** Kills all nodes at once, after the actions of `warmUp`. */
+export const killAll = (name: string, nodes: readonly string[], warmUp = BUSY): Trial => ({
+  name,
   aims: ["all-down"],
-  obstacle: cast.againstKillingAll,
+  actions: [...warmUp, kill(...nodes), wait(RESTART_MS)],
 });
 
 /** The end of the name of the trial that measures the failover. */
@@ -182,148 +192,119 @@ export const MEASUREMENT = "away until the others go on";
 export const FAILOVER_PATIENCE_MS = 60_000;
 
 /**
- * Measures whether the cluster goes on without its leader, and how soon. Null: no kind of fault of
- * the test takes a node away.
+ * Measures whether the other nodes serve every key without the leader, and how soon. Without roles
+ * it takes each node away in turn, and so finds those on which keys depend. Returns null if none of
+ * the `kinds` of fault takes a node away.
  */
 export function measureFailover(
   cast: Cast,
   kinds: readonly string[],
   patienceMs = FAILOVER_PATIENCE_MS,
-): Script | null {
-  // The outages in order of preference. A paused leader holds up its clients as long as an isolated
-  // leader does, and acknowledges nothing.
-  const listOutages = (node: string): readonly Fault[] => [
-    { f: "pause", who: [node] },
-    cutOff(cast, node),
-    { f: "kill", who: [node] },
-  ];
-  const steps = cast.leaders.flatMap(({ node }): Hold | [] => {
-    const fault = listOutages(node).find(({ f }) => kinds.includes(f));
+): Trial | null {
+  const { hasRoles, nodes, failover } = cast;
+  const limitMs = failover === undefined ? patienceMs : cast.limitMs;
+
+  const actions = (hasRoles ? ["leader"] : nodes).flatMap((node): readonly Action[] => {
+    // The outages in order of preference. A paused leader holds up its clients as long as an
+    // isolated leader does, and acknowledges nothing.
+    const outages: readonly Fault[] = [pause(node), cutOff(cast, node), { f: "kill", who: [node] }];
+    const fault = outages.find(({ f }) => kinds.includes(f));
     return fault === undefined
       ? []
-      : { fault, forMs: patienceMs, until: "failover", isAfterRecovery: true };
+      : [{ until: "recovery" }, inject(fault), ...awaitTakeover({ ...cast, limitMs }), REVERT_ALL];
   });
-  if (steps.length === 0 || cast.nodes.length < 2) return null;
+  if (actions.length === 0 || nodes.length < 2) return null;
 
-  const name = `${cast.hasRoles ? "leader" : "each node"} ${MEASUREMENT}`;
-  const roles = cast.hasRoles ? ({ subject: "leader", hasRoles: true } as const) : {};
-  return { ...single(name, ...steps), ...roles, measuresFailover: true };
+  const trial: Trial = {
+    name: `each node ${MEASUREMENT}`,
+    aims: ["all-served"],
+    measuresFailover: true,
+    actions: [awaitWrites(1), ...actions],
+  };
+  return hasRoles
+    ? { ...trial, name: `leader ${MEASUREMENT}`, subject: "leader", hasRoles }
+    : trial;
 }
 
 /** The name of the trial that leaves only a minority of the nodes running. */
 export const MAJORITY_LOST = "majority lost";
 
+type Scripts = { readonly [kind: string]: (cast: Cast) => readonly Trial[] };
+
 /** The scripts of each kind of fault, the most informative first. */
-export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script[] } = {
+export const SCRIPTS: Scripts = {
   partition(cast) {
-    const { nodes, subjects, leaders, holdMs: forMs, limitMs } = cast;
-    const isolating = (node: string) => ({ fault: cutOff(cast, node) });
+    const { nodes, subjects, leaders, holdMs, limitMs } = cast;
+    const isolating = (node: string) => inject(cutOff(cast, node));
     const minorities = takeEachAway(
       { ...cast, subjects: nodes.length < 5 ? [] : leaders.slice(0, 1) },
-      (name) => `${name} in a minority`,
-      (node) => ({ fault: cut(completeGrudge(splitOff(cast, node))) }),
+      "NODE in a minority",
+      (node) => inject(cut(completeGrudge(splitOff(cast, node)))),
     );
 
-    // Nodes without roles are alike, so the first and the last stand for all.
     const samples = subjects.filter((_, i) => i === 0 || i === subjects.length - 1);
     const oneWay = samples.flatMap((subject) => [
-      ...forEach(
-        [subject],
-        (name) => `${name} cannot send`,
-        (node) => ({ fault: cutOutgoing(cast, node), forMs }),
-      ),
-      ...forEach(
-        [subject],
-        (name) => `${name} cannot receive`,
-        (node) => ({ fault: cutIncoming(cast, node), forMs }),
-      ),
+      ...forEach([subject], "NODE cannot send", (node) => hold(cutOutgoing(cast, node), holdMs)),
+      ...forEach([subject], "NODE cannot receive", (node) => hold(cutIncoming(cast, node), holdMs)),
     ]);
 
-    // The long time counts from an event, because a busy machine may need a second for the cut.
-    const holdLong = (node: string): Omit<Hold, "fault"> => {
-      const longMs = Math.max(LONG_MS, forMs);
-      if (limitMs === null) return { forMs: longMs };
-
-      return node === "leader" && hasElections(cast)
-        ? { forMs: limitMs + LONG_MS, until: "failover", thenMs: LONG_MS }
-        : { forMs: limitMs + longMs, until: 0, thenMs: longMs };
-    };
-    const long = forEach(
-      subjects.toReversed(),
-      (name) => `long partition of ${name}`,
-      (node) => ({ ...isolating(node), ...holdLong(node) }),
+    const long = takeEachAway(
+      { ...cast, holdMs: Math.max(LONG_MS, holdMs), deposedMs: LONG_MS },
+      "long partition of NODE",
+      isolating,
     );
+    const ofLast = long.at(-1)!;
 
     // Unlike a node that was killed, a node that was cut off still has its old state in memory. A
     // store that reads at its leader shows what the node has caught up on only if it leads. So
     // another node falls behind next, and then the leader goes.
-    const handOver = (survivesLeader(cast) ? [nodes[1]!, nodes[0]!] : []).map((node) => ({
-      ...isolating(node),
-      forMs: limitMs ?? forMs,
-      until: FEW_WRITES,
-    }));
-    const farBehind = missManyWrites(cast, (name) => `${name} cut off for many writes`, isolating);
+    const handOver = listElected(cast)
+      .flatMap(({ node }) => [nodes[1]!, node])
+      .flatMap((node) => [isolating(node), awaitWrites(FEW_WRITES, limitMs), REVERT_ALL]);
 
     return [
-      ...repeatedInChurn(
-        cast,
-        takeEachAway(cast, (name) => `${name} isolated`, isolating, ["deposed-read"]),
-      ),
+      ...repeatedInChurn(cast, takeEachAway(cast, "NODE isolated", isolating, ["deposed-read"])),
       ...minorities,
       ...oneWay,
-      ...long.map(
-        (script, i): Script => ({ ...script, aims: i === 0 ? ["long-isolated-read"] : undefined }),
-      ),
-      ...farBehind.map((script) => ({ ...script, steps: [...script.steps, ...handOver] })),
+      { ...ofLast, aims: [...(ofLast.aims ?? []), "long-isolated-read"] },
+      ...long.slice(0, -1),
+      ...missManyWrites(cast, "NODE cut off for many writes", isolating, () => handOver),
     ];
   },
   kill(cast) {
-    const { nodes, holdMs: forMs, againstKillingAll: obstacle } = cast;
-    const allKilled = { ...killAll(cast), ...busy(cast) };
-    const stop: Hold = {
-      fault: { f: "kill", who: nodes, signal: "SIGTERM" },
-      forMs: Math.min(RESTART_MS, forMs),
-    };
-    const ofMajority = kill(splitOff(cast, nodes[0]!)[1], forMs);
-    const majorityLost: Script = {
-      ...single(MAJORITY_LOST, ofMajority),
+    const { nodes, holdMs } = cast;
+    const allKilled = killAll("all nodes killed", nodes);
+    const allStopped = hold({ f: "kill", who: nodes, signal: "SIGTERM" }, RESTART_MS);
+    const loseMajority = [kill(...splitOff(cast, nodes[0]!)[1]), wait(holdMs)];
+    const majorityLost: Trial = {
+      name: MAJORITY_LOST,
       aims: ["no-majority"],
-      obstacle,
+      actions: loseMajority,
     };
-    const impatient = {
-      ...single("no quorum for impatient clients", { ...ofMajority, timeoutMs: IMPATIENT_MS }),
-      obstacle,
+    const impatient: Trial = {
+      name: "no quorum for impatient clients",
+      actions: [{ load: { timeout: { ms: IMPATIENT_MS } } }, wait(IMPATIENT_MS), ...loseMajority],
     };
-    const killing = (node: string) => kill([node], 0);
 
     // Slow links stretch the transfer of the snapshot. The node gets further each time.
-    const interrupted = missManyWrites(
-      cast,
-      (name) => `${name} restarts while it catches up`,
-      killing,
-    ).map((script) => {
-      const slow = slowLinks(cast, [script.subject!], 2 * LATENCY_MS.lagging);
-      const restarts = UPTIMES_MS.flatMap((upMs) => [
-        { fault: slow, forMs: upMs + LATENCY_MS.slow },
-        { ...kill([script.subject!], LATENCY_MS.slow), joinsAfterMs: upMs },
-      ]);
-      return { ...script, steps: [...script.steps, ...restarts] };
+    const interrupted = missManyWrites(cast, "NODE restarts while it catches up", kill, (node) => {
+      const crash: Fault = { f: "kill", who: [node] };
+      return [
+        inject(slowLinks(cast, [node], 2 * LATENCY_MS.lagging)),
+        ...UPTIMES_MS.flatMap((upMs) => [wait(upMs), inject(crash), revert(crash)]),
+      ];
     });
 
     // Whether the kill of all nodes loses a write is a matter of chance, so it is repeated.
     return [
-      ...repeatedInChurn(
-        cast,
-        takeEachAway(cast, (name) => `${name} down`, killing),
-      ),
-      allKilled,
+      ...repeatedInChurn(cast, takeEachAway(cast, "NODE down", kill)),
+      // The early trials keep the rate of the test, so that short runs and sweeps measure latency at it.
+      ...repeatedIn(allKilled.name, [killAll("all nodes down", nodes, [])]),
       ...(nodes.length < 3 ? [] : [majorityLost]),
-      { ...single("all nodes stopped", stop), obstacle },
+      { name: "all nodes stopped", actions: allStopped },
       allKilled,
-      ...repeatedIn(
-        interrupted[0]?.family,
-        missManyWrites(cast, (name) => `${name} misses many writes`, killing),
-      ),
+      allKilled,
+      ...repeatedIn(interrupted[0]?.family, missManyWrites(cast, "NODE misses many writes", kill)),
       ...(nodes.length < 3 ? [] : [impatient]),
       ...interrupted,
       // What other trials have left only in memory, such as a snapshot or a shortened log, shows
@@ -332,152 +313,131 @@ export const SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script
     ];
   },
   pause(cast) {
-    const { holdMs, limitMs } = cast;
     // After the quiet time, a node that has missed writes wakes up, and is the first candidate in
     // the election. The clients stay quiet during the election.
-    const quiet = forEach(
-      survivesLeader(cast) ? cast.leaders : [],
-      (name) => `${name} lost after a quiet time`,
-      (leader) => [
-        {
-          ...pause("follower", DEPOSED_MS + QUIET_MS + holdMs),
-          quietFromMs: DEPOSED_MS,
-          until: 0,
-          thenMs: DEPOSED_MS + QUIET_MS,
-        },
-        {
-          fault: cutOff(cast, leader),
-          overlapMs: LATENCY_MS.lagging,
-          forMs: limitMs ?? holdMs,
-          until: FEW_WRITES,
-        },
-      ],
-    );
-    const paused = takeEachAway(
-      cast,
-      (name) => `${name} paused`,
-      (node) => pause(node, 0),
-    );
+    const quiet = forEach(listElected(cast), "NODE lost after a quiet time", (leader) => [
+      ...hold(pause("follower"), cast.deposedMs),
+      { load: { requests: "none" } },
+      wait(QUIET_MS),
+      ...hold(cutOff(cast, leader), LATENCY_MS.lagging),
+      revert(pause("follower")),
+      wait(cast.holdMs),
+      USUAL_LOAD,
+      awaitWrites(FEW_WRITES, cast.limitMs),
+    ]);
+    const paused = takeEachAway(cast, "NODE paused", (node) => inject(pause(node)));
     return [...repeatedInChurn(cast, paused), ...quiet];
   },
   delay(cast) {
-    const { nodes, subjects, holdMs: forMs } = cast;
-    const slow = (to: readonly string[], latencyMs: number): Hold => ({
-      fault: slowLinks(cast, to, latencyMs),
-      forMs,
-    });
-    const toOne = forEach(
-      subjects.slice(-1),
-      (name) => `slow links to ${name}`,
-      (node) => slow([node], Math.round(LAG_SHARE * forMs)),
-    );
-    // Every round of messages takes long, and one node still lags behind them.
-    const uneven = forEach(
-      nodes.length < 3 ? [] : subjects.slice(-1),
-      (name) => `all links slow and those to ${name} slower`,
-      (node) => [
-        slow(listOthers(cast, node), LATENCY_MS.slight),
-        { ...slow([node], LATENCY_MS.noticeable), joinsAfterMs: 0 },
-      ],
-    );
-
-    // A node passes on many writes, which are committed but time out. Churn draws this situation
-    // too seldom.
-    const elected = survivesLeader(cast) ? cast.leaders : [];
-    const lateReplies = forEach(
-      elected,
-      (name) => `late replies from ${name} to one other`,
-      (leader) => ({
-        fault: delayPastTimeouts(cast, leader, "follower"),
-        forMs,
-        timeoutMs: IMPATIENT_MS,
-      }),
-    );
+    const { nodes, subjects, holdMs } = cast;
+    const slow = (to: readonly string[], ms: number) => hold(slowLinks(cast, to, ms), holdMs);
 
     return [
-      ...repeatedInChurn(cast, [single("slow links", slow(nodes, LATENCY_MS.slow))]),
-      ...[...toOne, ...uneven].map((script) => ({ ...script, ...busy(cast) })),
-      ...lateReplies,
+      ...repeatedInChurn(cast, [{ name: "slow links", actions: slow(nodes, LATENCY_MS.slow) }]),
+      ...forEach(subjects.slice(-1), "slow links to NODE", (node) => [
+        ...BUSY,
+        ...slow([node], Math.round(LAG_SHARE * holdMs)),
+      ]),
+      // Every round of messages takes long, and one node still lags behind them.
+      ...forEach(
+        nodes.length < 3 ? [] : subjects.slice(-1),
+        "all links slow and those to NODE slower",
+        (node) => [
+          ...BUSY,
+          inject(slowLinks(cast, listOthers(cast, node), LATENCY_MS.slight)),
+          ...slow([node], LATENCY_MS.noticeable),
+        ],
+      ),
+      // A node passes on many writes, which are committed but time out. The clients of the other
+      // nodes see what these writes did. Churn draws this situation too seldom.
+      ...forEach(listElected(cast), "late replies from NODE to one other", (leader) => [
+        { load: { timeout: { ms: IMPATIENT_MS, at: "follower" } } },
+        ...hold(delayPastTimeouts(cast, leader, "follower"), holdMs),
+      ]),
     ];
   },
 };
 
-const slowDisks = (
-  who: readonly string[],
-  on: "write" | "fsync",
-  delayMs: number,
-  forMs: number,
-): Hold => ({
-  fault: { f: "disk", who, failure: { kind: "slow", on, delayMs } },
-  forMs,
-});
-
 /** How much longer each call of a slow disk takes. */
-const SLOW_DISK_MS = { write: 100, fsync: 100 };
+const SLOW_DISK_MS = 100;
+
+const slowDisks = (who: readonly string[], on: "write" | "fsync"): Fault => ({
+  f: "disk",
+  who,
+  failure: { kind: "slow", on, delayMs: SLOW_DISK_MS },
+});
 
 /**
  * A slow disk stretches the moments between two calls, so that a crash can fall between any two
  * steps of an update.
  */
-export function listSlowDiskCrashes(cast: Cast): readonly Script[] {
-  const { nodes, holdMs, againstKillingAll: obstacle } = cast;
-  const slowWrites = slowDisks(nodes, "write", SLOW_DISK_MS.write, 2 * holdMs);
-  const crash = { ...kill(nodes, 1.8 * holdMs), joinsAfterMs: holdMs / 5 };
-  const all = { ...single("all nodes killed with slow disks", slowWrites, crash), obstacle };
+export function listSlowDiskCrashes(cast: Cast): readonly Trial[] {
+  const { nodes, holdMs } = cast;
+  const all: Trial = {
+    name: "all nodes killed with slow disks",
+    actions: [
+      ...BUSY,
+      ...hold(slowDisks(nodes, "write"), holdMs / 5),
+      kill(...nodes),
+      wait(RESTART_MS),
+    ],
+  };
 
-  const crashAgain = (who: readonly string[]): readonly Hold[] => [
-    {
-      fault: { f: "crash-loop", who, upMs: LONG_MS / 2, downMs: 1, atSlowCalls: true },
-      forMs: 2 * LONG_MS,
-    },
-    { ...slowDisks(who, "fsync", SLOW_DISK_MS.fsync, 2 * LONG_MS), joinsAfterMs: 0 },
-  ];
   const catchingUp = missManyWrites(
     cast,
-    (name) => `${name} crashes while it catches up`,
-    (node) => ({ fault: cutOff(cast, node) }),
-  ).map((script) => ({ ...script, steps: [...script.steps, ...crashAgain([script.subject!])] }));
+    "NODE crashes while it catches up",
+    (node) => inject(cutOff(cast, node)),
+    (node) => [
+      inject(slowDisks([node], "fsync")),
+      inject({ f: "crash-loop", who: [node], upMs: LONG_MS / 2, downMs: 1, atSlowCalls: true }),
+      wait(2 * LONG_MS),
+    ],
+  );
 
   // Whether a crash hits the right moment is still a matter of chance, so the scripts are repeated.
-  return [1, 2, 3].flatMap(() => [{ ...all, ...busy(cast) }, ...catchingUp]);
+  return [1, 2, 3].flatMap(() => [all, ...catchingUp]);
 }
 
 const [HOLDER, ASKER] = AIMED_CLIENTS;
 
+/** A trial that only holds one fault. */
+const single = (name: string, fault: Fault, ms: number): Trial => ({
+  name,
+  actions: hold(fault, ms),
+});
+
 /** The scripts that hit clients, for workloads with leases. They come before those of the nodes. */
-export const CLIENT_SCRIPTS: { readonly [kind: string]: (cast: Cast) => readonly Script[] } = {
+export const CLIENT_SCRIPTS: Scripts = {
   partition(cast) {
-    const { nodes, leaders, holdMs: forMs } = cast;
+    const { nodes, leaders, holdMs } = cast;
     const [minority, majority] = splitOff(cast, nodes[0]!);
     const split = cut(completeGrudge([[HOLDER, ...minority], majority]));
     const alone = { f: "partition", shape: "by-hand", grudge: isolate(HOLDER, nodes) } as const;
     return [
-      single("one client cut off", { fault: alone, forMs }),
-      ...(nodes.length < 3 ? [] : [single("one client in a minority", { fault: split, forMs })]),
-      single("one client gets no replies", { fault: cut({ [ASKER]: nodes }), forMs }),
-      ...forEach(
-        nodes.length < 2 ? [] : leaders,
-        (name) => `one client cut off from ${name}`,
-        (node) => ({ fault: cut(isolate(HOLDER, [node])), forMs }),
+      single("one client cut off", alone, holdMs),
+      ...(nodes.length < 3 ? [] : [single("one client in a minority", split, holdMs)]),
+      single("one client gets no replies", cut({ [ASKER]: nodes }), holdMs),
+      ...forEach(nodes.length < 2 ? [] : leaders, "one client cut off from NODE", (node) =>
+        hold(cut(isolate(HOLDER, [node])), holdMs),
       ),
       // With resets, the client library gets errors instead of silence.
-      single("one client refused", { fault: { ...alone, mode: "reset" }, forMs }),
+      single("one client refused", { ...alone, mode: "reset" }, holdMs),
     ];
   },
-  pause: ({ holdMs: forMs }) => [single("one client paused", pause(HOLDER, forMs))],
+  pause: ({ holdMs }) => [single("one client paused", pause(HOLDER), holdMs)],
   delay({ nodes, holdMs }) {
     // The latency is longer than a lease.
-    const delay = (links: ReturnType<typeof listLinks>, forMs: number): Hold => ({
-      fault: { f: "delay", links, latencyMs: Math.ceil(0.4 * holdMs) },
-      forMs,
+    const latencyMs = Math.ceil(0.4 * holdMs);
+    const delay = (links: ReturnType<typeof listLinks>): Fault => ({
+      f: "delay",
+      links,
+      latencyMs,
     });
+    const ofHolder = [...listLinks([HOLDER], nodes), ...listLinks(nodes, [HOLDER])];
     return [
-      single("late replies to one client", delay(listLinks(nodes, [ASKER]), 1.5 * holdMs)),
-      single(
-        "slow links of one client",
-        delay([...listLinks([HOLDER], nodes), ...listLinks(nodes, [HOLDER])], holdMs),
-      ),
-      single("late requests of one client", delay(listLinks([ASKER], nodes), 1.5 * holdMs)),
+      single("late replies to one client", delay(listLinks(nodes, [ASKER])), 1.5 * holdMs),
+      single("slow links of one client", delay(ofHolder), holdMs),
+      single("late requests of one client", delay(listLinks([ASKER], nodes)), 1.5 * holdMs),
     ];
   },
 };

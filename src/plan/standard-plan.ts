@@ -1,12 +1,11 @@
 /**
- * The standard plan: the scripts of the kinds that a test names, as many as fit into its time or
- * as `--trials` selects. Pure. The seed varies their order and timing, but not which scripts there
- * are. The baseline is what the run measures before its first trial, such as whether the cluster
- * has a leader.
+ * The standard plan: the scripts and the churn of the kinds that a test names. Pure.
+ *
+ * With `--trials`, a run has the trials that it selects, in an order that the seed varies.
+ * Otherwise it has the most informative first, and begins no further one after its time limit.
  */
 
-import { formatNumber, invalidValue, formatDuration } from "../../checker/base/text.js";
-import type { Remark } from "../../checker/run/run-record.js";
+import { invalidValue } from "../../checker/base/text.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, shuffle } from "../../nemesis/schedule/draw.js";
 import {
@@ -16,21 +15,27 @@ import {
   NO_FAULT,
   type PickTrial,
   type Plan,
-  type SharedPlan,
   type Trial,
   type TrialResult,
+  type Action,
+  estimateDuration,
+  hasLoad,
+  listFaults,
+  type PlanRun,
 } from "../core/trial.js";
 import {
   assumeLeader,
   type Cast,
   createCast,
-  type Script,
-  toSteps,
   hasElections,
   type PlanInput,
+  awaitWrites,
+  REVERT_ALL,
+  USUAL_LOAD,
+  wait,
 } from "./cast.js";
 import { CHURN, drawChurn } from "./churn.js";
-import { drawHold, findDrawnNeeds, hasSettings } from "./drawn-faults.js";
+import { findDrawnNeeds, hasSettings, drawSingleFault } from "./drawn-faults.js";
 import {
   CLIENT_SCRIPTS,
   killAll,
@@ -40,13 +45,11 @@ import {
   SCRIPTS,
 } from "./scripts.js";
 import { createNumbering } from "./written-plan.js";
+import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
+import { majorityOf } from "../../checker/base/quorum.js";
+import { nameFault } from "../../nemesis/fault.js";
 
-/**
- * The calm time before and after the faults of a trial, as a share of the time that a fault is
- * held.
- */
-const MARGIN = 1 / 3;
-/** The same margin in a run that has no time limit. */
+/** The calm time around the faults of a trial. About half of it comes before them. */
 const MARGIN_MS = 500;
 /** The writes and the time of the trial without faults. Rare defects need many operations. */
 const CALM_WRITES = 500;
@@ -64,86 +67,139 @@ const CHURN_TRIALS = { withElections: 4, without: 2 };
 /** The episodes in each trial of churn. */
 const EPISODES = 6;
 
+/** A trial that the plan knows, with the reason why it does not run, if there is one. */
+type Candidate = Trial & { readonly obstacle?: string };
+
 /** Creates the plan, and adds to `problems` whatever is wrong with `--trials`. */
 export function createStandardPlan({ test, database }: PlanInput, problems: string[]): Plan {
   const { selectedFrom: kinds = test.nemesis.faults, trials: names } = test.nemesis;
   const input = { test: { ...test, nemesis: { ...test.nemesis, faults: kinds } }, database };
-  const arrange = (measured: Measured) => arrangeTrials(input, assumeLeader(input, measured));
 
   // Before the baseline, the plan is known only as it would be without a measured leader.
-  const unmeasured = arrangeTrials(input, assumeLeader(input, { leader: null }), problems);
-  const known = unmeasured.trials.map(createNumbering());
+  const { trials } = arrangeTrials(input, { leader: null }, problems);
+  const known: Trial[] = [];
+  for (const trial of trials) {
+    if (mayBegin(input, trial, known, estimateDuration(known))) known.push(trial);
+  }
 
   // The baseline decides which faults are drawn, unless there are only scripts.
-  const hasDrawnFaults = names === undefined || known.some(({ name }) => name === CHURN);
+  const hasDrawnFaults = names === undefined || trials.some(({ name }) => name === CHURN);
   return {
-    known,
-    needs: findNeeds(known, hasDrawnFaults ? findDrawnNeeds(input, kinds) : undefined),
-    arrange,
-    *trials(baseline) {
-      const number = createNumbering();
-      let { trials, untested } = arrange(baseline);
-      for (let i = 0; i < trials.length; i++) {
-        const result = yield number(trials[i]!);
-        untested = [...untested, ...describeShortfall(trials[i]!, result)];
-
-        // The new plan begins with the same trials, and lacks the measurement.
-        if (result.failover !== undefined) {
-          ({ trials, untested } = arrange({ ...baseline, failover: result.failover }));
-          i--;
-        }
-      }
-      return untested;
-    },
+    known: known.map(createNumbering()),
+    needs: findNeeds(trials, hasDrawnFaults ? findDrawnNeeds(input, kinds) : undefined),
+    arrange: (measured) => arrangeTrials(input, measured),
+    trials: (run) => new PlanProgress(input, run).trials(),
   };
 }
 
-/** What a trial has left out, because the database did not acknowledge writes in time. */
-function describeShortfall(
-  { name, load, warmUpWrites, steps }: Trial,
-  result: TrialResult,
-): readonly Remark[] {
-  if (result.hasStalled === true) {
-    return [
-      { what: `some outages of ${name}`, why: "no write succeeded in time after an earlier one" },
-    ];
-  }
+/** After the time limit, a trial begins only if it is the first of its kind of fault. */
+function mayBegin({ test }: PlanInput, trial: Trial, done: readonly Trial[], elapsedMs: number) {
+  if (test.nemesis.trials !== undefined || elapsedMs < test.timeLimitMs) return true;
 
-  const wanted = load === "fill" ? warmUpWrites : steps[0]!.until;
-  const missing = (load === "fill" ? result : result.steps[0])?.missingWrites ?? 0;
-  if (load === undefined || typeof wanted !== "number" || missing === 0) return [];
-
-  const counts = `${formatNumber(wanted - missing)} of ${formatNumber(wanted)}`;
-  const why = `it ran with only ${counts} writes, because no more were acknowledged in time`;
-  return [{ what: name, why }];
+  const earlier = listFaults(done.filter(({ measuresFailover }) => !measuresFailover));
+  const kinds = earlier.map(({ fault }) => nameFault(fault));
+  return listFaults([trial]).every(({ fault }) => !kinds.includes(nameFault(fault)));
 }
 
-/** The part of a standard plan that one of several clusters runs. */
-export const sharePlan = (plan: Plan, pick: PickTrial): SharedPlan => ({
-  ...plan,
-  async *trials({ leader, failover }) {
-    const number = createNumbering();
-    const remarks: Remark[] = [];
+/** Takes one cluster through the plan. */
+class PlanProgress {
+  readonly #input: PlanInput;
+  readonly #number = createNumbering();
+  readonly #done: Trial[] = [];
+  #run: PlanRun;
+  #elapsedMs = 0;
+  /** Whether the run has found keys that depend on one node, or has tried every node. */
+  #hasFoundOwner = false;
+
+  constructor(input: PlanInput, run: PlanRun) {
+    this.#input = input;
+    this.#run = run;
+  }
+
+  async *trials(): ReturnType<Plan["trials"]> {
+    const { pickTrial } = this.#run;
+    yield* pickTrial === undefined ? this.#runAll() : this.#runShare(pickTrial);
+
+    const { trials, untested } = arrangeTrials(this.#input, this.#run);
+    const late = (pickTrial === undefined ? trials : [])
+      .filter(({ name }) => !this.#done.some((done) => done.name === name))
+      .map(({ name }) => ({ what: name, why: "no time; add --trials all" }));
+    return [...late, ...untested];
+  }
+
+  /** Runs the plan on a single cluster. */
+  *#runAll(): Generator<Trial, void, TrialResult> {
+    const input = this.#input;
+    const { nemesis, timeLimitMs } = input.test;
+    for (let trial = this.#findNext(); trial !== undefined; trial = this.#findNext()) {
+      yield* this.#runTrial(trial);
+    }
+
+    // Time that is left gets drawn faults of each kind in turn.
+    const { holdMs: forMs } = createCast(input, this.#run);
+    for (let i = 0; nemesis.trials === undefined && this.#elapsedMs < timeLimitMs; i++) {
+      const kind = nemesis.faults[i % nemesis.faults.length]!;
+      const turn = 1 + Math.floor(i / nemesis.faults.length);
+      const drawn = drawSingleFault(input, kind, { forMs, turn });
+      yield* this.#runTrial(addMargins(input, drawn, this.#done.length));
+    }
+
+    // A situation may be missed by chance, so its trials get a second turn.
+    const aimed = this.#done.filter(({ aims }) => aims !== undefined && !nemesis.mayMissAims);
+    const missed = aimed.length === 0 ? [] : (this.#run.listMissedAims?.() ?? []);
+    for (const trial of aimed) {
+      if (trial.aims!.some((aim) => missed.includes(aim))) yield* this.#runTrial(trial);
+    }
+  }
+
+  /** Each measurement may change the plan, so the trials that are done are known by their names. */
+  #findNext(): Trial | undefined {
+    const count = (trials: readonly Trial[], { name }: Trial): number =>
+      trials.filter((trial) => trial.name === name).length;
+    return arrangeTrials(this.#input, this.#run).trials.find(
+      (trial, i, all) =>
+        count(this.#done, trial) <= count(all.slice(0, i), trial) &&
+        mayBegin(this.#input, trial, this.#done, this.#elapsedMs),
+    );
+  }
+
+  /** Runs the part of the plan that this cluster gets, as one of several. */
+  async *#runShare(pick: PickTrial): AsyncGenerator<Trial, void, TrialResult> {
     let needsRestart = false;
     for (;;) {
-      const { trials, untested } = plan.arrange!({ leader, failover });
+      const { trials } = arrangeTrials(this.#input, this.#run);
       const shared = listSharedTrials(trials);
       const trial = shared[(await pick(shared)) ?? -1];
 
       // The trial that fills the database restarts it too, and its many keys are to be read only
       // once.
-      if (needsRestart && (trial === undefined || trial.load === "fill")) {
-        for (const last of trials) if (!shared.includes(last)) yield number(last);
+      if (needsRestart && (trial === undefined || hasLoad(trial, "fill"))) {
+        for (const last of trials) if (!shared.includes(last)) yield* this.#runTrial(last);
       }
-      if (trial === undefined) return [...untested, ...remarks];
+      if (trial === undefined) return;
 
-      const result = yield number(trial);
-      remarks.push(...describeShortfall(trial, result));
-      failover ??= result.failover;
-      needsRestart = trial.load !== "fill";
+      yield* this.#runTrial(trial);
+      needsRestart = !hasLoad(trial, "fill");
     }
-  },
-});
+  }
+
+  *#runTrial(trial: Trial): Generator<Trial, void, TrialResult> {
+    const { failover, outages, elapsedMs } = yield this.#number(trial);
+    this.#run = { ...this.#run, failover };
+    this.#elapsedMs = elapsedMs;
+    this.#done.push(trial);
+
+    // The leader is only a hint. If no key depended on it, each node gets the same outage.
+    this.#hasFoundOwner ||= outages.some(hasFailedOver);
+    const wasServed = outages.some(({ keys }) => findFailoverMs(keys) !== null);
+    if (this.#hasFoundOwner || !wasServed || !trial.hasRoles || failover?.ms === null) return;
+
+    this.#hasFoundOwner = true;
+    const cast = createCast(this.#input, { leader: null });
+    const { recoveryTimeoutMs } = this.#input.test;
+    yield* this.#runTrial(measureFailover(cast, findNeeds([trial]).kinds, recoveryTimeoutMs)!);
+  }
+}
 
 /**
  * Whether a kind runs its fixed scripts. If the test has settings for the kind, its faults are
@@ -157,221 +213,146 @@ const isWanted = (input: PlanInput, kind: string): boolean =>
   input.test.nemesis.faults.includes(kind) &&
   (isPlanned(input, kind) || !PLANNED_KINDS.includes(kind));
 
-/** The crashes with slow disks take long, so a run that must fit into a time limit has none. */
-const wantsSlowDisks = ({
-  test: {
-    nemesis: { faults, params, trials },
-  },
-}: PlanInput): boolean =>
-  trials !== undefined &&
-  faults.includes("disk") &&
-  params?.["disk.failures"]?.some((failure) => failure === "slow") !== false;
-
-/** Chooses the trials for what has been measured, puts them in order, and gives each its time. */
+/** Chooses the trials for what has been measured, and puts them in order. */
 function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] = []) {
-  const { nemesis, seed, timeLimitMs } = input.test;
+  const { nemesis, seed } = input.test;
+  const cast = createCast(input, assumeLeader(input, measured));
 
-  // A time limit must have room for one trial of each kind.
-  const roomMs =
-    nemesis.trials === undefined
-      ? timeLimitMs / nemesis.faults.length / (1 + MARGIN) - 1
-      : undefined;
-  const cast = createCast(input, measured, roomMs);
-  const { holdMs } = cast;
-
-  // A lease must also be renewed, or run out, while no fault excuses its loss.
-  const marginMs =
-    roomMs === undefined ? Math.max(MARGIN_MS, nemesis.leaseMs ?? 0) : MARGIN * holdMs;
-  const lengthOf = ({ steps }: Script): number => {
-    const faultsMs = toSteps(steps, 0).reduce((ms, { forMs }) => ms + forMs, 0);
-    return Math.floor(marginMs + (steps.length === 0 ? CALM_MS : faultsMs));
-  };
-
-  let chosen: readonly Script[];
-  if (nemesis.trials === undefined) {
-    chosen = fitInto(input, listScripts(input, cast), { holdMs, lengthOf });
-  } else {
+  const plan = listWholePlan(input, cast);
+  let chosen: readonly Candidate[] = plan.filter(({ name }) => name !== NO_FAULT);
+  if (nemesis.trials !== undefined) {
     const otherCast = createCast(input, { leader: cast.hasRoles ? null : "leader" });
-    const plans = { plan: listWholePlan(input, cast), other: listWholePlan(input, otherCast) };
-    chosen = addMeasurement(input, cast, select(nemesis.trials, plans, problems));
+    chosen = select(nemesis.trials, { plan, other: listWholePlan(input, otherCast) }, problems);
   }
 
-  const possible = chosen.filter(({ obstacle }) => obstacle === undefined);
-  const ordered = order(possible, seed);
-  const spareMs = timeLimitMs - ordered.reduce((ms, script) => ms + lengthOf(script), 0);
-  const trials = ordered.map((script, i) => {
-    // About half of the margin comes before the faults.
-    const leadShare = interpolate(0.3, 0.6, createDraw(seed, i, "trial")("begin"));
-    const getsSpareTime = nemesis.trials === undefined && i === ordered.length - 1;
-    const lengthMs = lengthOf(script) + (getsSpareTime ? spareMs : 0);
-    const trial = toTrial(script, Math.floor(marginMs * leadShare), lengthMs);
-
-    // A trial that has a fixed time waits for no situation.
-    return roomMs === undefined ? trial : { ...trial, aims: undefined };
-  });
-
-  const reasons = new Map(
-    chosen.flatMap(({ name, obstacle }) => (obstacle === undefined ? [] : [[name, obstacle]])),
+  const possible = addMeasurement(
+    input,
+    cast,
+    chosen.filter(({ obstacle }) => obstacle === undefined),
   );
-  const waitedMs = cast.hasRoles ? cast.failover?.waitedMs : undefined;
-  if (waitedMs !== undefined) {
-    reasons.set(
-      "elections",
-      `no node took over within ${formatDuration(waitedMs)}; --recovery-timeout waits longer`,
-    );
-  }
-  const isFailoverGuessed = roomMs !== undefined && cast.hasRoles && cast.failover === undefined;
-  if (isFailoverGuessed) reasons.set(`failovers of more than ${formatDuration(holdMs)}`, NO_TIME);
-
-  return { trials, untested: [...reasons].map(([what, why]): Remark => ({ what, why })) };
+  const ordered = nemesis.trials === undefined ? possible : order(possible, seed);
+  return {
+    trials: ordered.map((trial, i) => addMargins(input, trial, i)),
+    untested: chosen.flatMap(({ name, obstacle }) =>
+      obstacle ? { what: name, why: obstacle } : [],
+    ),
+  };
 }
 
 /**
- * Puts the measurement of the failover first if it is needed. A script that waits for the other
- * nodes to take over must know whether they ever do.
+ * Puts the measurement of the failover first if the trials need it. They must know how long a
+ * takeover takes and, without a leader, which nodes to aim at.
  */
 function addMeasurement(
   { test }: PlanInput,
   cast: Cast,
-  scripts: readonly Script[],
-): readonly Script[] {
-  const waiting = scripts.filter(
-    ({ obstacle, name, steps }) =>
-      obstacle === undefined && (name === CHURN || steps.some(({ until }) => until === "failover")),
-  );
-  const kinds = waiting.flatMap(({ steps }) => steps.map(({ fault }) => fault.f));
-  const measurement =
-    cast.failover === undefined ? measureFailover(cast, kinds, test.recoveryTimeoutMs) : null;
-  const others = scripts.filter(({ measuresFailover }) => !measuresFailover);
+  trials: readonly Trial[],
+): readonly Trial[] {
+  const { failover, hasRoles } = cast;
+  const isKnown = failover?.ms === null || (hasRoles ? failover : failover?.nodes) !== undefined;
+  const isNeeded = trials.some(({ name, aims }) => name === CHURN || aims?.includes("all-served"));
+  const others = trials.filter(({ measuresFailover }) => !measuresFailover);
+  if (isKnown || !isNeeded) return others;
+
+  const { kinds } = findNeeds(others.length > 0 ? others : trials);
+  const measurement = measureFailover(cast, kinds, test.recoveryTimeoutMs);
   return measurement === null ? others : [measurement, ...others];
 }
 
-/** Turns a script into a trial of `lengthMs`. The last step takes the time that is left. */
-function toTrial(script: Script, leadMs: number, lengthMs: number): Trial {
-  const steps = toSteps(script.steps, leadMs);
-  const earlier = steps.slice(0, -1);
-  const last = {
-    faults: [],
-    ...steps.at(-1),
-    forMs: earlier.reduce((ms, { forMs }) => ms - forMs, lengthMs),
-  };
-  const { family, obstacle: _obstacle, ...trial } = script;
-  return {
-    ...trial,
-    family: family === trial.name ? undefined : family,
-    steps: [...earlier, last],
-  };
+/** Adds the calm times. `place` is that of the trial in the plan. */
+function addMargins({ test }: PlanInput, trial: Trial, place: number): Trial {
+  // A lease must also be renewed, or run out, while no fault excuses its loss.
+  const marginMs = Math.max(MARGIN_MS, test.nemesis.leaseMs ?? 0);
+  const leadMs = marginMs * interpolate(0.3, 0.6, createDraw(test.seed, place, "trial")("begin"));
+
+  // A fault can only lose data that exists, so a write comes before it.
+  const lead = [awaitWrites(1), wait(leadMs)];
+  return { ...trial, actions: [...lead, ...trial.actions, REVERT_ALL, wait(marginMs - leadMs)] };
 }
 
 /**
  * The scripts of all kinds of the test. The kinds take turns, so that a short run has the most
  * informative ones of each.
  */
-function listScripts(input: PlanInput, cast: Cast): readonly Script[] {
-  const { test, database } = input;
-  const { faults: supported } = database.support;
-  const { hasRoles, holdMs } = cast;
+function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
+  const { nemesis, nodes } = input.test;
+  const { faults: supported } = input.database.support;
+  const hasSlowDisks = nemesis.params?.["disk.failures"]?.some((one) => one === "slow") !== false;
 
-  const findUnsupported = ({ steps }: Script): string | undefined =>
-    steps.flatMap((hold) => explainUnsupported(supported, hold) ?? [])[0];
+  const findUnsupported = (trial: Trial): string | undefined =>
+    listFaults([trial]).flatMap((fault) => explainUnsupported(supported, fault) ?? [])[0];
 
-  const listKind = (kind: string): readonly Script[] => {
-    if (!isPlanned(input, kind)) return [drawScript(input, kind, holdMs, 0)];
+  const listKind = (kind: string): readonly Candidate[] => {
+    if (!isPlanned(input, kind)) {
+      return [drawSingleFault(input, kind, { forMs: cast.holdMs, turn: 0 })];
+    }
 
     const hitsClients =
-      test.nemesis.leaseMs !== undefined &&
+      nemesis.leaseMs !== undefined &&
       supported.clientKinds?.some((clientKind) => clientKind === kind);
     // A single node has no links to others.
-    const hitsNodes = !hitsClients || test.nodes.length > 1 || kind === "pause";
+    const hitsNodes = !hitsClients || nodes.length > 1 || kind === "pause";
     const ofClients = hitsClients ? CLIENT_SCRIPTS[kind]!(cast) : [];
     const ofNodes = hitsNodes ? SCRIPTS[kind]!(cast) : [];
-    const ofDisks = kind === "kill" && wantsSlowDisks(input) ? listSlowDiskCrashes(cast) : [];
+    const ofDisks = kind === "kill" && hasSlowDisks ? listSlowDiskCrashes(cast) : [];
 
     return [...ofClients, ...ofNodes, ...ofDisks]
-      .filter(({ steps }) => steps.every(({ fault }) => isWanted(input, fault.f)))
-      .map((script, i) => ({
-        ...script,
-        ...(hasRoles && { hasRoles }),
+      .filter((trial) => listFaults([trial]).every(({ fault }) => isWanted(input, fault.f)))
+      .map((trial, i) => ({
+        ...trial,
+        hasRoles: cast.hasRoles || undefined,
         // The first script gets no obstacle, so that a kind that is not supported at all is
         // refused.
-        obstacle: script.obstacle ?? (i === 0 ? undefined : findUnsupported(script)),
+        obstacle: i === 0 ? undefined : (findDataLoss(cast, trial) ?? findUnsupported(trial)),
       }));
   };
 
-  return test.nemesis.faults
-    .flatMap((kind) => listKind(kind).map((script, turn) => ({ script, turn })))
+  return nemesis.faults
+    .flatMap((kind) => listKind(kind).map((trial, turn) => ({ trial, turn })))
     .toSorted((a, b) => a.turn - b.turn)
-    .map(({ script }) => script);
+    .map(({ trial }) => trial);
 }
 
-const drawScript = (input: PlanInput, kind: string, forMs: number, turn: number): Script => ({
-  family: kind,
-  name: kind,
-  steps: [drawHold(input, kind, { forMs, turn })],
-});
+/** Why the trial must not run, if it kills most nodes of a database that need not survive that. */
+function findDataLoss({ nodes, againstKillingAll }: Cast, trial: Trial): string | undefined {
+  const killsMost = listFaults([trial]).some(
+    ({ fault }) => fault.f === "kill" && fault.who.length >= majorityOf(nodes.length),
+  );
+  return killsMost ? againstKillingAll : undefined;
+}
 
-/** Every script that this cluster can have, as `--trials all` runs them. */
-function listWholePlan(input: PlanInput, cast: Cast): readonly Script[] {
-  const calm: Script = {
-    family: NO_FAULT,
-    name: NO_FAULT,
-    steps: [],
-    load: "max",
-    warmUpWrites: CALM_WRITES,
-  };
-  const name = "restart after many writes";
-  const restart = { ...killAll({ ...cast, nodes: input.test.nodes }), family: name, name };
+/** Every trial that this cluster can have, as `--trials all` runs them. */
+function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
+  const { nemesis, nodes } = input.test;
+  const calm: Action[] = [{ load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)];
+  const fill: Action[] = [{ load: { requests: "fill" } }, awaitWrites(MANY_WRITES), USUAL_LOAD];
+  const restart = killAll("restart after many writes", nodes, fill);
+
+  // Churn and the measurement choose their faults themselves, whatever the settings of a kind are.
+  const hasScripts = nemesis.faults.some((kind) => isPlanned(input, kind));
   const churn = Array.from(
     { length: hasElections(cast) ? CHURN_TRIALS.withElections : CHURN_TRIALS.without },
-    (_, i) => drawChurn(input, cast, { first: i * EPISODES, count: EPISODES }) ?? [],
+    (_, i) => drawChurn(input, cast, { first: i * EPISODES, count: EPISODES }),
   );
-  const measurement =
-    cast.failover === undefined ? measureFailover(cast, input.test.nemesis.faults) : null;
+
+  const measurement = measureFailover(cast, nemesis.faults);
+  const unmeasured =
+    measurement && cast.failover?.ms !== null
+      ? [
+          {
+            ...measurement,
+            name: "takeovers",
+            obstacle: "faults with settings do not wait for one",
+          },
+        ]
+      : [];
 
   return [
-    calm,
-    ...(measurement === null ? [] : [measurement]),
+    { name: NO_FAULT, actions: calm },
     ...listScripts(input, cast),
-    ...churn.flat(),
-    ...(isWanted(input, "kill")
-      ? [{ ...restart, load: "fill" as const, warmUpWrites: MANY_WRITES }]
-      : []),
-  ];
-}
-
-const NO_TIME = "no time; add --trials all";
-
-/**
- * Marks the scripts that do not fit into the time limit. Earlier scripts have priority. Time that
- * is left gets drawn faults of each kind in turn.
- */
-function fitInto(
-  input: PlanInput,
-  scripts: readonly Script[],
-  { holdMs, lengthOf }: { readonly holdMs: number; readonly lengthOf: (script: Script) => number },
-): readonly Script[] {
-  const { faults: kinds } = input.test.nemesis;
-  let leftMs = input.test.timeLimitMs;
-  const fits = (script: Script): boolean => {
-    if (lengthOf(script) > leftMs) return false;
-    leftMs -= lengthOf(script);
-    return true;
-  };
-  const chosen = scripts.map((script) =>
-    script.obstacle !== undefined || fits(script) ? script : { ...script, obstacle: NO_TIME },
-  );
-
-  for (let i = 0; ; i++) {
-    const turn = 1 + Math.floor(i / kinds.length);
-    const drawn = drawScript(input, kinds[i % kinds.length]!, holdMs, turn);
-    if (!fits(drawn)) break;
-    chosen.push(drawn);
-  }
-
-  // A script that is repeated counts as tested if it ran once.
-  const hasRun = (name: string): boolean =>
-    chosen.some((script) => script.name === name && script.obstacle !== NO_TIME);
-  return chosen.filter(({ name, obstacle }) => obstacle !== NO_TIME || !hasRun(name));
+    ...(hasScripts ? [measurement, ...churn] : unmeasured),
+    isWanted(input, "kill") ? { ...restart, obstacle: cast.againstKillingAll } : null,
+  ].filter((trial) => trial !== null);
 }
 
 /**
@@ -383,22 +364,28 @@ function fitInto(
  */
 function select(
   names: readonly string[],
-  { plan, other }: { readonly plan: readonly Script[]; readonly other: readonly Script[] },
+  { plan, other }: { readonly plan: readonly Candidate[]; readonly other: readonly Candidate[] },
   problems: string[],
-): readonly Script[] {
-  const match = (text: string, among: readonly Script[]): readonly Script[] => {
+): readonly Candidate[] {
+  const match = (text: string, among: readonly Candidate[]): readonly Candidate[] => {
     const exact = among.filter(({ name, family }) => [name, family, "all"].includes(text));
     return exact.length > 0
       ? exact
       : among.filter(({ name }) => text !== "" && name.includes(text));
   };
-  const find = (text: string): readonly Script[] => {
+  const find = (text: string): readonly Candidate[] => {
     const own = match(text, plan);
     // Without a leader, every node gets the trial of a role, if it exists for single nodes.
     const borrowed = match(text, other).flatMap((script) => {
       const ofNodes =
-        script.hasRoles === true ? plan.filter(({ family }) => family === script.family) : [];
-      return ofNodes.length > 0 ? ofNodes : script;
+        script.hasRoles === true
+          ? plan.filter(({ family }) => family && family === script.family)
+          : [];
+      if (ofNodes.length === 0) return script;
+
+      // The measurement shows which of them must be waited for.
+      const isAimed = script.aims?.includes("all-served");
+      return [...ofNodes, ...plan.filter(({ measuresFailover }) => measuresFailover && isAimed)];
     });
     const known = [...new Set(plan.map(({ name }) => name))].join(", ");
     if (own.length + borrowed.length === 0) {
@@ -415,7 +402,7 @@ function select(
 
   const wantsAll = including.includes("all");
   const added = new Set(wanted.filter((script) => !plan.includes(script)));
-  const chosen = [...plan, ...added].map((script): Script => {
+  const chosen = [...plan, ...added].map((script): Candidate => {
     // A trial that is asked for by name runs even if another one repeats its outages.
     if (wanted.includes(script) && !unwanted.includes(script)) {
       return { ...script, repeatedIn: wantsAll ? script.repeatedIn : undefined };
@@ -436,12 +423,12 @@ function select(
  * that leaves many keys to read is the last. The measurement of the failover, and the trial that
  * every cluster runs, come next to these.
  */
-function order(scripts: readonly Script[], seed: number): readonly Script[] {
-  const rank = ({ steps, load, measuresFailover, isOnEveryCluster }: Script): number => {
-    if (steps.length === 0) return 0;
-    if (measuresFailover) return 1;
-    if (isOnEveryCluster) return 3;
-    return load === "fill" ? 4 : 2;
+function order(scripts: readonly Trial[], seed: number): readonly Trial[] {
+  const rank = (trial: Trial): number => {
+    if (trial.name === NO_FAULT) return 0;
+    if (trial.measuresFailover) return 1;
+    if (trial.isOnEveryCluster) return 3;
+    return hasLoad(trial, "fill") ? 4 : 2;
   };
   return shuffle(scripts, createDraw(seed, 0, "trials"), "order").toSorted(
     (a, b) => rank(a) - rank(b),

@@ -5,19 +5,19 @@
 
 import type { TimedFault } from "../../nemesis/fault.js";
 import {
-  changeFaults,
   findNeeds,
-  listFaults,
   NO_FAULT,
   type Plan,
-  type Step,
   type Trial,
+  type Action,
+  estimateDuration,
 } from "../core/trial.js";
+import { wait } from "./cast.js";
 
 export const createWrittenPlan = (trials: readonly Trial[]): Plan => ({
   known: trials,
   needs: findNeeds(trials),
-  *trials() {
+  async *trials() {
     yield* trials;
     return [];
   },
@@ -26,34 +26,41 @@ export const createWrittenPlan = (trials: readonly Trial[]): Plan => ({
 /** A schedule is one trial. Its times count from the first operation, so it has no warm-up. */
 export const wrapSchedule = (faults: readonly TimedFault[], forMs: number): Trial => ({
   name: faults.length === 0 ? NO_FAULT : "scheduled faults",
-  steps: [{ faults, forMs }],
-  warmUpWrites: 0,
+  actions: listScheduleActions(faults, forMs),
 });
 
-/** Cuts off the steps, and the faults in them, that would begin after the time limit. */
-export function limitTime(trials: readonly Trial[], timeLimitMs: number): readonly Trial[] {
-  let leftMs = timeLimitMs;
-  const shorten = (step: Step): readonly Step[] => {
-    const forMs = Math.min(step.forMs, leftMs);
-    leftMs -= forMs;
-    return forMs <= 0
-      ? []
-      : [{ ...step, forMs, faults: step.faults.filter(({ atMs }) => atMs < forMs) }];
-  };
-  return trials
-    .map((trial) => ({ ...trial, steps: trial.steps.flatMap(shorten) }))
-    .filter(({ steps }) => steps.length > 0)
-    .map(renameIfCalm);
+/** Turns faults with times into actions that take `lengthMs` in all. */
+export function listScheduleActions(
+  faults: readonly TimedFault[],
+  lengthMs: number,
+): readonly Action[] {
+  const actions: Action[] = [];
+  let nowMs = 0;
+  for (const { id, atMs, fault, ...timing } of faults.toSorted((a, b) => a.atMs - b.atMs)) {
+    if (atMs >= lengthMs) break;
+    if (atMs > nowMs) actions.push(wait(atMs - nowMs));
+    actions.push({ inject: fault, as: id, ...timing });
+    nowMs = atMs;
+  }
+  return [...actions, wait(lengthMs - nowMs)];
 }
 
-/** Renames a trial that has lost all its faults, because its name describes those faults. */
-export const renameIfCalm = (trial: Trial): Trial =>
-  listFaults([trial]).length > 0 ? trial : { ...trial, name: NO_FAULT };
+/** The trials that are expected to begin within the time limit. */
+export const limitTime = (trials: readonly Trial[], timeLimitMs: number): readonly Trial[] =>
+  trials.filter((_, i) => estimateDuration(trials.slice(0, i)) < timeLimitMs);
 
-/** Returns a function that numbers the faults f1, f2 and so on, across all trials that it gets. */
-export function createNumbering(): (trial: Trial) => Trial {
+/** Returns a function that names the faults f1, f2 and so on, across all trials that it gets. */
+export function createNumbering(prefix = "f"): (trial: Trial) => Trial {
   let count = 0;
-  return (trial) => changeFaults(trial, (fault) => ({ ...fault, id: `f${++count}` }));
+  const ids = new Map<string, string>();
+  const rename = (action: Action): Action => {
+    if ("revert" in action) return { revert: ids.get(action.revert) ?? action.revert };
+    if (!("inject" in action)) return action;
+
+    ids.set(action.as, `${prefix}${++count}`);
+    return { ...action, as: `${prefix}${count}` };
+  };
+  return (trial) => ({ ...trial, actions: trial.actions.map(rename) });
 }
 
 /**

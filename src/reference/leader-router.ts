@@ -18,6 +18,8 @@ export interface LeaderRouterOptions {
   readonly nodes: readonly string[];
   readonly dial: Dial;
   readonly time: Time;
+  /** Whether some nodes are cut off from the others now. Default: never. */
+  readonly isPartitioned?: () => boolean;
 }
 
 export interface RoutedResult {
@@ -30,6 +32,12 @@ export interface RoutedResult {
 const ATTEMPT_SHARE = 1 / 3;
 /** Delay before the next attempt when no node named a leader. */
 const RETRY_DELAY_MS = 20;
+
+/**
+ * In a partition, a router asks its home again at this interval. Otherwise all clients would stay
+ * with an old leader for as long as it answers, and nobody would ask a second one.
+ */
+const HOME_INTERVAL_MS = 500;
 
 /** Errors after which another node is asked, and whether the request can have taken effect. */
 const RETRYABLE_ERRORS: { readonly [error in ReplicaError | ErrorName]?: "no effect" | "unknown" } =
@@ -46,20 +54,21 @@ export class LeaderRouter {
   readonly #options: LeaderRouterOptions;
   readonly #connections = new Map<string, Channel>();
   #likelyLeader: string;
+  #homeDueMs = 0;
 
   constructor(options: LeaderRouterOptions) {
     this.#options = options;
     this.#likelyLeader = options.home;
   }
 
-  /** The node that led according to the latest reply. */
+  /** The node that gets the next request. */
   get likelyLeader(): string {
     return this.#likelyLeader;
   }
 
   /** Asks nodes until one gives a final answer or the time is up. Never rejects. */
   async request(request: Request, timeoutMs: number, operation?: number): Promise<RoutedResult> {
-    const { time } = this.#options;
+    const { time, home, isPartitioned } = this.#options;
     const deadline = time.nowMs() + timeoutMs;
     let unknownResult: RoutedResult | null = null;
     for (;;) {
@@ -69,7 +78,11 @@ export class LeaderRouter {
       const answer = await this.requestFrom(node, request, attemptMs, operation);
 
       const effect = answer.ok === true ? undefined : RETRYABLE_ERRORS[answer.error];
-      if (effect === undefined) return { node, answer };
+      if (node === home) this.#homeDueMs = time.nowMs() + HOME_INTERVAL_MS;
+      if (effect === undefined) {
+        if (isPartitioned?.() && time.nowMs() >= this.#homeDueMs) this.#likelyLeader = home;
+        return { node, answer };
+      }
       if (effect === "unknown") unknownResult = { node, answer };
 
       const hasLeaderHint = this.#chooseNext(node, answer);

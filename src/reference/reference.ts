@@ -43,6 +43,7 @@ import {
 } from "./settings.js";
 import { describeSimulatedSupport } from "./simulated-system.js";
 import { TxnClient } from "./txn-client.js";
+import { majorityOf } from "../../checker/base/quorum.js";
 
 export const REFERENCE = "reference";
 
@@ -126,10 +127,6 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
             `--isolation ${isolation} requires a workload with transactions; --workload ${workload.name} has none`,
           ]
         : [],
-    restrict: (remaining) =>
-      mode.restrict === undefined
-        ? {}
-        : mode.restrict(protocol, { before: nodes.length, now: remaining.length, remaining }),
     async start(context) {
       const { seed, timeoutMs } = context.test;
       const cluster = simulated
@@ -186,6 +183,15 @@ function describeStoreSupport(
     ? describeSimulatedSupport({ hasLeader, more })
     : describeProcessSupport({ network, hardware: "reference", hasLeader, more });
 
+  const isManual = "failover" in protocol && protocol.failover === "manual";
+  // Writes go on without a node only if they need fewer nodes than hold their key.
+  const voters = "voters" in protocol ? protocol.voters?.length : undefined;
+  const copies = ("replicas" in protocol ? protocol.replicas : voters) ?? nodes.length;
+  const writeQuorum = Math.max(
+    mode.quorums?.(protocol, nodes.length).writeQuorum ?? majorityOf(copies),
+    leadership === "elected" ? majorityOf(copies) : 0,
+  );
+
   const transactionProblem = mode.findTransactionProblem?.(protocol);
   const transactional = MODE_NAMES.filter(
     (name) => MODES[name].findTransactionProblem !== undefined,
@@ -208,6 +214,7 @@ function describeStoreSupport(
     // their nodes.
     faults: datacenters === undefined ? addClientKinds(faults) : faults,
     fixedLeader: typeof leadership === "object" ? leadership.always : undefined,
+    hasFailover: typeof leadership !== "object" && !isManual && writeQuorum < copies,
     hub: mode.hub?.(protocol),
     clientNodes: "all",
     delayMs: protocol.replicationDelayMs?.[1],
@@ -295,13 +302,24 @@ type Reachable = { readonly dial: Dial; readonly time: Time };
 export function describeClients(test: ClientConfig, cluster: Reachable): ClusterClients {
   const { nodes, protocol } = test;
   const replicas = ("replicas" in protocol ? protocol.replicas : null) ?? nodes.length;
+  let cuts = 0;
+  const isPartitioned = (): boolean => cuts > 0;
+
   return {
     homes: nodes,
     serving: "routed",
+    noteCut() {
+      cuts++;
+      return () => void cuts--;
+    },
     open: (home, mapping, name) =>
       openClient(
         test,
-        { time: cluster.time, dial: (node, ms, from = name) => cluster.dial(node, ms, from) },
+        {
+          isPartitioned,
+          time: cluster.time,
+          dial: (node, ms, from = name) => cluster.dial(node, ms, from),
+        },
         home,
         mapping,
       ),
@@ -322,7 +340,7 @@ export function describeClients(test: ClientConfig, cluster: Reachable): Cluster
 
 function openClient(
   test: ClientConfig,
-  cluster: Reachable,
+  cluster: Reachable & { readonly isPartitioned: () => boolean },
   home: string,
   mapping: TxnMapping | null,
 ): Client {
@@ -341,7 +359,7 @@ function openClient(
   };
 
   if (mode.leadership(protocol) === "elected") {
-    return new ElectedLeaderClient({ ...shared, ...mode.client, time: cluster.time, mapping });
+    return new ElectedLeaderClient({ ...cluster, ...shared, ...mode.client, mapping });
   }
   if (mapping !== null && leader !== undefined) {
     return new TxnClient({ ...shared, leader, mapping });

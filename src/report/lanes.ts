@@ -3,14 +3,14 @@
  * node, such as leader, paused or cut off. Times are in seconds.
  */
 
-import { isObject } from "../../checker/base/json.js";
 import type { History } from "../../checker/history/operation.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
-import { definitionOf, FAULT_KINDS } from "../../nemesis/fault.js";
-import { cutLinks, isEffective, listNodes } from "../diagnosis/causes.js";
+import { isEffective } from "../diagnosis/causes.js";
 import { collectFaults, type RecordedFault } from "../diagnosis/spans.js";
 import type { NodeState } from "./plot-legend.js";
+import { readCutLinks } from "../../nemesis/absent-nodes.js";
+import { areClients } from "../../nemesis/schedule/target-fields.js";
 
 export interface Lanes {
   /**
@@ -43,7 +43,7 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
     const from = toSeconds(fault.begin.time);
     const to = toSeconds(fault.end?.time);
     const source = fault.name;
-    return listStates(fault, nodes).map(([node, state]) => ({ node, state, from, to, source }));
+    return listStates(fault).map(([node, state]) => ({ node, state, from, to, source }));
   });
 
   // An exit is a single point in time, because the history does not record when the node runs
@@ -62,36 +62,12 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
   };
 }
 
-/**
- * The states into which a fault puts nodes. A node is cut off if it can exchange messages with no
- * majority. Cut links are shown only if no node is cut off.
- */
-function listStates(
-  fault: RecordedFault,
-  nodes: readonly string[],
-): readonly (readonly [string, NodeState])[] {
-  const links = cutLinks(fault);
-  if (links.length > 0) {
-    const cut = new Set(links.flatMap(({ from, to }) => [`${from}\n${to}`, `${to}\n${from}`]));
-    const countReached = (node: string): number =>
-      nodes.filter((other) => !cut.has(`${node}\n${other}`)).length;
-    // `countReached` includes the node itself.
-    const cutOffNodes = nodes.filter((node) => 2 * countReached(node) <= nodes.length);
-    return cutOffNodes.length > 0
-      ? cutOffNodes.map((node) => [node, "cut off"])
-      : nodes
-          .filter((node) => countReached(node) < nodes.length)
-          .map((node) => [node, "links cut"]);
-  }
+/** The states into which a fault puts nodes. Cut links are shown only if no node is cut off. */
+function listStates(fault: RecordedFault): readonly (readonly [string, NodeState])[] {
+  const { away, done } = fault;
+  if (away !== null) return isEffective(fault) ? away.nodes.map((node) => [node, away.how]) : [];
 
-  const kind = FAULT_KINDS.find((known) => known === fault.kind);
-  let haltedState: "paused" | "down" | null = null;
-  if (kind === "pause") haltedState = "paused";
-  else if (kind !== undefined && definitionOf(kind).stopsNodes === true) haltedState = "down";
-
-  if (haltedState === null || !isEffective(fault)) return [];
-
-  // A fault with `downMs` stops and starts its nodes repeatedly, at times that are not recorded.
-  const isRepeated = isObject(fault.done) && "downMs" in fault.done;
-  return listNodes(fault).map((node) => [node, isRepeated ? "restarting" : haltedState]);
+  const ends = readCutLinks(done).map(({ from, to }) => [from, to]);
+  const betweenNodes = ends.filter((names) => !names.some((name) => areClients(name)));
+  return [...new Set(betweenNodes.flat())].sort().map((node) => [node, "links cut"]);
 }

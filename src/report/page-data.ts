@@ -14,7 +14,6 @@ import { findDetails, type Verdict, toValidity } from "../../checker/verdict.js"
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
-import { cutLinks, listNodes } from "../diagnosis/causes.js";
 import {
   capitalize,
   formatDuration,
@@ -46,6 +45,7 @@ import {
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
 import { findReached, outlineVerdict } from "../diagnosis/outline.js";
+import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -256,8 +256,8 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
   const measured = performance.faults.find((impact) => impact.id === fault.id);
   const { id, kind, begin, done, evidence } = fault;
   const until = fault.end?.time ?? end;
-  const links = cutLinks(fault);
-  const affected = new Set(listNodes(fault));
+  const links = readCutLinks(fault.done);
+  const affected = new Set(readTargets(fault.done));
 
   const proof =
     evidence !== null && typeof evidence === "object" && "evidence" in evidence

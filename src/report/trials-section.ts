@@ -20,6 +20,7 @@ import { explainTable, listTableCells, type TrialTable } from "../diagnosis/tria
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import type { FaultOnPage } from "./payload.js";
 import { drawFault, formatRecovery } from "./sections.js";
+import { describeKeys, listOutages } from "../../checker/run/outages.js";
 
 /**
  * The table shows only a few faults, because a trial may have hundreds. The timeline has them all.
@@ -51,7 +52,7 @@ export function renderTrials(
     const times = timesByName.get(name)!;
     return renderRow(
       `${trial}${times > 1 ? `, ${times} times` : ""}`,
-      hasFaultRows ? [] : trialFaults,
+      [renderPictures(hasFaultRows ? [] : trialFaults), renderKeys(trialFaults, history)],
       [
         cells.map(
           ({ text, status }, i) =>
@@ -67,7 +68,7 @@ export function renderTrials(
     .map((fault) =>
       renderRow(
         `${fault.name}${fault.isEffective === false ? " (no effect)" : ""}`,
-        [fault],
+        renderPictures([fault]),
         [
           columns.map(() => html`<td></td>`),
           renderCosts((kind) => formatOutage(fault.impact[kind]?.outageMs), [fault]),
@@ -89,15 +90,26 @@ export function renderTrials(
 </section>`;
 }
 
-/** Renders a row. The picture of each fault is a button that opens the details of the fault. */
-function renderRow(name: string, faults: readonly FaultOnPage[], cells: Content): Html {
+const renderRow = (name: string, faults: Content, cells: Content): Html =>
+  html`<tr><th scope="row">${truncate(name, 120)}</th><td>${faults}</td>${cells}</tr>`;
+
+/** Says what became of the probe keys in the first outages of these faults. */
+const renderKeys = (faults: readonly FaultOnPage[], history: History): Content =>
+  listOutages(history)
+    .filter(({ fault, keys }) => faults.some(({ id }) => id === fault) && describeKeys(keys) !== "")
+    .slice(0, PICTURES_MAX)
+    .map(({ nodes, keys }) => `without ${nodes.join(", ")}: ${describeKeys(keys)}`)
+    .map((text) => html`<small class="keys">${truncate(text, 200)}</small>`);
+
+/** The picture of each fault is a button that opens the details of the fault. */
+function renderPictures(faults: readonly FaultOnPage[]): Html {
   const pictures = faults
     .slice(0, PICTURES_MAX)
     .map(
       (fault) => html`<button type="button" data-fault="${fault.id}">${drawFault(fault)}</button>`,
     );
   const others = faults.length - pictures.length;
-  return html`<tr><th scope="row">${truncate(name, 120)}</th><td>${pictures}${others > 0 ? html`<small>and ${formatNumber(others)} more</small>` : null}</td>${cells}</tr>`;
+  return html`${pictures}${others > 0 ? html`<small>and ${formatNumber(others)} more</small>` : null}`;
 }
 
 const RECOVERY = "time to recover";

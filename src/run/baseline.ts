@@ -35,7 +35,12 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   const known = clients.serving === "each" ? clients.knownReaders : undefined;
   const { services, failed } = await measureServices(run, prober, [...(known?.keys() ?? [])]);
   const acceptsWrites = services.some(({ kind }) => kind === "write");
-  if (!acceptsWrites) return { ...unknown, leader: await findLeader(run) };
+  // A cluster that accepts no write yet, such as one in its first election, can be probed later.
+  const canProbeKeys = [
+    ...services,
+    ...failed.filter(({ error }) => !isErrorOf(["unsupported"], error)),
+  ].some(({ kind, node }) => kind === "write" && node !== UNKNOWN_NODE);
+  if (!acceptsWrites) return { ...unknown, canProbeKeys, leader: await findLeader(run) };
 
   // Some databases answer the read of a key that was never written with an error.
   const readers = services.flatMap(({ node, kind }) =>
@@ -52,6 +57,7 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   return {
     services,
     failed,
+    canProbeKeys,
     failAbsent: readers.filter((_, i) => failures[i]),
     rate: await measureRate(run, prober),
     leader: await measureLeader(run),

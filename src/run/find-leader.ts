@@ -1,11 +1,12 @@
-/** Finds out which node leads: by asking the database, or else by what its nodes do. */
+/**
+ * Finds out which node leads: by asking the database, or else by what its nodes do. In a sharded
+ * database, it is the owner of one key. The leader only says where to aim, and proves nothing.
+ */
 
 import type { LinkCounters } from "../../nemesis/system.js";
 import { homeOfThread } from "../core/datacenters.js";
-import { countMissing } from "../core/log.js";
 import type { Prober } from "./prober.js";
 import type { ConnectedRun, Run } from "./run-context.js";
-import { waitFor } from "./wait-for.js";
 
 /** Resolves with the current leader, or with null if no node leads or kvtest cannot find it. */
 export const findLeader = async (run: ConnectedRun): Promise<string | null> =>
@@ -51,24 +52,13 @@ export function forgetLeader(run: Run): void {
   if (!reportsLeader(run) && run.baseline.failover?.ms !== null) noteLeader(run, null);
 }
 
-/** Reading the counters of the links may start a program for each node. */
-const ELECTION_POLL_MS = 30;
-
 /**
- * Resolves when an election begins, or when the run's signal is aborted. The sign of an election is
- * traffic between the nodes that remain while a fault keeps the nodes in `away` from the cluster.
+ * Resolves with a function that says whether an election has begun since. The sign of an election is
+ * traffic between the nodes that are not away.
  */
-export async function awaitElection(run: Run, away: readonly string[]): Promise<void> {
-  const present = run.test.nodes.filter((node) => !away.includes(node));
+export async function watchElection(run: Run, present: readonly string[]) {
   const before = sumBytes(await readCounters(run), present);
-  const hasBegun = async () => sumBytes(await readCounters(run), present) > before;
-  await waitFor(run, {
-    what: "an election to begin",
-    describe: () => countMissing(1, [`a message between ${present.join(", ")}`]),
-    patienceMs: () => Infinity,
-    look: hasBegun,
-    pauseMs: () => ELECTION_POLL_MS,
-  });
+  return async (): Promise<boolean> => sumBytes(await readCounters(run), present) > before;
 }
 
 const readCounters = async ({ system }: ConnectedRun): Promise<readonly LinkCounters[]> =>

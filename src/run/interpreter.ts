@@ -21,7 +21,7 @@ export interface InterpretOptions {
   /** The time of the history that is 0 for the generator, ns. Default: now. */
   readonly startNs?: number;
   /** How many operations may be open at a time. Default: one on each thread. */
-  readonly openMax?: number;
+  readonly openMax?: () => number;
   /** Whether the generator also sends operations of clients that are not free. Default: no. */
   readonly hasStandIns?: boolean;
 }
@@ -149,9 +149,9 @@ class Interpreter {
     this.#cancel?.();
     this.#cancel = null;
 
-    const { threads, hasStandIns, openMax: requestedMax = Infinity } = this.#options;
+    const { threads, hasStandIns, openMax: countRequested } = this.#options;
     const openMax = Math.min(
-      requestedMax,
+      countRequested?.() ?? Infinity,
       hasStandIns === true ? this.#busy.length : threads.count,
     );
     while (!this.#exhausted && this.#openCount < openMax) {

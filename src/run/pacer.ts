@@ -68,6 +68,14 @@ type OpStep = Extract<GeneratorStep, { kind: "op" }>;
 export class Pacer implements Generator {
   /** Set while the run waits for a number of writes. The workload sees it only at full speed. */
   wantsWrites = false;
+  /** If set, only these clients send. Like `skipsWrites`, it needs a rate. */
+  senders: readonly number[] | undefined;
+  /** Whether writes are left out, if the generator allows that. */
+  skipsWrites = false;
+  /** If set, this generator takes the place of the workload's at full speed. */
+  substitute: Generator | undefined;
+  /** The processes whose open operation is from the substitute. */
+  readonly #substituted = new Set<number>();
   readonly #options: PacerOptions;
   /** Operations per second of all clients; null: as many as possible. */
   #rate: number | null = null;
@@ -104,8 +112,6 @@ export class Pacer implements Generator {
   #reportedNs = 0;
   /** The time of the history at which the time of the generator is 0. */
   #offsetNs = 0;
-  /** Nothing is due before this time of the history. */
-  #restsUntilNs = 0;
 
   constructor(child: Generator, options: PacerOptions) {
     this.#child = child;
@@ -114,10 +120,6 @@ export class Pacer implements Generator {
   }
 
   next(context: GeneratorContext): GeneratorStep {
-    const resumesNs = this.#restsUntilNs - this.#offsetNs;
-    if (this.#restsUntilNs > 0 && context.time < resumesNs) return pendingUntil(resumesNs);
-
-    this.#restsUntilNs = 0;
     this.#startNs ??= context.time;
     this.#context = context;
     if (this.#rate === null) return this.#nextAtFullSpeed(context);
@@ -150,7 +152,9 @@ export class Pacer implements Generator {
       if (!this.#countsUnsent) this.#disconnectStandIns();
     }
 
-    this.#child = this.#child.update(event);
+    if (this.#substituted.has(process)) this.substitute = this.substitute?.update(event);
+    else this.#child = this.#child.update(event);
+    if (type !== "invoke") this.#substituted.delete(process);
     return this;
   }
 
@@ -176,13 +180,14 @@ export class Pacer implements Generator {
     this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * this.#waiting.length) / (rate ?? Infinity));
   }
 
-  /** Sends nothing from `nowNs` until `untilNs`. Both are times of the history. */
-  rest(nowNs: number, untilNs: number): void {
-    this.setRate(this.#rate, nowNs, this.#countsUnsent);
-    this.#restsUntilNs = untilNs;
-  }
-
   #nextAtFullSpeed(context: GeneratorContext): GeneratorStep {
+    const other = this.substitute?.next(context);
+    if (other?.kind === "op") {
+      this.substitute = other.next;
+      this.#substituted.add(other.op.process);
+    }
+    if (other !== undefined && other.kind !== "done") return { ...other, next: this };
+
     const step = this.#child.next(this.wantsWrites ? { wantsWrites: true, ...context } : context);
     if (step.kind === "op" && step.op.time > context.time) return pendingUntil(step.op.time);
     if (step.kind === "done") return step;
@@ -208,7 +213,8 @@ export class Pacer implements Generator {
       const u = draw(seed, this.#dueCount, "client");
       const isLower = (this.#dueCount % clients) % 2 === 0;
       const thread = isLower ? uniformIndex(u, lower) : lower + uniformIndex(u, clients - lower);
-      this.#waiting[thread]!.push(this.#dueNs(this.#dueCount));
+      const sender = this.senders ? this.senders[uniformIndex(u, this.senders.length)] : thread;
+      if (sender !== undefined) this.#waiting[sender]!.push(this.#dueNs(this.#dueCount));
     }
   }
 
@@ -240,7 +246,7 @@ export class Pacer implements Generator {
         waiting.shift();
         if (step === null) continue;
         const kind = this.#options.kindOf(step.op);
-        if (!this.#mustHoldBack(client, kind, context.time)) return step;
+        if (!this.#isSkipped(kind) && !this.#mustHoldBack(client, kind, context.time)) return step;
 
         this.#child = step.next;
         this.#countUnsent(kind, client);
@@ -258,6 +264,10 @@ export class Pacer implements Generator {
     return this.#countsUnsent
       ? processes.filter((_, thread) => thread % count === client)
       : [processes[client]!];
+  }
+
+  #isSkipped(kind: OperationKind): boolean {
+    return kind === "write" && this.skipsWrites && this.#options.maySkip;
   }
 
   /** The open operations of a client, the oldest first. */
@@ -314,7 +324,7 @@ export class Pacer implements Generator {
       this.#latest[client] ??
       this.#latest.find(Boolean);
 
-    if (blocker === undefined || !this.#countsUnsent) return;
+    if (blocker === undefined || !this.#countsUnsent || this.#isSkipped(kind)) return;
     const counts = this.#unsent.get(blocker.index) ?? { read: 0, write: 0 };
     counts[kind]++;
     this.#unsent.set(blocker.index, counts);

@@ -14,6 +14,12 @@ import type { Probe, TxnMapping } from "../workload/workload.js";
 export const PROBE_PREFIX = "probe";
 
 /**
+ * The keys with which outages are measured. If keys are hashed, a node that has a third of all keys
+ * has none of these only once in 650 times.
+ */
+export const PROBE_KEYS = Array.from({ length: 16 }, (_, i) => `${PROBE_PREFIX}K${i}`);
+
+/**
  * A "routed" probe goes the way of a client of the workload whose home is the node. A "direct"
  * probe goes to the node itself.
  */
@@ -22,7 +28,10 @@ export type Route = "routed" | "direct";
 export type ProbeKind = "read" | "write" | "cas" | "delete";
 
 /** `cas` and `delete` write the key first, so that they must succeed. */
-export type ProbeClient = Record<ProbeKind, (key: string) => Promise<Completion>> & {
+export type ProbeClient = Record<
+  ProbeKind,
+  (key: string, timeoutMs?: number) => Promise<Completion>
+> & {
   close(): void;
 };
 
@@ -49,8 +58,8 @@ export class Prober {
   wrap(open: (mapping: TxnMapping | null) => Client): ProbeClient {
     const client = open(this.#probe.mapping ?? null);
     const process = --this.#process;
-    const send = ({ f, key = null, value = null }: Op) =>
-      client.invoke({ f, key, value, process, time: 0 });
+    const send = ({ f, key = null, value = null }: Op, timeoutMs?: number) =>
+      client.invoke({ f, key, value, process, time: 0, timeoutMs });
     const change = async (f: "cas" | "delete", key: string): Promise<Completion> => {
       const write = this.#probe.write(key + f);
       const written = await send(write);
@@ -66,7 +75,7 @@ export class Prober {
         if (answer.type !== "ok" || this.#probe.unwrap === undefined) return answer;
         return { ...answer, value: this.#probe.unwrap(answer.value, key) };
       },
-      write: (key) => send(this.#probe.write(key)),
+      write: (key, timeoutMs) => send(this.#probe.write(key), timeoutMs),
       cas: (key) => change("cas", key),
       delete: (key) => change("delete", key),
       close: () => client.close(),
@@ -98,10 +107,13 @@ export class Prober {
     return answers;
   }
 
-  /** Lists the nodes that accept a write. */
+  /** Sends a write of the same key to each node, and lists those that have themselves accepted it. */
   async listWriters(nodes: readonly string[], route: Route): Promise<readonly string[]> {
-    const answers = await this.sendToEach("write", nodes, route);
-    return nodes.filter((_, i) => answers[i]!.type === "ok");
+    const answers = await this.sendToEach("write", nodes, route, PROBE_KEYS[0]);
+    const accepted = answers.filter(({ type }) => type === "ok");
+    return nodes.filter((name) =>
+      accepted.some(({ node, redirectedTo = node }) => redirectedTo === name),
+    );
   }
 
   /** The key that probes through this node use by default. */

@@ -267,7 +267,8 @@ async function runWhileProgressing(
   generator: Generator,
   onCompletion: (event: OpEvent) => void,
 ) {
-  const { threads, history, time, tracker, requestsAtOnce: openMax } = run;
+  const { threads, history, time, tracker, requestsAtOnce } = run;
+  const openMax = (): number => requestsAtOnce;
   const stalled = new AbortController();
   const signal = AbortSignal.any([run.signal, stalled.signal]);
   let hasEnded = false;

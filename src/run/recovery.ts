@@ -31,7 +31,7 @@ import { checkDisk } from "./watches.js";
  * Operations per second at the beginning of the wait. It is high, because a healthy database then
  * shows its health at once.
  */
-const SERVICE_RATE = 200;
+export const SERVICE_RATE = 200;
 /** The rate is halved at this interval, so that an overloaded database can work off its backlog. */
 const BACK_OFF_MS = 1000;
 
@@ -68,7 +68,7 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     observer.phase("recover", "");
 
     // The cluster reports each node that does not start again as an exit.
-    const decided = AbortSignal.any([signal, run.refuted ?? signal]);
+    const decided = AbortSignal.any([signal, run.refuted?.signal ?? signal]);
     const down = (await cluster.restartNodes?.(decided, findRecoveryLimit(run))) ?? [];
     if (down.length > 0) return false;
 

@@ -19,8 +19,8 @@ import {
 import { datacenterOf, homeOfThread } from "../core/datacenters.js";
 import type { Log } from "../core/log.js";
 import type { RunObserver } from "../core/observer.js";
-import { isRegister } from "../core/test-spec.js";
-import type { Plan, SharedPlan, Trial } from "../core/trial.js";
+import { isRegister, hasStandardTrials } from "../core/test-spec.js";
+import { type Plan, type Trial, type PickTrial, listWaits } from "../core/trial.js";
 import { createLoad } from "../core/load.js";
 import { findProbe, type WorkloadParameters } from "../workload/workload.js";
 import { addCustomFaults } from "./custom-faults.js";
@@ -30,10 +30,13 @@ import { Pacer } from "./pacer.js";
 import { Prober, type ProbeKind } from "./prober.js";
 import { RunTracker } from "./run-tracker.js";
 import { hideSecrets } from "../core/secrets.js";
+import type { History } from "../../checker/history/operation.js";
 
 /** What the caller of `runPlan` provides. */
 export interface RunInput extends RunnableTest, StartedDatabase {
-  readonly plan: Plan | SharedPlan;
+  readonly plan: Plan;
+  /** Present if several clusters share the trials of the plan. */
+  readonly pickTrial?: PickTrial;
   readonly journal: UndoJournal;
   readonly history: HistoryWriter;
   readonly observer: RunObserver;
@@ -47,7 +50,7 @@ export interface RunInput extends RunnableTest, StartedDatabase {
    * Aborted with `endTrials` if a violation is the reason. The verdict is then certain, so no wait
    * is long.
    */
-  readonly refuted?: AbortSignal;
+  readonly refuted?: AbortController;
   /** The failover that an earlier cluster of the same database has shown, if there was one. */
   readonly failover?: Failover;
   /** Where the nodes and the run keep their files, if they have any. */
@@ -61,6 +64,8 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly onReadBack?: (isSettled: boolean) => void;
   /** Checks the history so far, which holds up the clients. */
   readonly hasViolation?: () => boolean;
+  /** Returns the history so far, or null if it cannot be read. */
+  readonly readHistory?: () => History | null;
 }
 
 /** A cluster with its clients, before any of them has sent an operation of the workload. */
@@ -192,16 +197,20 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
   const { seed, concurrency } = test;
   const timeLimitMs =
     plan.known.length === 1 ? test.timeLimitMs : Math.min(test.timeLimitMs, KEY_PERIOD_MS);
+  // Unlike a schedule, the trials of an earlier run wait for events.
+  const repeatsTrials =
+    test.nemesis.script !== undefined &&
+    plan.known.flatMap(listWaits).some(({ until }) => until !== "time");
   const parameters = {
     seed,
     concurrency,
     homes: clients.homes.length,
     timeLimitMs,
-    isThorough: test.nemesis.trials !== undefined,
+    isThorough: hasStandardTrials(test.nemesis) || repeatsTrials,
   };
   const rate = chooseRate(connected, baseline);
 
-  const tracker = new RunTracker(workload, baseline, connected.refuted);
+  const tracker = new RunTracker(workload, baseline, connected.refuted?.signal);
   const enough = new AbortController();
   history.listen((event) => {
     tracker.add(event);
@@ -261,6 +270,7 @@ function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): numbe
 function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
   const { test, cluster, clients, workload, data, serving } = run;
   const { concurrency, timeLimitMs, datacenters, nemesis } = test;
+  const judgesAims = run.plan.arrange !== undefined && run.pickTrial === undefined;
   const locate = (thread: number) =>
     datacenters && (datacenterOf(datacenters, homeOfThread(clients.homes, thread)) ?? "");
   return {
@@ -269,6 +279,7 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
     writesUntilSnapshot: run.database.campaign.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     serving,
     optional: cluster.allowsIdleFaults === true ? nemesis.faults : (nemesis.optional ?? []),
+    requires: nemesis.mayMissAims ? [] : ["takeovers", ...(judgesAims ? ["aims"] : [])],
     ...data,
     untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],
     readsBack: workload.readBack !== undefined && workload.final === undefined,

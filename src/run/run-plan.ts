@@ -16,6 +16,13 @@ import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
 import { runTrial } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
+import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
+import { countSituations, listMissed, LONG_MS } from "../../checker/run/situations.js";
+import type { Failover, Remark } from "../../checker/run/run-record.js";
+import { formatDuration, formatList } from "../../checker/base/text.js";
+import { PROBE_KEYS } from "./prober.js";
+import { createNumbering } from "../plan/written-plan.js";
+import { wait } from "../plan/cast.js";
 
 /**
  * Measures the baseline, runs the trials of the plan, and reads everything back. All events are
@@ -60,29 +67,45 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
  * cannot go on.
  */
 async function runTrials(run: Run): Promise<void> {
-  const { plan, baseline, history, tracker, time } = run;
-  const trials = plan.trials(baseline);
+  const { plan, baseline, history, tracker, time, pickTrial } = run;
+  const listMissedAims = (): readonly string[] => {
+    const soFar = run.readHistory?.() ?? null;
+    return listMissed(soFar && countSituations(soFar)).map(({ id }) => id);
+  };
+  const trials = plan.trials({ ...baseline, pickTrial, listMissedAims });
   const done: Trial[] = [];
+  const untested: Remark[] = [];
   const startMs = time.nowMs();
 
   let next = await trials.next();
   let canGoOn = !tracker.hasFailed;
   while (canGoOn && next.done !== true) {
     const trial = next.value;
-    done.push(trial);
-    run.onTrials?.(done);
-    const { hasRecovered, ...result } = await runTrial(run, trial);
-    // Whoever repeats or shrinks the run needs only the steps that began.
-    done[done.length - 1] = { ...trial, steps: trial.steps.slice(0, result.steps.length) };
-    run.onTrials?.(done);
+    run.onTrials?.([...done, trial]);
+    let outcome = await runTrial(run, trial);
 
-    if (result.failover !== undefined) run.baseline = { ...baseline, failover: result.failover };
-    next = await trials.next({ ...result, elapsedMs: time.nowMs() - startMs });
-    canGoOn = hasRecovered && next.done !== true && (await readBack(run)) && !run.endTrials.aborted;
+    // A replica may not have been ready to take over, so it gets some time and a second chance.
+    const stuck = findBlocked(trial, outcome.outages);
+    if (stuck && outcome.hasRecovered && (await readBack(run))) {
+      run.observer.note(
+        `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "campaign: { failoverMs: null }" in its definition says so.`,
+      );
+      const later = { ...trial, actions: [wait(LONG_MS), ...trial.actions] };
+      outcome = await runTrial(run, createNumbering(`t${done.length + 1}f`)(later));
+    }
+    done.push({ ...trial, actions: outcome.actions });
+    run.onTrials?.(done);
+    untested.push(...outcome.untested);
+    noteFailover(run, trial, outcome.outages);
+
+    const { failover } = run.baseline;
+    next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });
+    canGoOn =
+      outcome.hasRecovered && next.done !== true && (await readBack(run)) && !run.endTrials.aborted;
   }
 
   if (next.done === true) {
-    history.record("left-out", { untested: next.value, faults: [] });
+    history.record("left-out", { untested: [...untested, ...next.value], faults: [] });
     return;
   }
   const faults = listFaults(plan.known.slice(done.length)).map(({ id }) => id);
@@ -91,3 +114,46 @@ async function runTrials(run: Run): Promise<void> {
     faults,
   });
 }
+
+/** Finds an outage in which keys stayed blocked, although the trial needs them to be served. */
+const findBlocked = ({ aims }: Trial, outages: readonly Outage[]): Outage | undefined =>
+  outages.find(({ keys }) => aims?.includes("all-served") && keys.blocked.length > 0);
+
+/** Records what a trial has shown about the failover, for the plan and for the verdict. */
+function noteFailover(run: Run, trial: Trial, outages: readonly Outage[]): void {
+  const { history, observer, baseline } = run;
+  const times = outages.flatMap(({ keys }) => findFailoverMs(keys) ?? []);
+  if (baseline.failover?.ms === null) {
+    if (times.length > 0 && baseline.failover.blocked === undefined) {
+      observer.warning(
+        "writes succeeded without the leader, but this test has no trials about elections; state the time of a failover as campaign.failoverMs",
+      );
+    }
+    return;
+  }
+
+  const stuck = findBlocked(trial, outages);
+  if (stuck === undefined && !trial.measuresFailover) return;
+
+  // Without probes, each outage has lasted until a write of the clients succeeded.
+  const waitsMs = times.length > 0 ? times : outages.map(({ fromMs, toMs }) => toMs - fromMs);
+  const owners = outages.filter(hasFailedOver).flatMap(({ nodes }) => nodes);
+  const failover: Failover = stuck
+    ? { ms: null, blocked: describeBlocked(stuck) }
+    : {
+        ms: Math.ceil(Math.max(baseline.failover?.ms ?? 0, ...waitsMs)),
+        nodes: trial.hasRoles ? undefined : owners,
+      };
+  run.baseline = { ...baseline, failover };
+  history.record("measured", failover);
+
+  // Other clusters can rely only on a whole measurement, and not on the guess of a leader.
+  const isConfirmed = trial.hasRoles
+    ? owners.length > 0 || (outages.length > 0 && !baseline.canProbeKeys)
+    : outages.length === run.test.nodes.length;
+  const isWhole = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
+  if (trial.measuresFailover && (stuck || isWhole)) observer.learned({ failover });
+}
+
+const describeBlocked = ({ keys, nodes, how, fromMs, toMs }: Outage): string =>
+  `${keys.blocked.length} of ${PROBE_KEYS.length} probe keys were still blocked after ${formatList(nodes)} had been ${how} for ${formatDuration(toMs - fromMs)}`;

@@ -22,6 +22,7 @@ import { effectsOf } from "../../checker/run/vacuity.js";
 import { isErrorOf, isMismatchError } from "../../checker/history/outcome.js";
 import type { Workload } from "../workload/workload.js";
 import { Ledger } from "./ledger.js";
+import { Timeline } from "../../checker/run/outages.js";
 
 /** The latest failure of a service. `time` is that of the history, ns. */
 interface Failure {
@@ -68,6 +69,7 @@ export class RunTracker {
   readonly recentKeys = new Set<string>();
   /** What the replicas must hold. */
   readonly ledger: Ledger;
+  readonly timeline = new Timeline();
   /** The numbers of successful operations, and of the writes among them. */
   readonly succeeded = { operations: 0, writes: 0 };
   /** The probes of the baseline, and the operations that completed before the first fault. */
@@ -141,6 +143,7 @@ export class RunTracker {
       if (event.type === "invoke") this.#invoke(event);
       else this.#complete(event);
     } else if (event.phase === "run") {
+      this.timeline.add(event);
       this.#note(event);
     } else if (event.phase === "begin") {
       if (this.#activeFaults === 0) this.#faultsSince = event.time;
@@ -196,7 +199,7 @@ export class RunTracker {
       }
       this.succeeded.operations++;
       this.succeeded.writes += Number(writes);
-      if (writes) this.onWrite?.(invocation, event.node ?? "");
+      if (writes) this.onWrite?.(invocation, event.redirectedTo ?? event.node ?? "");
     }
     if (type === "info") this.writes.unknown++;
     if (isErrorOf(["timeout"], error) && invocation.index < this.#revertedAt) this.timeouts++;

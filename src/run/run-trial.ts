@@ -1,37 +1,46 @@
 /**
- * Runs one trial: gives its roles to nodes, warms up, runs its steps while the clients work, and
- * waits for the recovery.
+ * Runs one trial: carries out its actions while the clients work, and waits for the recovery.
  *
  * A trial may name its targets by role, such as "leader", because the node that has a role is known
  * only when the trial begins.
  */
 
-import { formatDuration } from "../../checker/base/text.js";
-import type { TrialStart, Failover } from "../../checker/run/run-record.js";
-import { ANY_UPDATE } from "../../checker/run/services.js";
+import { formatNumber } from "../../checker/base/text.js";
+import type { TrialStart, Remark } from "../../checker/run/run-record.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
 import { countMissing } from "../core/log.js";
 import {
   listFaults,
   listRoles,
-  type StepResult,
   type Trial,
   type TrialResult,
+  type Action,
+  type Injection,
+  type Load,
+  type Wait,
+  listWaits,
 } from "../core/trial.js";
-import type { Generator } from "../workload/generator.js";
-import { findLeader, noteLeader } from "./find-leader.js";
+import { findLeader, noteLeader, watchElection } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
-import { awaitRecovery } from "./recovery.js";
+import { awaitRecovery, SERVICE_RATE } from "./recovery.js";
 import type { Run } from "./run-context.js";
-import { StepRunner } from "./run-step.js";
 import {
   chooseProgressPatience,
   chooseRecoveryPatience,
-  listUnserved,
   waitFor,
+  SHORT_PATIENCE_MS,
 } from "./wait-for.js";
+import { probeKeys } from "./probe-keys.js";
+import { TrialFaults } from "./trial-faults.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
+import { homeOfThread } from "../core/datacenters.js";
+import { hasFailedOver } from "../../checker/run/outages.js";
 
-export interface TrialOutcome extends Omit<TrialResult, "elapsedMs"> {
+export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages"> {
+  /** The actions that began. */
+  readonly actions: readonly Action[];
+  /** What the trial left out, because the database did not acknowledge writes in time. */
+  readonly untested: readonly Remark[];
   /**
    * Whether the trial ran to its end and the database serves again, so that another trial can
    * follow.
@@ -41,145 +50,258 @@ export interface TrialOutcome extends Omit<TrialResult, "elapsedMs"> {
 
 /** Runs one trial. Afterwards all faults are reverted, and the clients have stopped. */
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
-  const { history, pacer, tracker, signal, observer, workload } = run;
+  const { name, family, aims } = trial;
   const { names, cast } = await assignRoles(run, trial);
-  const mayEndEarly =
-    run.plan.known.length === 0 || trial.steps.some((step) => step.isAfterRecovery);
-  history.record("trial", {
-    name: trial.name,
-    family: trial.family,
-    // A drawn fault may turn out to be impossible when its time comes.
-    faults: mayEndEarly ? [] : listFaults([trial]).map(({ id }) => id),
-    aims: trial.aims,
-    cast,
-    ...(trial.load !== undefined && { isFullSpeed: true }),
-  });
-  observer.phase("run", trial.name);
 
-  // A fault can only lose data that exists, so by default one write comes before it.
-  const { warmUpWrites = run.rate === 0 ? 0 : 1 } = trial;
-  // If the trial fills the database, the keys of earlier trials replace up to half of its writes.
-  const earlierKeys =
-    trial.load === "fill" ? Math.min(tracker.keys.size, Math.floor(warmUpWrites / 2)) : 0;
-  const warmWrites = tracker.succeeded.writes + warmUpWrites - earlierKeys;
-  const fill = trial.load === "fill" ? workload.fill?.(run.parameters) : undefined;
-  if (fill !== undefined) {
-    const filling = startClients(run, fill, run.requestsAtOnce);
-    await awaitWrites(run, warmWrites, filling.ended);
-    await filling.stop();
-  }
+  // The faults that must begin. A drawn fault may turn out to be impossible when its time comes,
+  // and a trial may end at a recovery.
+  const planned = run.plan.known.length === 0 ? [] : listFaults([trial]).map(({ id }) => id);
+  const mayEndEarly = listWaits(trial).some(({ until }) => until === "recovery");
+  const faults = mayEndEarly ? planned.slice(0, 1) : planned;
+  run.history.record("trial", { name, family, faults, aims, cast });
+  run.observer.phase("run", name);
 
-  const isPaced = (trial.load === undefined || fill !== undefined) && run.rate !== 0;
-  pacer.setRate(isPaced ? run.rate : null, history.now(), true);
-  const clients = startClients(run, pacer, trial.load === "max" ? run.requestsAtOnce : undefined);
-  const endEarly = AbortSignal.any([signal, run.endTrials, clients.ended]);
-
-  try {
-    pacer.wantsWrites = trial.load === "max";
-    if (fill === undefined) await awaitWrites(run, warmWrites, clients.ended);
-    const missingWrites = Math.max(0, warmWrites - tracker.succeeded.writes);
-
-    const steps = await runSteps(run, trial, names, endEarly);
-    const failover =
-      trial.measuresFailover && !endEarly.aborted ? recordFailover(run, trial, steps) : undefined;
-    // Without a write nothing is tested, and the time of a short run may be over before a slow
-    // database has acknowledged one.
-    if (listFaults([trial]).length === 0 && run.prober !== null) {
-      await awaitWrites(run, 1, clients.ended);
-    }
-
-    const isComplete = !endEarly.aborted;
-    return {
-      steps,
-      failover,
-      missingWrites,
-      hasStalled: isComplete && !tracker.hasFailed && steps.length < trial.steps.length,
-      hasRecovered: (await awaitRecovery(run, clients.ended)) && isComplete,
-    };
-  } finally {
-    await clients.stop();
-  }
+  return new ActionInterpreter(run, trial, names).run();
 }
 
 /** The node of each role, or null if the faults name nodes and not roles. */
 type Names = ReadonlyMap<string, string> | null;
 
-/** So many writes show that the database has recovered from an outage. */
-const RECOVERY_WRITES = 3;
+/** The longest wait for further writes, once the first write of the run has been acknowledged. */
+const WARM_UP_MAX_MS = 30_000;
 
-/**
- * Runs the steps in order. The first always runs, so that a trial that is cut short has a result.
- */
-async function runSteps(
-  run: Run,
-  trial: Trial,
-  initialNames: Names,
-  endEarly: AbortSignal,
-): Promise<readonly StepResult[]> {
-  const { tracker, pacer, history } = run;
-  const runner = new StepRunner(run, endEarly);
-  let names = initialNames;
-  try {
-    for (const [i, step] of trial.steps.entries()) {
-      if (i > 0 && step.isAfterRecovery) {
-        await runner.revert();
-        // If the other nodes did not go on, each further outage would take its whole time too.
-        const hasStalled = runner.results.some(
-          ({ failoverMs, isOverdue }) => failoverMs === null && isOverdue,
-        );
-        const writes = tracker.succeeded.writes + RECOVERY_WRITES;
-        if (hasStalled || tracker.hasFailed || !(await awaitWrites(run, writes, endEarly))) break;
-        ({ names } = await assignRoles({ ...run, signal: endEarly }, trial));
-      }
-      if (i > 0 && endEarly.aborted) break;
-      // Full speed is for the writes of the first step.
-      if (i === 1 && trial.load === "max" && run.rate !== 0) {
-        pacer.setRate(run.rate, history.now(), false);
+class ActionInterpreter {
+  readonly #whole: Run;
+  /** The run, with a signal that is also aborted if the trial ends early. */
+  readonly #run: Run;
+  readonly #trial: Trial;
+  readonly #faults: TrialFaults;
+  readonly #clients: ReturnType<typeof startClients>;
+  readonly #untested: Remark[] = [];
+  #names: Names;
+  #load: Load = {};
+  /** When the latest action was due to end. Times count from here, so that delays do not add up. */
+  #dueMs: number;
+  /** The writes of the current wait that nodes which are not away have acknowledged. */
+  #writes = { fromEvent: 0, count: 0 };
+  /** How long the quickest round of probes and the latest write took while no node was away. */
+  readonly #usualMs = { probes: 0, write: 0 };
+  /** Whether the database did not go on when it was expected to. */
+  #hasStalled = false;
+
+  constructor(run: Run, trial: Trial, names: Names) {
+    const { pacer, history, tracker, rate } = run;
+    pacer.setRate(rate || null, history.now(), true);
+    this.#clients = startClients(run, () => (this.#isFullSpeed ? run.requestsAtOnce : Infinity));
+    this.#whole = run;
+    this.#run = {
+      ...run,
+      signal: AbortSignal.any([run.signal, run.endTrials, this.#clients.ended]),
+    };
+    this.#trial = trial;
+    this.#names = names;
+    this.#faults = new TrialFaults(this.#run);
+    this.#dueMs = run.time.nowMs();
+
+    tracker.onWrite = ({ index, time }, node) => {
+      const tookMs = (history.now() - time) / 1e6;
+      this.#faults.noteWrite(tookMs);
+      if (index < this.#writes.fromEvent || tracker.timeline.isAway(node)) return;
+
+      this.#writes.count++;
+      if (tracker.timeline.open.length === 0) this.#usualMs.write = tookMs;
+    };
+  }
+
+  get #isFullSpeed(): boolean {
+    return this.#load.requests === "max" || this.#load.requests === "fill";
+  }
+
+  async run(): Promise<TrialOutcome> {
+    const { tracker, prober, signal } = this.#run;
+    const earlierOutages = tracker.timeline.outages.length;
+    try {
+      const actions = await this.#performAll();
+      await this.#faults.revert("all");
+      this.#setLoad({});
+
+      // Without a write nothing is tested, and the time of a short run may be over before a slow
+      // database has acknowledged one.
+      const isCalm = listFaults([this.#trial]).length === 0;
+      if (isCalm && prober !== null && tracker.succeeded.writes === 0) {
+        await this.#wait({ until: "writes" });
       }
 
-      // `restrictFault` leaves the word "leader" alone where it stands for whichever node leads
-      // when the fault begins.
-      const faults = step.faults.map((planned) => ({
-        ...planned,
-        fault: (names && restrictFault(planned.fault, names)) ?? planned.fault,
-      }));
-      await runner.run({ ...step, faults });
+      const isComplete = !signal.aborted;
+      return {
+        actions,
+        untested: this.#untested,
+        effective: this.#faults.effective,
+        outages: tracker.timeline.outages.slice(earlierOutages),
+        hasRecovered: (await awaitRecovery(this.#whole, this.#clients.ended)) && isComplete,
+      };
+    } catch (error) {
+      await this.#faults.revert("all");
+      throw error;
+    } finally {
+      await this.#clients.stop();
     }
-  } finally {
-    await runner.revert();
-  }
-  return runner.results;
-}
-
-/**
- * Records how long a failover takes, which is the time of the slowest step. A step that did not
- * lead to a write shows that the cluster needs the node that was away.
- */
-function recordFailover(
-  { history, observer }: Run,
-  trial: Trial,
-  steps: readonly StepResult[],
-): Failover {
-  const times = steps.flatMap(({ failoverMs }) => failoverMs ?? []);
-  const waitedMs = trial.steps[0]!.faults[0]?.forMs ?? 0;
-  const isStuck = steps.some(({ isOverdue }) => isOverdue);
-  if (!isStuck && times.length === 0) {
-    observer.warning(
-      `the failover was not measured, because no node was taken away; the trials allow ${formatDuration(waitedMs)} for it`,
-    );
-    return { ms: waitedMs };
   }
 
-  const failover = isStuck ? { ms: null, waitedMs } : { ms: Math.max(...times) };
+  /**
+   * Resolves with the actions that a repetition needs. If the trial ends early, they include the
+   * rest of the outage in which that happened.
+   */
+  async #performAll(): Promise<readonly Action[]> {
+    const { actions, name } = this.#trial;
+    const { signal, tracker, time } = this.#run;
+    let hasInjected = false;
 
-  history.record("measured", failover);
-  observer.learned({ failover });
-  if (isStuck) {
-    observer.note(
-      `kvtest: no write succeeded for ${formatDuration(waitedMs)} while one node was away, so no trial waits for a failover. If that is intended, "campaign: { failoverMs: null }" in the definition saves this wait; a number of milliseconds says that it takes longer.`,
-    );
+    for (const [i, action] of actions.entries()) {
+      if ("until" in action && action.until === "recovery") {
+        const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
+        if (!mustEnd()) await this.#wait(action);
+        if (this.#hasStalled) {
+          this.#untested.push({
+            what: `some outages of ${name}`,
+            why: "writes did not go on in time",
+          });
+        }
+        if (mustEnd()) return hasInjected ? actions.slice(0, i) : actions;
+
+        if (hasInjected) this.#names = (await assignRoles(this.#run, this.#trial)).names;
+        this.#dueMs = time.nowMs();
+      } else if (!signal.aborted) {
+        hasInjected ||= "inject" in action;
+        await this.#perform(action);
+      }
+    }
+    return actions;
   }
-  return failover;
+
+  async #perform(action: Action): Promise<void> {
+    const { time, signal } = this.#run;
+    if ("load" in action) {
+      this.#setLoad(action.load);
+    } else if ("until" in action && action.until === "time") {
+      this.#dueMs += action.limitMs!;
+      await sleepUntil(this.#dueMs, signal, time);
+    } else if ("inject" in action && action.forMs !== undefined) {
+      void this.#inject(action);
+    } else {
+      if ("inject" in action) await this.#inject(action);
+      else if ("revert" in action) await this.#faults.revert(action.revert);
+      else await this.#wait(action);
+      this.#dueMs = time.nowMs();
+    }
+  }
+
+  #inject({ inject, as: id, forMs = Infinity, after, withinMs }: Injection): Promise<void> {
+    // `restrictFault` leaves the word "leader" alone where it stands for whichever node leads when
+    // the fault begins.
+    const fault = (this.#names && restrictFault(inject, this.#names)) ?? inject;
+    return this.#faults.inject({ id, fault, atMs: this.#dueMs, forMs, after, withinMs });
+  }
+
+  #setLoad(load: Load): void {
+    const { pacer, history, threads, clients, workload, parameters, rate } = this.#run;
+    const { requests, nodes, timeout } = load;
+    const isAt = (client: number, name: string): boolean =>
+      homeOfThread(clients.homes, client) === (this.#names?.get(name) ?? name);
+
+    threads.chooseTimeout = (client) => {
+      const isElsewhere = timeout?.at !== undefined && !isAt(client, timeout.at);
+      return isElsewhere || timeout?.clients?.includes(client) === false ? undefined : timeout?.ms;
+    };
+    const isSamePace = requests === this.#load.requests && nodes === this.#load.nodes;
+    this.#load = load;
+    if (isSamePace || rate === 0) return;
+
+    const isQuiet = requests === "reads" || requests === "none";
+    const pacedRate = isQuiet || nodes !== undefined ? (rate ?? SERVICE_RATE) : rate;
+    pacer.setRate(this.#isFullSpeed ? null : pacedRate, history.now(), true);
+    if (isQuiet) history.record("quiet", null);
+
+    const senders =
+      nodes &&
+      [...Array(threads.count).keys()].filter((client) => nodes.some((node) => isAt(client, node)));
+    pacer.senders = requests === "none" ? [] : senders;
+    pacer.skipsWrites = requests === "reads";
+    pacer.substitute = requests === "fill" ? workload.fill?.(parameters) : undefined;
+  }
+
+  async #wait({ until, count = 1, limitMs }: Wait): Promise<void> {
+    const run = this.#run;
+    const { history, tracker, baseline, signal } = run;
+    const { timeline } = tracker;
+    if (run.rate === 0 || (until === "asked" && !timeline.open.some(hasFailedOver))) return;
+
+    // The first write may take as long as a recovery. The wait for later writes is capped, so that
+    // it does not grow with the length of earlier faults.
+    const chooseLimit = (): number => {
+      if (tracker.hasFailed || this.#hasStalled) {
+        return Math.min(SHORT_PATIENCE_MS, limitMs ?? Infinity);
+      }
+      const isWarm = until === "writes" && tracker.succeeded.writes > 0;
+      return limitMs ?? Math.min(chooseRecoveryPatience(run), isWarm ? WARM_UP_MAX_MS : Infinity);
+    };
+    if ((until !== "takeover" && until !== "recovery") || !baseline.canProbeKeys) {
+      return this.#awaitClients({ until, count }, chooseLimit);
+    }
+
+    const { probes, write } = this.#usualMs;
+    const usualMs =
+      until === "recovery" ? probes || run.test.timeoutMs / 2 : Math.max(probes, write);
+    const { keys, slowestMs } = await probeKeys(run, { limitMs: chooseLimit, usualMs });
+    if (signal.aborted || tracker.hasFailed) return;
+
+    if (timeline.open.length > 0) history.record("keys", keys);
+    else this.#usualMs.probes = Math.min(probes || Infinity, slowestMs);
+    this.#hasStalled ||= keys.blocked.length > 0;
+  }
+
+  /** Waits for requests or writes of the clients. Without probes, one write must do for all keys. */
+  async #awaitClients({ until, count = 1 }: Wait, patienceMs: () => number): Promise<void> {
+    const run = this.#run;
+    const { history, tracker, pacer, signal, test } = run;
+    const present = test.nodes.filter((node) => !tracker.timeline.isAway(node));
+    const sentBefore = history.counts.invoke;
+
+    // If the trial fills the database, the keys of earlier trials replace up to half of its writes.
+    const earlierKeys = Math.min(tracker.keys.size, Math.floor(count / 2));
+    this.#writes = {
+      fromEvent: history.events,
+      count: this.#load.requests === "fill" ? earlierKeys : 0,
+    };
+    const countDone = (): number =>
+      until === "asked" ? history.counts.invoke - sentBefore : this.#writes.count;
+    const hasElection = until === "election" ? await watchElection(run, present) : () => false;
+
+    pacer.wantsWrites = until === "writes";
+    const { isDone } = await waitFor(run, {
+      what: until === "asked" ? "requests of the clients" : "acknowledged writes",
+      describe: () => ({
+        done: countDone(),
+        of: count,
+        missing: [`${until === "asked" ? "requests" : "writes"} at ${present.join(", ")}`],
+      }),
+      patienceMs,
+      look: () => countDone() >= count || hasElection(),
+    });
+    pacer.wantsWrites = false;
+    if (isDone || signal.aborted) return;
+
+    // If the other nodes do not go on, each further outage would take its whole time too.
+    const mustGoOn = present.length < test.nodes.length && run.baseline.failover?.ms !== null;
+    const isStuck =
+      countDone() === 0 && (until === "recovery" || (mustGoOn && until !== "election"));
+    this.#hasStalled ||= isStuck || tracker.succeeded.writes === 0;
+    if (!this.#isFullSpeed) return;
+
+    const counts = `${formatNumber(countDone())} of ${formatNumber(count)}`;
+    const why = `it ran with only ${counts} writes, because no more were acknowledged in time`;
+    this.#untested.push({ what: this.#trial.name, why });
+  }
 }
 
 const LEADER_POLL_MS = 100;
@@ -220,58 +342,17 @@ async function assignRoles(
   };
 }
 
-/** The longest wait for further writes, once the first write of the run has been acknowledged. */
-const WARM_UP_MAX_MS = 30_000;
-
 /**
- * Waits until `count` writes of the run have been acknowledged, and resolves with whether they
- * were. The wait is limited, so a slow database gets its faults after fewer writes.
- */
-async function awaitWrites(run: Run, count: number, clientsEnded: AbortSignal): Promise<boolean> {
-  const signal = AbortSignal.any([run.signal, run.endTrials, clientsEnded]);
-  // The first write may take as long as a recovery. The wait for later writes is capped, so that
-  // it does not grow with the length of earlier faults.
-  const choosePatience = (): number =>
-    Math.min(
-      chooseRecoveryPatience(run),
-      run.tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity,
-    );
-  const { isDone } = await waitFor(
-    { ...run, signal },
-    {
-      what: "acknowledged writes",
-      describe: () => ({
-        done: run.tracker.succeeded.writes,
-        of: count,
-        missing: listUnserved(run, [{ node: null, kind: ANY_UPDATE }]),
-      }),
-      patienceMs: choosePatience,
-      look: () => run.tracker.succeeded.writes >= count,
-    },
-  );
-  return isDone;
-}
-
-/**
- * Lets the clients send the operations of a generator. In the result, `ended` is aborted when the
+ * Lets the clients send the operations of the load. In the result, `ended` is aborted when the
  * generator has no more operations, and `stop` waits for the open ones and throws what went wrong.
  */
 function startClients(
   { threads, history, time, startNs, signal, pacer }: Run,
-  generator: Generator,
-  openMax?: number,
+  openMax: () => number,
 ) {
   const stopped = new AbortController();
   const ended = new AbortController();
-  const options = {
-    generator,
-    threads,
-    history,
-    time,
-    startNs,
-    openMax,
-    hasStandIns: generator === pacer,
-  };
+  const options = { generator: pacer, threads, history, time, startNs, openMax, hasStandIns: true };
   const working = interpret({
     ...options,
     signal: AbortSignal.any([signal, stopped.signal]),

@@ -23,7 +23,7 @@ import { UsageError } from "../core/usage-error.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { ClusterSession } from "./cluster-session.js";
 import { createRun, formatRunId, writeJson } from "../directory/create-run.js";
-import { createEarlyCheck } from "../check/early-check.js";
+import { createEarlyCheck, readSoFar } from "../check/early-check.js";
 import { RUN_FILES } from "../directory/files.js";
 import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
 import { HistoryWriter } from "../directory/history-writer.js";
@@ -41,7 +41,7 @@ import { checkDisk } from "./watches.js";
 import { ActivityRecorder, type RecordedActivity } from "../directory/activity.js";
 import { updateIndex } from "../directory/update-index.js";
 
-type Runnable = RunnableTest & Pick<RunInput, "plan">;
+type Runnable = RunnableTest & Pick<RunInput, "plan" | "pickTrial">;
 
 /**
  * Runs a test in a new run directory. Only `runTest` calls this, which provides network and hosts.
@@ -290,10 +290,11 @@ async function record(
       observer,
       signal,
       endTrials: AbortSignal.any([refuted.signal, unwritable.signal]),
-      refuted: refuted.signal,
+      refuted,
       failover: options.learned?.failover,
       onTrials: (trials) => saveTrials(dir, trials, observer),
-      hasViolation: () => check(1, false),
+      hasViolation: () => failedShapes.length > 0 || check(1, false),
+      readHistory: () => readSoFar(file, history),
       onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),
     });
     await (cluster.drive?.(running) ?? running).finally(() => {
@@ -389,6 +390,7 @@ export async function runInMemory(
     clients,
     history: writer,
     endTrials: signal,
+    readHistory: () => pairEvents(events),
   });
   await (cluster.drive?.(running) ?? running);
 

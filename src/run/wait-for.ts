@@ -132,7 +132,8 @@ export function findRecoveryLimit(run: Run, mayAccuse = true): number {
 
 /**
  * Says at intervals what a long wait is for, until the returned function is called. `describeLack`
- * returns "" while nothing is lacking.
+ * returns "" while nothing is lacking. If the history proves a violation already, the run gives up
+ * instead, because minutes of waiting could not change its verdict.
  */
 export function announceWait(run: Run, describeLack: () => string): () => void {
   const { time, observer } = run;
@@ -142,7 +143,10 @@ export function announceWait(run: Run, describeLack: () => string): () => void {
     const lack = describeLack();
     const waited = Math.round((time.nowMs() - startMs) / 1000);
     const limit = Math.round(findRecoveryLimit(run) / 1000);
-    if (lack !== "") {
+    if (lack !== "" && run.hasViolation?.() === true) {
+      run.refuted?.abort();
+    } else if (lack !== "") {
+      observer.waiting();
       observer.note(
         `kvtest: still waiting after ${waited} s (--recovery-timeout is ${limit} s): ${shorten(lack)}`,
       );

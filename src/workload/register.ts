@@ -110,8 +110,8 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
   return {
     check: { name: values === undefined ? "unique-register" : "register" },
     description: describeRegisters(options),
-    generator({ seed, concurrency, timeLimitMs = 0, isThorough = false }) {
-      const ops = registerOps({ options, seed, concurrency, timeLimitMs });
+    generator({ seed, concurrency, homes = 1, timeLimitMs = 0, isThorough = false }) {
+      const ops = registerOps({ options, seed, concurrency, homes, timeLimitMs });
       const canDelete = (deleteRate ?? 0) > 0;
       // With `opsPerKey`, the user has said how long a key lives.
       if (opsPerKey !== undefined || !(isThorough || canDelete)) return ops;
@@ -154,6 +154,7 @@ interface RegisterOpsOptions {
   readonly options: RegisterOptions;
   readonly seed: number;
   readonly concurrency: number;
+  readonly homes: number;
   readonly timeLimitMs: number;
 }
 
@@ -172,7 +173,8 @@ const RANDOM_CAS = 0.25;
  */
 function registerOps(plan: RegisterOpsOptions): Generator {
   const { options, seed, concurrency } = plan;
-  const writers = Math.ceil(concurrency / 2);
+  // Every node that has a client gets writes.
+  const writers = Math.max(Math.ceil(concurrency / 2), plan.homes);
   const given = options.mix && toShares(options.mix);
   return keySlots({
     seed,

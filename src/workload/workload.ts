@@ -142,10 +142,7 @@ export interface WorkloadParameters {
   readonly homes?: number;
   /** How long the trials last. Default: not known. */
   readonly timeLimitMs?: number;
-  /**
-   * Whether the trials were chosen for what they cover, and not to fit into a time limit. Default:
-   * no.
-   */
+  /** Whether the trials aim at situations, which need reads of recent writes. Default: no. */
   readonly isThorough?: boolean;
 }
 

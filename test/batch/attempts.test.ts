@@ -9,10 +9,9 @@ import {
 } from "../../src/batch/shrink/attempts.js";
 import { type Attempt, countResults } from "../../src/batch/shrink/repeat-test.js";
 import type { Trial } from "../../src/core/trial.js";
+import { wait } from "../../src/plan/cast.js";
 
-const TRIALS = ["a", "b", "c", "d"].map(
-  (name): Trial => ({ name, steps: [{ faults: [], forMs: 9 }] }),
-);
+const TRIALS = ["a", "b", "c", "d"].map((name): Trial => ({ name, actions: [wait(9)] }));
 const BEFORE = { trials: TRIALS.slice(-1), hits: 7, attempts: 10, missed: 0 };
 const RESULTS = { s: "same", o: "other", p: "passed", m: "missed", u: "unknown" } as const;
 

@@ -14,7 +14,8 @@ import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
-import { planReference } from "../config/plan-test.js";
+import { planReference, listKnownFaults } from "../config/plan-test.js";
+import { wait } from "../../src/plan/cast.js";
 
 const SITUATIONS = ["a", "b", "c", "d", "e", "f", "g"];
 const KINDS: { readonly [workload: string]: string } = {
@@ -150,7 +151,7 @@ test("a workload, nodes and kinds of faults that are given narrow the checklist"
 
 test.each<Setting>([
   { simulate: "" },
-  { random: "" },
+  { trials: "random" },
   { timeLimit: "5" },
   { trials: "all" },
   { nemesis: "none" },
@@ -162,14 +163,13 @@ test("a trial counts as tested only if all faults of its trials took effect", as
   // Followers send nothing to each other.
   const faults = "at 100ms pause n2 for 100ms; at 100ms delay n2 > n3 latency=5ms for 100ms";
   const planned = planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 1, faults }, 1);
-  const step = planned.written![0]!.steps[0]!;
   const written = [
     { name: "effective", kind: "pause" },
     { name: "idle", family: "mixed", kind: "delay" },
     { name: "effective too", family: "mixed", kind: "pause" },
   ].map(({ kind, ...names }, i) => {
-    const fault = { ...step.faults.find((one) => one.fault.f === kind)!, id: `f${i}` };
-    return { ...names, steps: [{ ...step, faults: [fault] }] };
+    const { fault } = listKnownFaults(planned).find((one) => one.fault.f === kind)!;
+    return { ...names, actions: [{ inject: fault, as: `f${i}`, forMs: 100 }, wait(1000)] };
   });
   expect(summarizeOutcome(await runTest({ ...planned, written }, { out: null })).trials).toEqual([
     "effective",

@@ -48,7 +48,7 @@ test("forty seeds of a real database vary everything, and their options repeat t
   expect(workloads).toEqual(expect.arrayContaining(["register", "unique-register", "list-append"]));
   expect(sizesOf(tests)).toEqual(new Set([1, 3]));
   expect(tests.filter(({ test: { nodes } }) => nodes.length === 1).length).toBeLessThan(10);
-  expect(new Set(tests.map(({ setting }) => setting["random"]))).toEqual(new Set([""]));
+  expect(new Set(tests.map(({ setting }) => setting["trials"]))).toEqual(new Set(["random"]));
   expect(tests.some(({ setting }) => setting["set snapshot-count"] === "10")).toBe(true);
   expect(
     tests.filter(({ setting }) => setting["set election-timeout"] === "200").length,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { chooseTimeLimit, equalizeTrials } from "../../src/batch/sweep/same-trials.js";
+import { equalizeTrials } from "../../src/batch/sweep/same-trials.js";
 import { loadDatabases, planSetting, type Setting } from "../../src/batch/sweep/settings.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 
@@ -7,13 +7,20 @@ const databases = await loadDatabases([{}]);
 const SHORT = { simulate: "", nemesis: "partition", timeLimit: "11" };
 
 const equalize = (settings: readonly Setting[], fixed: Setting = SHORT) =>
-  equalizeTrials(databases, { fixed, settings, seed: 1 });
+  equalizeTrials(databases, { fixed, settings, seed: 1 }).map((trials, i) => ({
+    ...settings[i],
+    ...trials,
+  }));
 
 function listFamilies(setting: Setting): readonly string[] {
   const planned = planSetting(databases, { ...SHORT, ...setting }, 1);
   if (!planned.ok) throw new Error(planned.problems.join());
   return [
-    ...new Set(createPlan(planned.value).known.map(({ name, family = name }) => family)),
+    ...new Set(
+      createPlan(planned.value)
+        .known.filter((trial) => !trial.measuresFailover)
+        .map(({ name, family = name }) => family),
+    ),
   ].sort();
 }
 
@@ -36,29 +43,26 @@ test("a trial that needs five nodes is left out if a setting has three", () => {
 });
 
 test.each<[string, readonly Setting[], Setting]>([
-  ["have the same trials anyway", [{ writeQuorum: "1" }, { writeQuorum: "2" }], SHORT],
-  ["differ in their time limits", [{ timeLimit: "3" }, { timeLimit: "20" }], SHORT],
-  ["differ in their faults", [{ nemesis: "kill" }, { nemesis: "partition" }], SHORT],
+  ["have no faults", [{ mode: "raft" }, { mode: "quorum" }], { simulate: "" }],
   ["name their trials", [{ mode: "raft" }, { mode: "quorum" }], { ...SHORT, trials: "isolated" }],
 ])("settings that %s are not changed", (_, settings, fixed) => {
   expect(equalize(settings, fixed)).toEqual(settings);
 });
 
 const QUORUM = { simulate: "", mode: "quorum", nemesis: "partition,kill" };
-const SIZES = [{ nodes: "2" }, { nodes: "3" }, { nodes: "5" }];
-const chooseLimit = (fixed: Setting) =>
-  chooseTimeLimit(databases, { fixed, settings: SIZES, seed: 1 });
+const SIZES = [{ nodes: "3" }, { nodes: "5" }];
 
-test("the time limit grows until every cluster that can lose a majority does", () => {
-  const losesMajority = (limit: Setting) =>
-    SIZES.map((size) => listFamilies({ ...QUORUM, ...size, ...limit }).includes("majority lost"));
-  expect(losesMajority({ timeLimit: "15" })).toEqual([false, false, false]);
-  expect(losesMajority(chooseLimit(QUORUM))).toEqual([false, true, true]);
+test("unless a time limit is given, the clusters lose their majority", () => {
+  const losesMajority = (fixed: Setting) =>
+    equalize(SIZES, fixed).map(({ trials }) => trials!.includes("majority lost"));
+
+  expect(losesMajority(QUORUM)).toEqual([true, true]);
+  expect(losesMajority({ ...QUORUM, timeLimit: "5" })).toEqual([false, false]);
 });
 
-test.each<Setting>([{ timeLimit: "5" }, { trials: "isolated" }, { nemesis: "partition" }])(
-  "with %j, the time limit is not changed",
-  (given) => {
-    expect(chooseLimit({ ...QUORUM, ...given })).toEqual({});
-  },
-);
+test.each<[Setting, Setting]>([
+  [{ timeLimit: "3" }, { timeLimit: "20" }],
+  [{ nemesis: "kill" }, { nemesis: "partition" }],
+])("the settings %j and %j keep their own trials", (...settings) => {
+  expect(equalize(settings).map(listFamilies)).toEqual(settings.map(listFamilies));
+});

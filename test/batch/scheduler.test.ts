@@ -88,3 +88,22 @@ test.each([
 
   expect(countCores(dir)).toBe(cores);
 });
+
+test("a job that steps aside lets the next one begin, and is still waited for", async () => {
+  const jobs = ["waits", "works"];
+  const ended: string[] = [];
+  let endWait = (): void => undefined;
+
+  await new Scheduler(1).run(
+    () => jobs.shift(),
+    async (job, stepAside) => {
+      if (job === "waits") {
+        stepAside();
+        await new Promise<void>((resolve) => (endWait = resolve));
+      }
+      endWait();
+      ended.push(job);
+    },
+  );
+  expect(ended).toEqual(["works", "waits"]);
+});

@@ -25,6 +25,7 @@ const database = (more: string) => `
     command: python3
     args: [store.py, ${more} --name, "{name}", --port, "{port}", --data, "{data}", --peers, "{peers}"]
   ready: { http: /health }
+  campaign: { failoverMs: null }
   ${http}
 `;
 const suite = (more: string, tests: string) => `database:${database(more)}
@@ -77,7 +78,7 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     expect(ended.exitCode).toBe(1);
     expect(ended.stdout).toContain("FAIL     reads");
     expect(ended.stdout).toMatch(
-      /^::error file=kvtest\.config\.yaml,line=11,title=kvtest%3A reads::.*Reads returned old values\. Client /m,
+      /^::error file=kvtest\.config\.yaml,line=12,title=kvtest%3A reads::.*Reads returned old values\. Client /m,
     );
     expect(readFileSync(summary, "utf8")).toContain("| reads | failed |");
     expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(

@@ -154,15 +154,18 @@ tests:
   };
   const faults = results.map(({ attempts }) => {
     const text = readFileSync(join(dir, attempts[0]?.dir ?? "", "faults.json"), "utf8");
-    return listFaults((JSON.parse(text) as { trials: Trial[] }).trials);
+    return (JSON.parse(text) as { trials: Trial[] }).trials;
   });
-  expect(faults[0]).toMatchObject([{ atMs: 500, forMs: 500, fault: { f: "pause", who: ["n2"] } }]);
-  expect(faults[1]?.[0]?.fault).toMatchObject({
+  expect(faults[0]![0]!.actions.slice(0, 2)).toMatchObject([
+    { limitMs: 500 },
+    { forMs: 500, inject: { f: "pause", who: ["n2"] } },
+  ]);
+  expect(listFaults(faults[1]!)[0]?.fault).toMatchObject({
     f: "delay",
     latencyMs: 7,
     distribution: "constant",
   });
-  expect(faults[2]?.[0]?.fault).toMatchObject({ f: "delay", latencyMs: 9 });
+  expect(listFaults(faults[2]!)?.[0]?.fault).toMatchObject({ f: "delay", latencyMs: 9 });
 });
 
 test("unsupported faults of all tests are reported before the first one starts", async () => {

@@ -262,7 +262,7 @@ test("init measures how long the store takes to replace its leader, and writes t
 
   const { stdout, stderr } = await kvtest(["init", ...start, ...requests], dir);
 
-  expect(stdout, stderr).toContain("failover: writes went on within");
+  expect(stdout, stderr).toContain("failover: the other nodes served every key within");
   // The shortest election timeout of this store is 700 ms, counted from the last heartbeat.
   expect(readDefinition(dir)).toMatchObject({
     campaign: { failoverMs: expect.toSatisfy((ms: number) => ms >= 500) },

@@ -58,8 +58,6 @@ export async function killRun(seed: number, n: number): Promise<KilledResult> {
     kinds.join(","),
     "--time-limit",
     "12",
-    "--nemesis-interval",
-    "2",
   ];
   const harness = spawn(process.execPath, [program, ...flags, "--seed", String(n), "--out", out], {
     stdio: ["ignore", "ignore", "pipe"],

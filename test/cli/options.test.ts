@@ -61,7 +61,6 @@ test.each([
   ["shell --mode raft --mode abd", "--mode raft contradicts --mode abd"],
   ["run --db redis --set wait=0 --set wait=1", "wait has several values"],
   ["run --set workload.mix=read:1,write:1,read:5", "invalid value for --set workload.mix"],
-  ["run --nemesis-interval 1", "--nemesis-interval 1 requires --nemesis"],
   [
     "run --datacenters a=2,b=1 --nemesis kill --set partition.between=a,b",
     "--set partition.between=a,b requires --nemesis partition",

@@ -10,6 +10,7 @@ import type { Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
 import { recountScores } from "../report/recount-figures.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
+import { split } from "shlex";
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
@@ -19,7 +20,7 @@ const SHORT =
   "--simulate --seed 1 --nodes 3 --nemesis partition --time-limit 2 --rate 100 --replication-delay 5..40 --set workload.cas=off --set workload.keys=3";
 
 const kvtest = async (words: string): Promise<string> =>
-  (await kvtestHere(words.split(" "), dir)).stdout;
+  (await kvtestHere(split(words), dir)).stdout;
 const read = (...path: readonly string[]): string => readFileSync(join(dir, ...path), "utf8");
 const squeeze = (text: string): string => text.replaceAll(/\s+/g, " ");
 const stripTags = (page: string): string => squeeze(page.replaceAll(/<[^>]*>/g, " "));
@@ -104,7 +105,7 @@ test.each([
   const violated: string[] = [];
   for (const [setting, { properties }] of settings.entries()) {
     const command = formatTaskCommand(plan, { setting, repeat: 0 }).replace("npx kvtest ", "");
-    const scorecard = await compareOutputs(command.replaceAll("'", ""));
+    const scorecard = await compareOutputs(command);
     const cells = table[setting]!.slice(1, 5);
     expect(page).toContain(` ${cells.join(" ")} `);
 

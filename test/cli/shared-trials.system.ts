@@ -112,8 +112,9 @@ test("SIGKILL leaves no process of any cluster", async () => {
 });
 
 test.each([
-  ["campaign: { failoverMs: 100 }", 2, /It never happened that another node acknowledged a write/],
-  ["run: { recovery-timeout: 5s }", 0, /because no node took over from the leader within 5 s/],
+  ["campaign: { failoverMs: 100 }", 2, /16 of 16 probe keys were still blocked after n1/],
+  ["run: { recovery-timeout: 5s }", 2, /16 of 16 probe keys were still blocked after n1/],
+  ["campaign: { failoverMs: null }", 0, /the database states that it has no failover/],
 ])(
   "a leader that is never replaced, with %s: the gate exits with %i",
   async (field, code, says) => {

@@ -169,7 +169,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
     "Served by: n1",
     "Read back: the last write",
     "long partition of leader",
-    "not possible, because the database states that its leader is never replaced",
+    "not possible, because the database states that it has no failover",
     "p99",
   ]) {
     expect(

@@ -92,8 +92,8 @@ test("a mode alone is compared in its sensible settings, and given options stay"
   expect(await list("--mode quorum --nodes 5 --nemesis kill")).toHaveLength(5 * 5);
   expect(await list("--mode quorum --write-quorum 2")).toEqual(["as given"]);
   expect(await list("--mode raft,quorum --simulate --nemesis kill --time-limit 6")).toEqual([
-    "mode raft, trials all nodes killed,all nodes stopped,one node down",
-    "mode quorum, trials all nodes killed,all nodes stopped,one node down",
+    "mode raft",
+    "mode quorum",
   ]);
   expect(await list("--db redis --set wait=0..2")).toEqual([
     "set wait=0",

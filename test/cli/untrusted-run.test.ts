@@ -59,7 +59,6 @@ function forgeRun(file: "config.json" | "faults.json", fields: Fields): string {
 
 /** Every command that reads a run directory and needs no terminal. */
 const COMMANDS = {
-  shrink: (dir: string) => ["shrink", dir, "--within", "2", "--quiet"],
   like: (dir: string) => ["run", "--like", dir, "--out", join(home, "like"), "--quiet"],
   faults: (dir: string) => [
     "run",
@@ -88,7 +87,7 @@ async function expectRejected(dir: string, commands: readonly Command[]): Promis
   return output;
 }
 
-const READS_CONFIG: readonly Command[] = ["shrink", "like", "check", "report"];
+const READS_CONFIG: readonly Command[] = ["like", "check", "report"];
 
 test("a node name that is a path is rejected, and the directory at that path is not deleted", async () => {
   const dir = forgeRun("config.json", { nodes: ["n1", "n2", "../../precious"] });
@@ -104,11 +103,11 @@ test("a node name that is a path is rejected, and the directory at that path is 
 });
 
 test("a schedule with nodes outside of the run is rejected", async () => {
-  const faults = [{ id: "f1", atMs: 100, forMs: 500, fault: { f: "wipe", who: ["../n1"] } }];
+  const actions = [{ as: "f1", inject: { f: "wipe", who: ["../n1"] } }];
   const dir = forgeRun("faults.json", {
-    trials: [{ name: "forged", steps: [{ faults, forMs: 1000 }] }],
+    trials: [{ name: "forged", actions }],
   });
-  expect(await expectRejected(dir, ["shrink", "like", "faults", "check", "report"])).toContain(
+  expect(await expectRejected(dir, ["like", "faults", "check", "report"])).toContain(
     '"../n1" is not one of n1, ',
   );
 });
@@ -135,9 +134,7 @@ test("the suite of a run is suggested, and its code runs only if the user names 
     join(dir, "config.json"),
     JSON.stringify({ ...config, command, suite: { file: evil, test: "x" } }),
   );
-  expect(await expectRejected(dir, ["like", "shrink"])).toContain(
-    `allow it to run with --db ${evil}`,
-  );
+  expect(await expectRejected(dir, ["like"])).toContain(`allow it to run with --db ${evil}`);
   expect(existsSync(ran)).toBe(false);
 });
 

@@ -305,7 +305,7 @@ test("parameters configure the faults, and are rejected without faults", () => {
     "--set: flap.rate has several values: flap.rate=0, flap.rate=1 (expected one)",
     'invalid value for --set: "flap.rate" (expected NAME=VALUE)',
   ]);
-  expect(listProblems({ nemesisInterval: "1s", set: ["disk.time=5"] })).toHaveLength(2);
+  expect(listProblems({ set: ["disk.time=5"] })).toHaveLength(1);
   expect(listProblems({ nemesis: "kill", faults: "x.yaml" })).toEqual([
     "--faults x.yaml cannot be combined with --nemesis kill (a schedule names all its faults, so leave these out of nemesis)",
   ]);
@@ -315,7 +315,6 @@ test("the fault configuration can be read back from config.json", () => {
   const config = addHeader(
     configOf({
       nemesis: "delay,clock",
-      nemesisInterval: "1s",
       set: ["clock.skews=bump", "clock.offset=5..10"],
     }),
   );

@@ -6,9 +6,16 @@ import { type GivenOptions, normalizeOptions } from "../../src/config/options.js
 import { planTest } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { wrapSchedule } from "../../src/plan/written-plan.js";
-import { listFaults } from "../../src/core/trial.js";
+import {
+  listFaults,
+  estimateDuration,
+  findNeeds,
+  type PlanRun,
+  type Trial,
+} from "../../src/core/trial.js";
 import type { ParseResult } from "../../src/core/test-spec.js";
 import { REFERENCE, reference } from "../../src/reference/reference.js";
+import { findStatedFailover } from "../../src/core/database.js";
 
 function plan(given: object, seed: number): ParseResult<PlannedTest> {
   const problems: string[] = [];
@@ -38,3 +45,31 @@ export const withFaults = (planned: PlannedTest, faults: readonly TimedFault[]):
   ...planned,
   written: [wrapSchedule(faults, planned.test.timeLimitMs)],
 });
+
+/**
+ * The trials that a plan yields on a cluster with this leader and failover, and what it leaves out.
+ * Each trial takes its usual time, and the `idle` kinds of faults have no effect.
+ */
+export async function unfoldPlan(
+  planned: PlannedTest,
+  cluster: Partial<PlanRun> & { readonly idle?: readonly string[] } = {},
+) {
+  const { leader = null, failover: measured = { ms: 1000, nodes: [] }, idle = [] } = cluster;
+  let failover = findStatedFailover(planned.database);
+  const plan = createPlan(planned).trials({ ...cluster, leader, failover });
+
+  const trials: Trial[] = [];
+  let next = await plan.next();
+  while (next.done !== true) {
+    trials.push(next.value);
+    if (next.value.measuresFailover) failover = measured;
+    const effective = findNeeds([next.value]).kinds.filter((kind) => !idle.includes(kind));
+    next = await plan.next({
+      effective,
+      failover,
+      outages: [],
+      elapsedMs: estimateDuration(trials),
+    });
+  }
+  return { trials, untested: [...next.value, ...(planned.test.nemesis.omitted ?? [])] };
+}

@@ -55,7 +55,7 @@ const state = () => readGroupState(server.pid ?? 0);
 
 test("consecutive runs do not see each other's data, and --node-command injects faults", async () => {
   const limits = ["--time-limit", "2", "--rate", "200", "--concurrency", "4", "--json"];
-  for (const faults of [[], [...commands(), "--nemesis", "pause", "--nemesis-interval", "1"]]) {
+  for (const faults of [[], [...commands(), "--nemesis", "pause"]]) {
     const attempt = async (seed: number) => run(...faults, ...limits, "--seed", String(seed));
     const { stdout, stderr } = await repeatUntil<CommandResult>(isDecided, attempt, 1);
     const { status, because } = JSON.parse(stdout || stderr) as RunVerdict;

@@ -59,11 +59,10 @@ describe.each(Object.entries(TESTS))("%s", (_, value) => {
     expect(exitCode, stdout + stderr).toBe(code);
   }
 
-  test("run, run --like and shrink", async () => {
+  test("run and run --like", async () => {
     await expectExit("run --db test.mjs --out first", 1);
     const code = value.database === "reference" ? "" : " --db test.mjs";
     await expectExit(`run --like first/latest${code} --fail-fast`, 1);
-    await expectExit(`shrink first/latest${code} --within 5 --runs 2`, 0);
   });
   test("ci", () => expectExit("ci test.mjs", 1));
   test("sweep", () => expectExit("sweep --db test.mjs --rate 150,200 --nemesis none --runs 1", 1));

@@ -7,54 +7,32 @@ import { findShortestSeries } from "../../src/batch/shrink/fewer-trials.js";
 import { loadDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/plan.js";
-import { createPlan } from "../../src/config/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
-import type { Step, Trial } from "../../src/core/trial.js";
+import { type Trial, listWaits } from "../../src/core/trial.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { planReference } from "../config/plan-test.js";
+import { planReference, unfoldPlan } from "../config/plan-test.js";
+import { wait } from "../../src/plan/cast.js";
+import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 
 const RAFT = {
   mode: "raft",
   nodes: 3,
   simulate: true,
-  random: true,
+  trials: "random",
   nemesis: "partition,kill,pause",
 };
 
-/**
- * A step, with the name of its trial. `isFollowed`: the next one begins before the cluster has
- * recovered.
- */
-type DrawnStep = Step & { readonly name: string; readonly isFollowed: boolean };
-
-/** The steps on a cluster with this failover time, where these kinds have no effect. */
-function drawAll(
-  planned: PlannedTest,
-  failoverMs: number | null,
-  idle: readonly string[] = [],
-): DrawnStep[] {
-  const trials = createPlan(planned).trials({ leader: null });
-  const drawn: DrawnStep[] = [];
-  let elapsedMs = 0;
-  for (let next = trials.next(); next.done !== true; ) {
-    const { name, steps } = next.value;
-    const results = steps.map((step, i) => {
-      const forMs = step.until === undefined || failoverMs === null ? step.forMs : failoverMs;
-      drawn.push({ ...step, name, isFollowed: i < steps.length - 1 });
-      elapsedMs += forMs;
-      return {
-        forMs,
-        failoverMs,
-        effective: step.faults.map(({ fault }) => fault.f).filter((kind) => !idle.includes(kind)),
-      };
-    });
-    next = trials.next({
-      steps: results,
-      failover: next.value.measuresFailover && { ms: failoverMs },
-      elapsedMs,
-    });
-  }
-  return drawn;
+/** The trials on a cluster with this failover time, where these kinds have no effect. */
+async function drawAll(planned: PlannedTest, ms: number | null, idle: readonly string[] = []) {
+  const { trials } = await unfoldPlan(planned, { failover: { ms }, idle });
+  return trials.map((trial) => ({
+    ...trial,
+    faults: trial.actions.flatMap((action, i) => {
+      if (!("inject" in action)) return [];
+      const { limitMs = 0 } = listWaits({ ...trial, actions: trial.actions.slice(i) })[0] ?? {};
+      return { fault: action.inject, forMs: action.forMs ?? limitMs };
+    }),
+  }));
 }
 
 async function planStore(definition: object, options: object, seed = 1): Promise<PlannedTest> {
@@ -72,7 +50,7 @@ async function planStore(definition: object, options: object, seed = 1): Promise
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
   return requirePlan(
-    withOptions(loaded.value, { network: "links", random: true, ...options }),
+    withOptions(loaded.value, { network: "links", trials: "random", ...options }),
     seed,
   );
 }
@@ -80,7 +58,7 @@ async function planStore(definition: object, options: object, seed = 1): Promise
 test("faults last in relation to the failover time that was measured", async () => {
   for (const failoverMs of [1000, 20_000]) {
     const planned = await planStore({}, { nemesis: "pause", timeLimit: failoverMs / 2 });
-    const pauses = drawAll(planned, failoverMs).filter(({ name }) => name === "pause");
+    const pauses = (await drawAll(planned, failoverMs)).filter(({ name }) => name === "pause");
     const longestMs = Math.max(...pauses.map(({ faults }) => faults[0]!.forMs));
 
     expect(longestMs).toBeGreaterThan(2 * failoverMs);
@@ -89,16 +67,19 @@ test("faults last in relation to the failover time that was measured", async () 
 });
 
 test("a leader that is not replaced is waited for once, and a fixed one never", async () => {
-  const countWaits = (planned: PlannedTest) =>
-    drawAll(planned, null).filter(({ until }) => until === "failover").length;
+  const countWaits = async (planned: PlannedTest) =>
+    (await drawAll(planned, null)).flatMap(listWaits).filter(({ until }) => until === "takeover")
+      .length;
   expect(
-    countWaits(await planStore({ leader: async () => "n1" }, { nemesis: "kill", timeLimit: 200 })),
+    await countWaits(
+      await planStore({ leader: async () => "n1" }, { nemesis: "kill", timeLimit: 200 }),
+    ),
   ).toBe(1);
-  expect(countWaits(await planStore({ leader: "n1" }, { nemesis: "kill" }))).toBe(0);
+  expect(await countWaits(await planStore({ leader: "n1" }, { nemesis: "kill" }))).toBe(0);
 });
 
-test("a long run has the situations that matter in a replicated log", () => {
-  const trials = drawAll(
+test("a long run has the situations that matter in a replicated log", async () => {
+  const trials = await drawAll(
     planReference({ ...RAFT, nemesis: `${RAFT.nemesis},remove`, timeLimit: 60 }, 1),
     200,
   );
@@ -106,24 +87,23 @@ test("a long run has the situations that matter in a replicated log", () => {
   for (const name of [/^churn$/m, /^remove and /m, / and kill/]) {
     expect(names).toMatch(name);
   }
-  expect(trials.some(({ isFollowed }) => isFollowed)).toBe(true);
   expect(
-    trials.some(({ until }) => Number(until) >= 100),
+    trials.flatMap(listWaits).some(({ count = 1 }) => count >= 100),
     "a node misses many writes",
   ).toBe(true);
 });
 
-test("a kind without an effect is drawn less", () => {
+test("a kind without an effect is drawn less", async () => {
   const planned = planReference({ ...RAFT, nemesis: "kill,delay,packet", timeLimit: 200 }, 1);
-  const count = (idle: readonly string[]) =>
-    drawAll(planned, 200, idle).filter(({ faults }) =>
+  const count = async (idle: readonly string[]) =>
+    (await drawAll(planned, 200, idle)).filter(({ faults }) =>
       faults.some(({ fault }) => fault.f === "delay"),
     ).length;
-  expect(count(["delay"])).toBeLessThan(count([]) / 4);
+  expect(await count(["delay"])).toBeLessThan((await count([])) / 4);
 });
 
-test("each kind that was named gets a turn, however short the run is", () => {
-  const trials = drawAll(
+test("each kind that was named gets a turn, however short the run is", async () => {
+  const trials = await drawAll(
     planReference({ ...RAFT, nemesis: "kill,delay,packet,rolling", timeLimit: 0.1 }, 1),
     200,
   );
@@ -131,8 +111,8 @@ test("each kind that was named gets a turn, however short the run is", () => {
   expect(kinds).toEqual(new Set(["kill", "delay", "packet", "rolling"]));
 });
 
-test("a kind that had no effect gets a second turn", () => {
-  const trials = drawAll(
+test("a kind that had no effect gets a second turn", async () => {
+  const trials = await drawAll(
     planReference({ ...RAFT, nemesis: "kill,delay", timeLimit: 0.1 }, 1),
     200,
     ["delay"],
@@ -149,7 +129,7 @@ test("with leases, one node is soon paused for several of them", async () => {
       workload: "lock",
       set: { "workload.lease": 3000 },
     };
-    const trials = drawAll(await planStore({}, options, seed), 10).slice(0, 2);
+    const trials = (await drawAll(await planStore({}, options, seed), 10)).slice(0, 2);
     const pauses = trials
       .flatMap(({ faults }) => faults)
       .filter(({ fault }) => fault.f === "pause");
@@ -163,7 +143,7 @@ test("with leases, one node is soon paused for several of them", async () => {
 
 test("where leases are renewed, one client is soon cut off for several of them", async () => {
   const options = { nemesis: "partition,delay", workload: "lock", set: { "workload.lease": 3000 } };
-  const trials = drawAll(await planStore({}, options), 10).slice(0, 5);
+  const trials = (await drawAll(await planStore({}, options), 10)).slice(0, 5);
   const faults = trials.flatMap((trial) => trial.faults).filter(({ forMs }) => forMs >= 9000);
 
   expect(JSON.stringify(faults)).toContain("client:");
@@ -171,15 +151,15 @@ test("where leases are renewed, one client is soon cut off for several of them",
 
 test("data is destroyed only in one minority, and a store in memory never loses two nodes at once", async () => {
   const campaign = { withFaults: ["wipe"], withoutFaults: ["kill-all"] };
-  const trials = drawAll(
+  const trials = await drawAll(
     await planStore({ campaign }, { nemesis: "kill,pause,wipe", timeLimit: 200 }),
     10,
   );
-  const listHit = ({ faults }: DrawnStep, kinds: readonly string[]) =>
+  const listHit = ({ faults }: (typeof trials)[number], kinds: readonly string[]) =>
     faults.flatMap(({ fault }) => (kinds.includes(fault.f) && "who" in fault ? fault.who : []));
   expect(new Set(trials.flatMap((trial) => listHit(trial, ["wipe"]))).size).toBe(1);
   for (const trial of trials) {
-    expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.isFollowed ? 1 : 2);
+    expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.name === "churn" ? 1 : 2);
   }
 });
 
@@ -189,11 +169,11 @@ test("a run measures the failover time of its cluster", async () => {
       ...RAFT,
       set: { "election-timeout": electionTimeout, heartbeat: 10 },
       rate: 20,
-      timeLimit: 6,
+      trials: "leader isolated",
     };
     const { history, verdict } = await runTest(planReference(options, 1), { out: null });
     expect(verdict.status).toBe("valid");
-    return (history.run!.find(({ f }) => f === "failover")!.value as { ms: number }).ms;
+    return Math.max(...listOutages(history).map(({ keys }) => findFailoverMs(keys) ?? 0));
   };
   expect(await measure("50..80")).toBeLessThan(400);
   expect(await measure("800..900")).toBeGreaterThan(700);
@@ -201,19 +181,26 @@ test("a run measures the failover time of its cluster", async () => {
 
 test("a waiting client waits through a whole fault, while the others time out", async () => {
   const planned = planReference(
-    { simulate: true, nodes: 1, rate: 50, timeLimit: 4, faults: "at 1s pause n1 for 2s" },
+    {
+      simulate: true,
+      nodes: 1,
+      rate: 50,
+      timeout: 100,
+      timeLimit: 4,
+      faults: "at 1s pause n1 for 2s",
+    },
     1,
   );
   const written = planned.written!.map((trial) => ({
     ...trial,
-    steps: [{ ...trial.steps[0]!, timeoutMs: 100, waitingClients: [0] }],
+    actions: [{ load: { timeout: { ms: 5000, clients: [0] } } }, ...trial.actions],
   }));
   const { history } = await runTest({ ...planned, written }, { out: null });
   const listSlow = (isSlow: (ms: number, type: string) => boolean) =>
     history.operations
       .filter((op) => isSlow((op.completedTime! - op.invokedTime) / 1e6, op.type))
       .map(({ process }) => process % planned.test.concurrency);
-  expect(listSlow((ms, type) => ms > 1200 && type === "ok")).toEqual([0]);
+  expect(new Set(listSlow((ms, type) => ms > 1200 && type === "ok"))).toEqual(new Set([0]));
   expect(listSlow((ms, type) => ms > 99 && ms < 110 && type !== "ok").length).toBeGreaterThan(0);
 });
 
@@ -227,7 +214,10 @@ test("--like and --faults repeat the trials that a run has drawn", async () => {
       .filter((line) => line.includes('"f":"trial"'))
       .map((line) => JSON.parse(line).value.name);
   };
-  const drawn = await run("a", `${store} --nemesis partition,kill,pause --random --time-limit 10`);
+  const drawn = await run(
+    "a",
+    `${store} --nemesis partition,kill,pause --trials random --time-limit 15`,
+  );
   expect(drawn.length).toBeGreaterThan(2);
   expect([await run("b", "--like a/latest"), await run("c", `${store} --faults a/latest`)]).toEqual(
     [drawn, drawn],
@@ -236,9 +226,7 @@ test("--like and --faults repeat the trials that a run has drawn", async () => {
 });
 
 test("the shortest series has only the trials that a violation needs", async () => {
-  const trials = "abcdefg"
-    .split("")
-    .map((name): Trial => ({ name, steps: [{ faults: [], forMs: 9 }] }));
+  const trials = "abcdefg".split("").map((name): Trial => ({ name, actions: [wait(9)] }));
   const nameTrials = (series: readonly Trial[]) => series.map(({ name }) => name).join("");
   const shorten = async (needed: RegExp) => {
     const reproduces = async (one: readonly Trial[]) => needed.test(nameTrials(one));

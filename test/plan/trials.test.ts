@@ -6,27 +6,21 @@ import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/plan.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
-import { sharePlan } from "../../src/plan/standard-plan.js";
-import { listFaults, sumDurations, type Trial, dropRepeated } from "../../src/core/trial.js";
-import { listKnownFaults, listProblems, planReference } from "../config/plan-test.js";
+import {
+  listFaults,
+  type Trial,
+  dropRepeated,
+  listWaits,
+  estimateDuration,
+} from "../../src/core/trial.js";
+import { listKnownFaults, listProblems, planReference, unfoldPlan } from "../config/plan-test.js";
+import { drawIntervals } from "../../src/plan/drawn-faults.js";
 
-/** The trials of a run whose baseline has this leader, and what it leaves out. */
-function unfold(
-  planned: PlannedTest,
-  leader: string | null = null,
-  failoverMs: number | null = 1000,
-) {
-  const plan = createPlan(planned).trials({
-    leader,
-    failover: findStatedFailover(planned.database) ?? { ms: failoverMs },
-  });
-  const trials: Trial[] = [];
-  for (let next = plan.next(); ; next = plan.next({ steps: [], elapsedMs: 0 })) {
-    if (next.done === true) {
-      return { trials, untested: [...next.value, ...(planned.test.nemesis.omitted ?? [])] };
-    }
-    trials.push(next.value);
-  }
+/** The trials of a run whose baseline has this leader, besides the measurement. */
+function unfold(planned: PlannedTest, leader: string | null = null, ms: number | null = 1000) {
+  const failover = { ms, ...findStatedFailover(planned.database), nodes: [] };
+  const { trials, untested } = createPlan(planned).arrange!({ leader, failover });
+  return { trials, untested: [...untested, ...(planned.test.nemesis.omitted ?? [])] };
 }
 
 const listNames = (planned: PlannedTest, leader?: string): readonly string[] =>
@@ -48,39 +42,68 @@ async function planStore(
 
 test("the seed varies the order and the timing of the trials, but not which there are", () => {
   for (const options of [
-    { nemesis: "partition" },
-    { nemesis: "kill,pause", mode: "raft" },
+    { nemesis: "partition", trials: "all" },
+    { nemesis: "kill,pause", mode: "raft", trials: "all" },
     { trials: "all" },
   ]) {
     const plans = Array.from({ length: 20 }, (_, seed) => planReference(options, seed));
     expect(new Set(plans.map((one) => listNames(one).toSorted().join())).size).toBe(1);
     expect(new Set(plans.map((one) => listNames(one).join())).size).toBeGreaterThan(10);
-    expect(new Set(plans.map((one) => listKnownFaults(one)[0]?.atMs)).size).toBeGreaterThan(10);
+    expect(
+      new Set(plans.map((one) => listWaits(unfold(one).trials[1]!)[1]!.limitMs)).size,
+    ).toBeGreaterThan(10);
   }
 });
 
 test.each(["0.5s", "3s", "15s", "5m"])(
   "a run of %s with partitions and kills isolates and kills the leader",
-  (timeLimit) => {
+  async (timeLimit) => {
     const planned = planReference({ nemesis: "partition,kill", timeLimit });
-    expect(listNames(planned)).toEqual(expect.arrayContaining(["leader isolated", "leader down"]));
-    const { trials } = unfold(planned);
-    expect(sumDurations(trials)).toBe(planned.test.timeLimitMs);
-    for (const { faults, forMs } of trials.flatMap(({ steps }) => steps)) {
-      for (const fault of faults) expect(fault.atMs + fault.forMs).toBeLessThanOrEqual(forMs);
-    }
+    const { trials } = await unfoldPlan(planned);
+
+    // The time limit shortens no trial, and only keeps further ones from beginning.
+    const ofGate = unfold(planReference({ nemesis: "partition,kill", timeLimit: "1h" })).trials;
+    expect(trials.slice(0, 2).map(({ name }) => name)).toEqual(["leader isolated", "leader down"]);
+    expect(trials.slice(0, 2).map(listWaits)).toEqual(ofGate.slice(0, 2).map(listWaits));
+    expect(estimateDuration(trials)).toBeGreaterThanOrEqual(planned.test.timeLimitMs);
+    expect(estimateDuration(trials.slice(1, -1))).toBeLessThan(planned.test.timeLimitMs);
   },
 );
 
-test("trials that do not fit into the time are listed, and time that is left gets drawn faults", () => {
-  expect(listUntested(planReference({ nemesis: "partition" }))).toContain(
-    "long partition of leader: no time; add --trials all",
-  );
-  const long = planReference({ nemesis: "partition", timeLimit: "2m" });
-  expect([listUntested(long), listNames(long)]).toEqual([
-    [],
-    expect.arrayContaining(["partition"]),
+test("trials that did not begin are listed, and time that is left gets drawn faults", async () => {
+  const short = await unfoldPlan(planReference({ nemesis: "partition" }));
+  expect(short.untested).toContainEqual({
+    what: "long partition of leader",
+    why: "no time; add --trials all",
+  });
+
+  const long = await unfoldPlan(planReference({ nemesis: "partition", timeLimit: "2m" }));
+  expect([long.untested, long.trials.at(-1)!.name]).toEqual([[], "partition"]);
+});
+
+test("a trial that has missed its aim runs once more, even after the time limit", async () => {
+  const planned = planReference({ mode: "raft", nemesis: "partition,kill", timeLimit: 1 });
+  const { trials } = await unfoldPlan(planned, { listMissedAims: () => ["deposed-read"] });
+
+  expect(trials.map(({ name }) => name)).toEqual([
+    "leader isolated",
+    "leader down",
+    "leader isolated",
   ]);
+});
+
+test("more nodes do not mean more trials, which aim at the nodes on which keys depend", async () => {
+  const unfoldWith = async (nodes: number) =>
+    (
+      await unfoldPlan(await planStore({}, { trials: "all", nodes }), {
+        failover: { ms: 1000, nodes: ["n4"] },
+      })
+    ).trials;
+  const trials = await unfoldWith(9);
+  const waiting = trials.filter(({ subject, aims }) => subject && aims?.includes("all-served"));
+
+  expect(trials).toHaveLength((await unfoldWith(5)).length);
+  expect(new Set(waiting.map(({ subject }) => subject))).toEqual(new Set(["n4"]));
 });
 
 test("without a leader, the whole plan hits every node, and says which faults the store does not promise to survive", async () => {
@@ -125,7 +148,7 @@ test("users choose trials by name, and leave some out", () => {
   const choose = (trials: unknown) => listNames(planReference({ nodes: 3, trials })).toSorted();
   expect(choose("leader isolated")).toEqual(["leader isolated"]);
   expect(choose("paused")).toEqual(["leader paused", "one follower paused"]);
-  expect(choose(["all nodes", "not killed"])).toEqual(["all nodes stopped"]);
+  expect(choose(["all nodes", "not killed"])).toEqual(["all nodes down", "all nodes stopped"]);
   expect(choose("not all nodes")).toEqual(
     choose("all").filter((name) => !name.includes("all nodes")),
   );
@@ -140,22 +163,18 @@ test.each([
     /^invalid value for --trials: "leeder" \(expected all, or a part of: no fault, leader isolated/,
   ],
   [{ trials: "not all" }, /^--trials not all leaves no trial/],
-  [{ trials: "all", random: true }, /^--trials all cannot be combined with --random/],
   [{ trials: "all", faults: "at 1s kill n1" }, /^--faults .* cannot be combined with --trials all/],
 ])("%j is refused", (options, problem) => {
   expect(listProblems(options)).toEqual(expect.arrayContaining([expect.stringMatching(problem)]));
 });
 
 test("with an interval, the faults are one trial, and a fault of each kind begins in every interval", () => {
-  const planned = planReference({
-    nemesis: "partition,kill",
-    nemesisInterval: "2s",
-    timeLimit: "10s",
+  const trial = drawIntervals(planReference({ nemesis: "partition,kill", timeLimit: "10s" }), 2000);
+  const begins = trial.actions.flatMap((action, i) => {
+    const atMs = estimateDuration([{ ...trial, actions: trial.actions.slice(0, i) }]);
+    return "inject" in action ? `${action.inject.f} ${Math.floor(atMs / 2000)}` : [];
   });
-  const steps = unfold(planned).trials.map((trial) =>
-    trial.steps.map(({ faults }) => faults.map(({ fault }) => fault.f).join()),
-  );
-  expect(steps).toEqual([Array.from({ length: 5 }, () => "partition,kill")]);
+  expect(begins).toEqual([0, 1, 2, 3, 4].flatMap((turn) => [`partition ${turn}`, `kill ${turn}`]));
 });
 
 test("a kind with settings is drawn from them", () => {
@@ -189,7 +208,7 @@ test("every trial that a result names can be chosen, although only the baseline 
   }
 });
 
-test("churn uses only the kinds of the test, and waits for writes where a leader can be replaced", () => {
+test("churn uses only the kinds of the test", () => {
   const listChurn = (nemesis: string) =>
     unfold(planReference({ mode: "raft", nodes: 3, nemesis, trials: "churn" })).trials;
   const listKinds = (trials: readonly Trial[]) =>
@@ -197,17 +216,31 @@ test("churn uses only the kinds of the test, and waits for writes where a leader
 
   expect(listKinds(listChurn("pause"))).toEqual(new Set(["pause"]));
   expect(listKinds(listChurn("pause,partition"))).toEqual(new Set(["pause", "partition"]));
-  expect(
-    listChurn("kill,pause")
-      .flatMap(({ steps }) => steps)
-      .filter(({ until }) => until === undefined),
-  ).toEqual([]);
 });
+
+test.each([1, 2, 3])(
+  "churn draws every load, and restarts inside a partition, with seed %i",
+  (seed) => {
+    const { trials } = unfold(planReference({ mode: "raft", nodes: 3, trials: "churn" }, seed));
+    const actions = trials.flatMap((trial) => trial.actions);
+    const loads = actions
+      .filter((action) => "load" in action)
+      .map(({ load }) => load.requests ?? load.nodes?.join() ?? "all");
+    expect(new Set(loads)).toEqual(
+      new Set(["all", "leader", "follower-2,follower", "reads", "none"]),
+    );
+
+    const verbs = actions.map((action) =>
+      "inject" in action ? action.inject.f : Object.keys(action)[0],
+    );
+    expect(verbs.join(" ")).toMatch(/partition (until )+kill revert/);
+  },
+);
 
 test("a store without elections gets no trial about them", async () => {
   const planned = await planStore({});
   const countWaits = ({ trials }: ReturnType<typeof unfold>) =>
-    trials.flatMap(({ steps }) => steps).filter(({ until }) => typeof until === "string").length;
+    trials.filter(({ aims }) => aims?.includes("failover")).length;
 
   expect(countWaits(unfold(planned, "n1"))).toBeGreaterThan(0);
   expect([countWaits(unfold(planned, "n1", null)), countWaits(unfold(planned))]).toEqual([0, 0]);
@@ -223,20 +256,15 @@ test("a cluster that shares the plan measures the failover once, and restarts al
     if (!trials[index]!.measuresFailover) wanted.splice(wanted.indexOf(trials[index]!.name), 1);
     return index;
   };
-  const plan = createPlan(await planStore({}));
-  const listing = sharePlan(plan, pick).trials({ leader: "n1" });
-  const run: Trial[] = [];
-  for (let next = await listing.next(); next.done !== true; ) {
-    run.push(next.value);
-    const failover = next.value.measuresFailover && { ms: 6000 };
-    next = await listing.next({ steps: [], failover, elapsedMs: 0 });
-  }
+  const cluster = { leader: "n1", failover: { ms: 6000 }, pickTrial: pick };
+  const { trials: run } = await unfoldPlan(await planStore({}), cluster);
+
   expect([run.length, run[0]!.name, run[3]!.name]).toEqual([
     4,
     "leader away until the others go on",
     "all nodes killed",
   ]);
-  expect(listFaults(run.slice(1, 3)).map(({ forMs }) => forMs)).toEqual([9000, 9000]);
+  expect(run.slice(1, 3).map((trial) => listWaits(trial).at(-2)!.limitMs)).toEqual([9000, 9000]);
 });
 
 test("a node misses as many writes as its database needs for a snapshot, and the trial has time for them", async () => {
@@ -244,33 +272,10 @@ test("a node misses as many writes as its database needs for a snapshot, and the
   const catchingUp = unfold(planned).trials.filter(({ name }) =>
     /many writes|catches up/.test(name),
   );
-  const waiting = catchingUp.flatMap(({ steps }) =>
-    steps.filter(({ until }) => typeof until === "number"),
-  );
-  expect(new Set(waiting.map(({ until }) => until))).toEqual(new Set([20_000]));
-  expect(Math.min(...waiting.map(({ forMs }) => forMs))).toBeGreaterThan(100_000);
+  const waits = catchingUp.flatMap(listWaits).filter(({ count, limitMs }) => count && limitMs);
+  expect(new Set(waits.map(({ count }) => count))).toEqual(new Set([20_000]));
+  expect(Math.min(...waits.map(({ limitMs }) => limitMs!))).toBeGreaterThan(100_000);
 });
-
-test.each([
-  [0, []],
-  [1000, [expect.stringContaining("only 250 of 1,250 writes")]],
-])(
-  "a trial that lacks %i of its many writes adds %j to what was not tested",
-  async (missingWrites, reasons) => {
-    const plan = createPlan(await planStore({}, { trials: "misses many writes" })).trials({
-      leader: null,
-    });
-    plan.next();
-    const end = plan.next({
-      steps: [{ failoverMs: null, effective: ["kill"], missingWrites }],
-      elapsedMs: 1,
-    });
-    expect(
-      end.done === true &&
-        end.value.filter(({ what }) => what.includes("many writes")).map(({ why }) => why),
-    ).toEqual(reasons);
-  },
-);
 
 test("a gate leaves the short outages to churn, unless it has no elections or they are asked for", async () => {
   const hasShortOutage = async (trials: string, failoverMs: number | null = 1000) =>
@@ -287,15 +292,8 @@ test("a gate leaves the short outages to churn, unless it has no elections or th
 test("a long partition has its whole time after the cut, however long that takes", async () => {
   const { trials } = unfold(await planStore({}, { trials: "long partition of n3" }));
 
-  expect(trials[0]!.steps).toMatchObject([{ until: 0, thenMs: 10_000 }]);
-});
-
-test("a short run says how slow a failover it has not waited for, unless the time is stated", async () => {
-  const listRemarks = async (campaign: object) =>
-    createPlan(await planStore({ campaign }, { nemesis: "kill" })).arrange!({ leader: "n1" })
-      .untested.map(({ what }) => what)
-      .join();
-
-  expect(await listRemarks({})).toMatch(/failovers of more than 3/);
-  expect(await listRemarks({ failoverMs: 1000 })).not.toContain("failovers");
+  expect(trials[0]!.actions.slice(2, 4)).toEqual([
+    { inject: expect.anything(), as: expect.any(String) },
+    { until: "time", limitMs: 10_000 },
+  ]);
 });

@@ -32,7 +32,7 @@ describe("the workload scan", () => {
     { mode: "raft" },
     { set: { failover: "fenced" } },
   ])("finds the promised level with %j", async (flags) => {
-    const run = await simulateScans({ ...flags, nemesis: "kill", nemesisInterval: "1" });
+    const run = await simulateScans({ ...flags, nemesis: "kill", trials: "random" });
     expect(run.history.operations.filter(({ type }) => type === "ok").length).toBeGreaterThan(50);
     expect([verdictOf(run, "isolation"), verdictOf(run, "converges")]).toEqual(["valid", "valid"]);
   });
@@ -56,7 +56,7 @@ describe("a simulated run", () => {
         const run = await simulateFlags({
           mode,
           nemesis: "partition,kill,pause",
-          nemesisInterval: "1",
+          trials: "random",
           seed: String(seed),
         });
         expect(run.history.operations.length).toBeGreaterThan(500);
@@ -81,7 +81,7 @@ describe("a simulated run", () => {
     ["followers are promoted", "linearizable", { set: { failover: "manual" }, nemesis: "promote" }],
   ] as const) {
     test(`is valid while ${what}`, async () => {
-      const run = await simulateFlags({ ...flags, nemesisInterval: "1", seed: "1" });
+      const run = await simulateFlags({ ...flags, trials: "random", seed: "1" });
       const verdicts = ["converges", "not-vacuous", claim].map((checker) =>
         verdictOf(run, checker),
       );
@@ -110,7 +110,7 @@ describe("a simulated run", () => {
       workload: "list-append",
       expect: "serializable",
       nemesis: "kill",
-      nemesisInterval: "1",
+      trials: "random",
       seed: "3",
     };
     const serializable = await simulateFlags(flags);
@@ -137,22 +137,24 @@ describe("kvtest run --simulate", () => {
     const flags = [
       "--nemesis",
       "partition,kill,pause,delay,packet,crash-loop,rolling",
-      "--nemesis-interval",
-      "1",
+      "--rate",
+      "50",
     ];
     const dirs: string[] = [];
     for (const seed of ["11", "11", "12"]) {
       const ended = await run(...flags, "--seed", seed);
       dirs.push((JSON.parse(ended.stdout) as RunVerdict & { readonly dir: string }).dir);
     }
-    const again = await run("--seed", "11", "--faults", dirs[0] ?? "");
+    const again = await kvtest(["run", "--like", dirs[0]!, "--out", out, "--json"]);
     dirs.push((JSON.parse(again.stdout) as RunVerdict & { readonly dir: string }).dir);
     const [first, second, other, replayed] = dirs.map((dir) =>
       readFileSync(join(dir, RUN_FILES.history), "utf8"),
     );
     expect(first?.split("\n").length).toBeGreaterThan(1000);
     expect(second).toBe(first);
-    expect(replayed).toBe(first);
+    // Only the first run had a plan that could leave trials out.
+    const dropPlan = (text = "") => text.replaceAll(/.*"f":"(start|left-out)".*/g, "");
+    expect(dropPlan(replayed)).toBe(dropPlan(first));
     expect(other).not.toBe(first);
   });
 

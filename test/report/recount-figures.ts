@@ -130,9 +130,11 @@ function readRun(events: readonly Event[]) {
     return {
       name: (begin.value as { name: string }).name,
       range: [begin.time / 1e6, next("reverted").time / 1e6] as Range,
-      hasFailedOver:
-        typeof (next("failover", "reverted").value as { ms: number | null } | null)?.ms ===
-        "number",
+      hasFailedOver: runEvents("keys").some(({ index, value }) => {
+        const { takenOver, blocked } = value as Record<"takenOver" | "blocked", unknown[]>;
+        const isOwn = begin.index < index && index < next("reverted").index;
+        return isOwn && takenOver.length > 0 && blocked.length === 0;
+      }),
       calls: until(next("reverted")),
       withRecovery: until(next("read-back", "trial", "final")),
     };

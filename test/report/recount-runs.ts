@@ -1,6 +1,6 @@
 /** Runs for the recount: settings that permit violations, in all modes, under different faults. */
 
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { runTest } from "../../src/config/run-test.js";
@@ -8,6 +8,9 @@ import type { Test } from "../../src/config/test.js";
 import { workloads } from "../../src/workload/presets.js";
 import { recountFigures } from "./recount-figures.js";
 import { recountExplanations } from "./recount.js";
+import { drawIntervals } from "../../src/plan/drawn-faults.js";
+import { planReference } from "../config/plan-test.js";
+import { freshDir } from "../cli/kvtest.js";
 
 type Settings = Partial<Test<never>>;
 
@@ -17,7 +20,6 @@ const NAIVE = { ...ASYNCHRONOUS, set: { failover: "naive" } } as const;
 /** Instead of the drawn faults. */
 const KILLS_OF_LEADER = {
   nemesis: undefined,
-  nemesisInterval: undefined,
   faults: "at 1s kill leader for 600ms; at 2s kill leader for 600ms; at 3s kill leader for 600ms",
 } as const;
 
@@ -82,15 +84,30 @@ export async function recountSimulatedRuns(
       nodes: 3,
       timeLimit: "4s",
       rate: 200,
-      nemesisInterval: i % 5 === 4 ? undefined : "1s",
       seed: seed + i,
     } as const;
-    const titles = await recountRun({
+    const settings = {
       ...common,
       nemesis: FAULTS[i % FAULTS.length],
       ...SETTINGS[i % SETTINGS.length],
-    });
+    };
+    const titles = await recountRun(i % 5 === 4 ? settings : addFrequentFaults(settings));
     for (const title of titles) counts[title] = (counts[title] ?? 0) + 1;
   }
   return counts;
+}
+
+/** Replaces the standard trials by one, with a fault of each kind in every second. */
+function addFrequentFaults(settings: Settings): Settings {
+  if (settings.nemesis === undefined) return settings;
+
+  const trials = [
+    drawIntervals(
+      planReference({ ...settings, workload: undefined, expect: undefined, isolation: undefined }),
+      1000,
+    ),
+  ];
+  const faults = join(freshDir(), "faults.json");
+  writeFileSync(faults, JSON.stringify({ trials }));
+  return { ...settings, nemesis: undefined, faults };
 }

@@ -14,6 +14,8 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
+import { createPlan } from "../../src/config/choose-plan.js";
+import { createNumbering } from "../../src/plan/written-plan.js";
 
 type Serve = (
   op: Invocation,
@@ -182,9 +184,18 @@ test("churn that stalls is listed as not tested in full, and churn that goes on 
       nemesis: "pause",
       trials: "churn",
     });
-    return readRunRecord(pairEvents(await simulateEvents(planned)))!.untested?.map(
-      ({ what }) => what,
+    // The store is taken at its word that it goes on without a node.
+    const failover = { ms: 100, nodes: [] };
+    const written = createPlan(planned).arrange!({ leader: null, failover }).trials.map(
+      createNumbering(),
     );
+    const database = {
+      ...planned.database,
+      support: { ...planned.database.support, hasFailover: true },
+    };
+    return readRunRecord(
+      pairEvents(await simulateEvents({ ...planned, written, database })),
+    )!.untested?.map(({ what }) => what);
   };
 
   expect(await listUntested(true)).toContain("some outages of churn");

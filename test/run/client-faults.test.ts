@@ -41,7 +41,7 @@ test.each([
 
 test("drawn faults hit no single client if the workload has no leases", () => {
   const faults = listKnownFaults(
-    planReference({ nemesis: "partition,delay", nemesisInterval: "1s" }),
+    planReference({ nemesis: "partition,delay", set: "partition.modes=reset,delay.latency=5" }),
   );
   expect(new Set(faults.map(({ fault }) => listClients(fault).length))).toEqual(new Set([0]));
 });
@@ -50,7 +50,7 @@ test("only the client that is cut off fails, and the cluster counts as available
   const options = {
     simulate: true,
     seed: 1,
-    rate: 100,
+    rate: 300,
     timeLimit: "4s",
     concurrency: 3,
     expect: ["linearizable", "p99 < 100ms"],

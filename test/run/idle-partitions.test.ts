@@ -18,7 +18,6 @@ test("a partition of idle links is moved to links with traffic, so that it takes
       mode: "leader",
       nodes: "3",
       nemesis: "partition",
-      nemesisInterval: "1.7s",
       set: "partition.shapes=bridge,one",
       timeLimit: "5",
       rate: "100",

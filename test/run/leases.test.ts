@@ -96,7 +96,7 @@ test("a correct lock library passes drawn faults of single clients", async () =>
   const drawn = {
     workload: "lock",
     nemesis: "partition,delay",
-    nemesisInterval: "8s",
+    trials: "random",
     timeLimit: "40",
   };
   expect(await runLibrary(createLockLibrary(), drawn)).toMatch(/^valid/);

@@ -9,9 +9,10 @@ import type { Trial } from "../../src/core/trial.js";
 import type { DatabaseClient } from "../../src/database/definition.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
+import { wait } from "../../src/plan/cast.js";
 
 const TRIALS = ["first", "second", "third"].map(
-  (name): Trial => ({ name, steps: [{ faults: [], forMs: 10_000 }] }),
+  (name): Trial => ({ name, actions: [wait(10_000)] }),
 );
 /** A time during the second trial. */
 const LOSS_MS = 18_000;

@@ -10,16 +10,12 @@ import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { runService } from "./virtual-service.js";
+import { wait } from "../../src/plan/cast.js";
 
-const CALM: Trial = { name: "calm", steps: [{ faults: [], forMs: 1000 }] };
+const CALM: Trial = { name: "calm", actions: [wait(1000)] };
 const KILL: Trial = {
   name: "leader killed",
-  steps: [
-    {
-      faults: [{ id: "f1", atMs: 500, forMs: 2000, fault: { f: "kill", who: "leader" } }],
-      forMs: 3000,
-    },
-  ],
+  actions: [wait(500), { inject: { f: "kill", who: "leader" }, as: "f1", forMs: 2000 }, wait(2500)],
 };
 const TRIALS = [{ ...CALM, name: "before" }, KILL, { ...CALM, name: "after" }];
 

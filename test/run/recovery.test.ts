@@ -5,8 +5,10 @@ import type { Trial } from "../../src/core/trial.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
+import { wait } from "../../src/plan/cast.js";
+import type { Json } from "../../checker/base/json.js";
 
-const TRIAL: Trial = { name: "first", steps: [{ faults: [], forMs: 5000 }] };
+const TRIAL: Trial = { name: "first", actions: [wait(5000)] };
 
 /** `fails` gets the name of a method or of a step, and the time. `phase` is that of the run. */
 async function judge(
@@ -88,5 +90,33 @@ test.each(["list-append", "set", "total-queue"])(
   async (workload) => {
     const { summary } = await judge(workload, (_, __, phase) => phase === "final");
     expect(summary).toMatch(/^invalid: .* 18\d s after /);
+  },
+);
+
+test.each([
+  [false, 180, 240],
+  [true, 30, 60],
+])(
+  "a store that stops for good, and has lied before (%s), is given up after %i to %i s",
+  async (lies, fromS, toS) => {
+    let nowMs = 0;
+    const values = new Map<string, Json>();
+    const client = ({ time, call }: Library): DatabaseClient => {
+      const serve = <T>(answer: () => T): Promise<T> =>
+        call(() => {
+          nowMs = time.nowMs();
+          if (nowMs > 4000) throw new Error("stopped");
+          return answer();
+        });
+      return {
+        read: (key) => serve(() => (lies && nowMs > 3000 ? null : (values.get(key) ?? null))),
+        write: (key, value) => serve(() => void values.set(key, value)),
+      };
+    };
+    const { verdict } = await runService(client, { rate: "20" }, { trials: [TRIAL] });
+
+    expect(verdict.status).toBe("invalid");
+    expect(nowMs / 1000).toBeGreaterThan(fromS);
+    expect(nowMs / 1000).toBeLessThan(toS);
   },
 );

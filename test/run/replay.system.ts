@@ -1,8 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { TimedFault } from "../../nemesis/index.js";
-import { listFaults, type Trial } from "../../src/core/trial.js";
+import type { Trial, Action } from "../../src/core/trial.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 
 interface FaultLine {
@@ -17,15 +16,13 @@ const faultsIn = (dir: string): readonly FaultLine[] =>
     .filter((line) => /"phase":"(begin|end)"/.test(line))
     .map((line) => JSON.parse(line) as FaultLine);
 
-const planIn = (dir: string): readonly TimedFault[] =>
-  listFaults(
-    (JSON.parse(readFileSync(join(dir, "faults.json"), "utf8")) as { trials: readonly Trial[] })
-      .trials,
+const planIn = (dir: string): readonly Action[] =>
+  JSON.parse(readFileSync(join(dir, "faults.json"), "utf8")).trials.flatMap(
+    ({ actions }: Trial) => actions,
   );
 
 /** A low rate, because only the times of the faults matter. */
-const CALM =
-  "--nodes 3 --time-limit 2.5 --rate 50 --concurrency 4 --set fsync=off --allow-vacuous".split(" ");
+const CALM = "--nodes 3 --rate 50 --concurrency 4 --set fsync=off --allow-vacuous".split(" ");
 
 const run = async (out: string, ...flags: readonly string[]): Promise<string> => {
   const ended = await kvtest(["run", ...CALM, "--out", out, "--json", ...flags]);
@@ -39,19 +36,20 @@ const orderIn = (dir: string): readonly string[] =>
 
 test("a saved schedule can be repeated from its run directory or file", async () => {
   const out = freshDir();
-  const first = await run(out, "--nemesis", "partition,pause,delay", "--seed", "11");
-  expect(planIn(first).length).toBeGreaterThanOrEqual(3);
+  const first = await run(
+    out,
+    "--nemesis",
+    "partition,pause,delay",
+    "--time-limit",
+    "2.5",
+    "--seed",
+    "11",
+  );
+  expect(orderIn(first)).toContain("f3 end");
   for (const saved of [first, join(first, "faults.json")]) {
     const again = await run(out, "--faults", saved, "--seed", "1");
     expect(planIn(again)).toEqual(planIn(first));
     expect(orderIn(again).toSorted()).toEqual(orderIn(first).toSorted());
-    // How late a fault begins depends on the load of the machine.
-    const began = new Map(
-      faultsIn(again).map(({ fault, phase, time }) => [`${fault} ${phase}`, time / 1e6]),
-    );
-    for (const { id, atMs } of planIn(first)) {
-      expect(began.get(`${id} begin`), id).toBeGreaterThanOrEqual(atMs - 5);
-    }
   }
   expect(listProcesses(out)).toEqual([]);
 });
@@ -63,11 +61,16 @@ test("a hand-written schedule is executed as written", async () => {
     script,
     "- at 300ms partition n1 | n2,n3\n- at 900ms heal\n- { at: 1.2s, for: 400ms, pause: leader }\n",
   );
-  const dir = await run(out, "--faults", script);
+  const dir = await run(out, "--faults", script, "--time-limit", "2.5");
   expect(planIn(dir)).toMatchObject([
-    { id: "f1", atMs: 300, forMs: 600, fault: { f: "partition", shape: "by-hand" } },
-    { id: "f2", atMs: 1_200, forMs: 400, fault: { f: "pause", who: "leader" } },
+    { until: "time", limitMs: 300 },
+    { as: "f1", forMs: 600, inject: { f: "partition", shape: "by-hand" } },
+    { until: "time", limitMs: 900 },
+    { as: "f2", forMs: 400, inject: { f: "pause", who: "leader" } },
+    { until: "time", limitMs: 1300 },
   ]);
+  // How late a fault begins depends on the load of the machine.
+  expect(faultsIn(dir).find(({ fault }) => fault === "f2")!.time / 1e6).toBeGreaterThan(1195);
   expect(faultsIn(dir)).toHaveLength(4);
   expect(JSON.parse(readFileSync(join(dir, "config.json"), "utf8"))).toMatchObject({
     nemesis: { faults: ["partition", "pause"], script },

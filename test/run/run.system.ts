@@ -52,7 +52,7 @@ test("with quorums of one among five replicas, a violation is found", async () =
     "--workload",
     "unique-register",
   ];
-  const faults = ["--nemesis", "partition", "--nemesis-interval", "1"];
+  const faults = ["--nemesis", "partition"];
   const flags = ["run", ...weak, ...faults, "--time-limit", "2", "--out", out, "--json"];
   const run = await repeatUntil(
     isInvalid,
@@ -91,16 +91,7 @@ test("after Ctrl-C the run reverts its faults, stops, and checks the recorded hi
 
 test("a killed kvtest leaves no node, not even a stopped one, and a valid history file", async () => {
   const out = freshDir();
-  const flags = [
-    "--nodes",
-    "3",
-    "--nemesis",
-    "pause",
-    "--nemesis-interval",
-    "1",
-    "--time-limit",
-    "60",
-  ];
+  const flags = ["--nodes", "3", "--nemesis", "pause", "--time-limit", "60"];
   const child = kvtest(["run", ...flags, "--seed", "9", "--out", out]);
   await until(
     "a paused node",

@@ -1,11 +1,17 @@
 /** A trial records only what it has seen: who led, and whether the cluster went on without it. */
 
 import { expect, test } from "vitest";
-import type { ClusterClients } from "../../src/core/database.js";
-import type { Step, Trial } from "../../src/core/trial.js";
-import { sleepUntil } from "../../nemesis/timeout.js";
+import type { Trial, Action, Load } from "../../src/core/trial.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
+import { awaitWrites, inject, injectAfterWrite, REVERT_ALL, wait } from "../../src/plan/cast.js";
+import { createNumbering } from "../../src/plan/written-plan.js";
+import { isOpEvent } from "../../checker/history/event.js";
+import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
+import { pairEvents } from "../../checker/history/pair.js";
+import { overrideClient } from "../../src/core/client.js";
+import { judgeHistory } from "../../checker/judge.js";
+import { createJudgeOptions } from "../../src/check/judge-options.js";
 
 // With sessions, a client sends nothing while it waits for a reply.
 const SMALL = {
@@ -17,10 +23,11 @@ const SMALL = {
   timeout: "5s",
 };
 
-const pause = (node: string): Step => ({
-  faults: [{ id: "f1", atMs: 500, forMs: 1000, fault: { f: "pause", who: [node] } }],
-  forMs: 2500,
-});
+const pause = (node: string): readonly Action[] => [
+  wait(500),
+  inject({ f: "pause", who: [node] }),
+  wait(1000),
+];
 
 /** Returns a function that gives the value of the first event with some name. */
 async function runTrial(mode: string, trial: Trial, wrap?: SimulationSettings["wrap"]) {
@@ -31,7 +38,7 @@ async function runTrial(mode: string, trial: Trial, wrap?: SimulationSettings["w
 }
 
 test("a leader counts as hit if it was found, and not if it was guessed", async () => {
-  const trial: Trial = { name: "leader paused", hasRoles: true, steps: [pause("leader")] };
+  const trial: Trial = { name: "leader paused", hasRoles: true, actions: pause("leader") };
 
   const led = await runTrial("raft", trial);
   expect(led("trial")).toMatchObject({ cast: { role: "leader", isConfirmed: true } });
@@ -41,7 +48,7 @@ test("a leader counts as hit if it was found, and not if it was guessed", async 
   const other = await runTrial("raft", {
     ...trial,
     subject: "follower",
-    steps: [pause("follower")],
+    actions: pause("follower"),
   });
   const follower = ["n1", "n2", "n3"].findLast((node) => node !== cast.node);
   expect(other("trial")).toMatchObject({ cast: { node: follower, isConfirmed: true } });
@@ -50,44 +57,8 @@ test("a leader counts as hit if it was found, and not if it was guessed", async 
   expect(leaderless("trial")).toMatchObject({ cast: { node: "n1", isConfirmed: false } });
 });
 
-/** All clients use n1, and get the replies to their writes only at the next of these times. */
-const replyAt =
-  (timesMs: readonly number[]): SimulationSettings["wrap"] =>
-  (clients, history, time): ClusterClients => ({
-    ...clients,
-    serving: "leader",
-    open(_, mapping) {
-      const client = (clients.openDirect ?? clients.open)("n1", mapping);
-      return {
-        nodeFor: () => "n1",
-        close: () => client.close(),
-        async invoke(op) {
-          const completion = await client.invoke(op);
-          const nowMs = history.now() / 1e6;
-          const dueMs = timesMs.find((ms) => op.f === "write" && ms > nowMs) ?? nowMs;
-          await sleepUntil(time.nowMs() + dueMs - nowMs, new AbortController().signal, time);
-          return completion;
-        },
-      };
-    },
-  });
-
-test("only writes that begin and end during a fault show a failover", async () => {
-  const trial: Trial = {
-    name: "n3 away",
-    warmUpWrites: 0,
-    steps: [{ ...pause("n3"), until: "failover" }],
-  };
-
-  const stalled = await runTrial("abd", trial, replyAt([200, 400, 700, 1700]));
-  expect(stalled("failover")).toEqual({ ms: null });
-
-  const serving = await runTrial("abd", trial, replyAt([700, 1400]));
-  expect(serving("failover")).toEqual({ ms: expect.closeTo(900, -2) });
-});
-
 test("the trial of the leader hits the node that leads, whichever that is", async () => {
-  const trial: Trial = { name: "leader paused", hasRoles: true, steps: [pause("leader")] };
+  const trial: Trial = { name: "leader paused", hasRoles: true, actions: pause("leader") };
   const leaders = new Set<unknown>();
 
   for (const seed of [1, 2, 3]) {
@@ -102,164 +73,159 @@ test("the trial of the leader hits the node that leads, whichever that is", asyn
   expect(leaders.size).toBeGreaterThan(1);
 });
 
-test("a fault that waits for a write begins, and lasts for as many writes as it asks for", async () => {
-  const faults = pause("n3").faults.map((one) => ({ ...one, after: "write" as const }));
-  const trial: Trial = { name: "n3 misses writes", steps: [{ faults, forMs: 2500, until: 5 }] };
-  const planned = { ...planReference({ ...SMALL, mode: "abd" }), written: [trial] };
-  const events = await simulateEvents(planned, { prepare() {} });
+async function runActions(
+  actions: readonly Action[],
+  options: object = {},
+  trial?: Partial<Trial>,
+) {
+  const written = [createNumbering()({ name: "churn", actions, ...trial })];
+  const events = await simulateEvents({
+    ...planReference({ ...SMALL, mode: "abd", ...options }),
+    written,
+  });
+  return { events, find: (name: string) => events.find(({ f }) => f === name) };
+}
 
+test("a fault that waits for a write begins, and lasts for as many writes as it asks for", async () => {
+  const { events } = await runActions([
+    injectAfterWrite({ f: "pause", who: ["n3"] }),
+    awaitWrites(5, 2500),
+  ]);
   const [begin, end] = events.filter(({ f }) => f === "pause");
   const during = events.slice(begin!.index, end!.index);
+
   expect(
     during.filter(({ f, type }) => f === "write" && type === "ok").length,
   ).toBeGreaterThanOrEqual(5);
   expect((end!.time - begin!.time) / 1e6).toBeLessThan(900);
-  expect(events.filter(({ f }) => f === "failover")).toEqual([]);
 });
 
-const awaitFailover = (...who: string[]): Step => ({
-  faults: [{ id: who.join(), atMs: 200, forMs: 1500, fault: { f: "pause", who } }],
-  forMs: 1700,
-  until: "failover",
-  isAfterRecovery: true,
-});
-
-test("the slowest step is the measured failover, and one in vain shows that there is none", async () => {
-  const measure = async (mode: string, ...steps: Step[]) =>
-    (
-      await runTrial(mode, {
-        name: "away",
-        hasRoles: mode === "raft" || undefined,
-        measuresFailover: true,
-        steps,
-      })
-    )("measured");
-
-  const { ms } = (await measure("raft", awaitFailover("follower"), {
-    ...awaitFailover("leader"),
-    timeoutMs: 50,
-  })) as { ms: number };
-  expect(ms).toBeGreaterThan(150);
-  expect(ms).toBeLessThan(1500);
-  expect(await measure("abd", awaitFailover("n1"), awaitFailover("n1", "n2"))).toEqual({
-    ms: null,
-    waitedMs: 1500,
+test("a trial that lacks some of its many writes says so", async () => {
+  const { find } = await runActions([
+    { load: { requests: "max" } },
+    awaitWrites(1),
+    awaitWrites(1250, 50),
+  ]);
+  expect(find("left-out")!.value).toMatchObject({
+    untested: [{ what: "churn", why: expect.stringMatching(/only \d+ of 1,250 writes/) }],
   });
-  expect(await measure("abd", { faults: [], forMs: 100, until: "failover" })).toBeUndefined();
 });
 
-test("no further outage follows one in which the other nodes did not go on", async () => {
-  const kill: Step = {
-    forMs: 200,
-    isAfterRecovery: true,
-    faults: [{ id: "last", atMs: 0, forMs: 100, fault: { f: "kill", who: ["n3"] } }],
-  };
-  const goesOn = async (first: Step) =>
-    (await runTrial("abd", { name: "churn", steps: [first, kill] }))("kill") !== undefined;
-  const stalled = awaitFailover("n1", "n2");
+const pauseUntil = (
+  until: "takeover" | "election" | "time",
+  ...who: string[]
+): readonly Action[] => [
+  { until: "recovery" },
+  inject({ f: "pause", who }),
+  { until, limitMs: 1500 },
+  REVERT_ALL,
+];
 
-  expect(await goesOn(stalled)).toBe(false);
-  expect(await goesOn({ ...stalled, until: "election" })).toBe(true);
-  expect(await goesOn({ ...stalled, until: undefined })).toBe(true);
+test("the slowest outage is the measured failover", async () => {
+  const actions = ["follower", "leader", "follower"].flatMap((role) =>
+    pauseUntil("takeover", role),
+  );
+  const { events, find } = await runActions(
+    actions,
+    { mode: "raft" },
+    { hasRoles: true, measuresFailover: true },
+  );
+  const times = listOutages(pairEvents(events)).map(({ keys }) => findFailoverMs(keys)!);
 
-  const links = [{ from: "n1", to: "n2" }];
-  const delay = {
-    id: "slow",
-    atMs: 0,
-    forMs: 1,
-    fault: { f: "delay", links, latencyMs: 9 },
-  } as const;
-  expect(await goesOn({ faults: [delay], forMs: 1, until: 1 }), "no node was away").toBe(true);
+  expect(times.map((ms) => ms > 150)).toEqual([false, true, false]);
+  expect((find("measured")!.value as { ms: number }).ms).toBeGreaterThanOrEqual(times[1]!);
 });
 
-test("beside a slow disk, only a write that was quicker than the disk triggers a kill", async () => {
-  const killBeside = async (delayMs: number) => {
-    const faults: Step["faults"] = [
-      {
-        id: "f1",
-        atMs: 0,
-        forMs: 900,
-        fault: { f: "disk", who: ["n1"], failure: { kind: "slow", on: "write", delayMs } },
-      },
-      {
-        id: "f2",
-        atMs: 200,
-        forMs: 100,
-        after: "write",
-        withinMs: 500,
-        fault: { f: "kill", who: ["n1"] },
-      },
-    ];
-    return (await runTrial("abd", { name: "crash", steps: [{ faults, forMs: 1000 }] }))("kill");
-  };
-
-  expect(await killBeside(100)).toHaveProperty("after", "write");
-  expect(await killBeside(0.1)).not.toHaveProperty("after");
-});
+test.each([
+  ["takeover", false],
+  ["election", true],
+  ["time", true],
+] as const)(
+  "after a wait for %s without a majority, further outages follow: %s",
+  async (until, goesOn) => {
+    const { find } = await runActions([
+      ...pauseUntil(until, "n1", "n2"),
+      { until: "recovery" },
+      inject({ f: "kill", who: ["n3"] }),
+    ]);
+    expect(find("kill") !== undefined).toBe(goesOn);
+  },
+);
 
 test("a trial waits for a slow election before it gives out its roles, and records the next one", async () => {
-  const faults = pause("leader").faults.map((one) => ({ ...one, forMs: 60_000 }));
-  const trial: Trial = {
-    name: "churn",
-    hasRoles: true,
-    steps: [{ faults, forMs: 60_000, until: 1 }],
-  };
   const slow = {
     mode: "raft",
     rate: 2,
     set: { "election-timeout": "12000..20000", heartbeat: 2000 },
   };
-
-  const events = await simulateEvents(
-    { ...planReference({ ...SMALL, ...slow }), written: [trial] },
-    { prepare() {} },
+  const { find } = await runActions(
+    [...pause("leader"), { until: "takeover", limitMs: 60_000 }],
+    slow,
+    { hasRoles: true },
   );
 
-  expect(events.find(({ f }) => f === "trial")!.value).toMatchObject({
-    cast: { isConfirmed: true },
-  });
-  expect(events.find(({ f }) => f === "failover")!.value).toEqual({ ms: expect.any(Number) });
+  expect(find("trial")!.value).toMatchObject({ cast: { isConfirmed: true } });
+  expect(find("keys")!.value).toMatchObject({ atOnce: [], blocked: [] });
 });
 
-test("a leader that several steps in a row kill stays down, and counts as the leader in each", async () => {
-  const kill = (id: string, until: number): Step => ({
-    faults: [{ id, atMs: 0, forMs: 3000, fault: { f: "kill", who: ["leader"] } }],
-    forMs: 3000,
-    until,
-    thenMs: 20,
-    overlapMs: 0,
-  });
-  const trial: Trial = {
-    name: "churn",
-    hasRoles: true,
-    steps: [kill("f1", 0), kill("f2", 0), kill("f3", 1)],
+test.each<[Load, string]>([
+  [{}, "n1 n2 n3 read write"],
+  [{ nodes: ["n2"] }, "n2 read write"],
+  [{ requests: "reads" }, "n1 n2 n3 read"],
+  [{ requests: "none" }, ""],
+])("with the load %j, the requests are: %s", async (load, expected) => {
+  for (const rate of [60, "max"]) {
+    const { events, find } = await runActions(
+      [{ load }, wait(500), inject({ f: "pause", who: ["n3"] })],
+      { rate },
+    );
+    const sent = events.slice(0, find("pause")!.index).filter(isOpEvent);
+    expect([...new Set(sent.flatMap(({ node, f }) => [node!, f]))].sort().join(" ")).toBe(expected);
+  }
+});
+
+test("a timeout for one node makes only its clients impatient", async () => {
+  const { events } = await runActions([{ load: { timeout: { ms: 1, at: "n3" } } }, wait(500)]);
+  const late = events.filter(isOpEvent).filter(({ error }) => error?.startsWith("timeout"));
+  expect(new Set(late.map(({ process }) => process % 3))).toEqual(new Set([2]));
+});
+
+test("beside a slow disk, only a write that was quicker than the disk triggers a kill", async () => {
+  const killBeside = async (delayMs: number) => {
+    const slowDisk = inject({
+      f: "disk",
+      who: ["n1"],
+      failure: { kind: "slow", on: "write", delayMs },
+    });
+    const { find } = await runActions([slowDisk, injectAfterWrite({ f: "kill", who: ["n1"] })]);
+    return find("kill")!.value;
   };
-  const planned = { ...planReference({ ...SMALL, mode: "raft" }), written: [trial] };
-  const events = await simulateEvents(planned, { prepare() {} });
-
-  expect(events.filter(({ f }) => f === "absence").map(({ value }) => value)).toMatchObject(
-    ["f1", "f2", "f3"].map((fault) => ({ fault, how: "down", isLeader: true })),
-  );
+  expect(await killBeside(100)).toHaveProperty("after", "write");
+  expect(await killBeside(0.1)).not.toHaveProperty("after");
 });
 
-test("if one node misses replies, only its clients are impatient", async () => {
-  const fault = { f: "delay", links: [{ from: "n1", to: "n3" }], latencyMs: 500 } as const;
-  const step = { faults: [{ id: "f1", atMs: 0, forMs: 1000, fault }], forMs: 1000, timeoutMs: 50 };
-  const impatient = new Set<string>();
+test("a trial that ends before its first fault, because no probe key is served, is no pass", async () => {
+  const planned = planReference({
+    ...SMALL,
+    mode: "raft",
+    trials: "leader paused",
+    recoveryTimeout: 2,
+  });
+  const events = await simulateEvents(planned, {
+    wrap: (clients) => ({
+      ...clients,
+      openDirect(node, mapping) {
+        const client = clients.open(node, mapping);
+        return overrideClient(client, { invoke: (op) => client.invoke({ ...op, timeoutMs: 1 }) });
+      },
+    }),
+  });
 
-  await runTrial("abd", { name: "late replies", steps: [step] }, (clients) => ({
-    ...clients,
-    open(home, mapping) {
-      const client = clients.open(home, mapping);
-      return {
-        nodeFor: () => home,
-        close: () => client.close(),
-        invoke(op) {
-          if (op.timeoutMs !== undefined) impatient.add(home);
-          return client.invoke(op);
-        },
-      };
-    },
-  }));
-  expect([...impatient]).toEqual(["n3"]);
+  const verdict = judgeHistory(
+    pairEvents(events),
+    createJudgeOptions(planned.test, { allowVacuous: false }),
+  );
+  expect(`${verdict.status}: ${verdict.because}`).toMatch(
+    /^unknown: .*planned fault.* never began/,
+  );
 });

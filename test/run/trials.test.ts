@@ -13,6 +13,7 @@ import { runTest } from "../../src/config/run-test.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
+import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 
 const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
 
@@ -302,18 +303,16 @@ test("a leader is isolated until it is replaced, and a follower until the timeou
     };
     const { history } = await runTest(planReference(options), { out: null });
     const [begin, end] = history.faults.filter(({ f }) => f === "partition");
-    const { ms = 0 } = (history.run!.find(({ f }) => f === "failover")?.value ?? {}) as {
-      ms?: number;
-    };
+    const ms = findFailoverMs(listOutages(history)[0]!.keys) ?? 0;
     return (end!.time - begin!.time) / 1e6 - ms;
   };
 
   expect(await measureHoldMs("2000..4000", "one follower isolated")).toBeCloseTo(1.5 * 4000, -2);
   for (const election of ["200..400", "12000..24000"]) {
-    expect(await measureHoldMs(election, "leader isolated"), "after the failover").toBeCloseTo(
-      1000,
-      -2,
-    );
+    expect(
+      await measureHoldMs(election, "leader isolated"),
+      "after the failover, 48 requests and a second",
+    ).toBeCloseTo(1800, -3);
   }
 });
 
@@ -323,15 +322,16 @@ test("a leader that comes back before anybody has replaced it is no failover", a
     seen = events;
     return node !== "n1" && f !== "read";
   };
-  await runStore(acceptsWritesAtN1, {
+  const verdict = await runStore(acceptsWritesAtN1, {
     nemesis: "pause",
-    trials: "all",
+    trials: "leader paused",
     writeNode: "n1",
     rate: 200,
   });
-  expect(seen.filter(({ f }) => f === "failover").map(({ value }) => value)).toEqual([
-    { ms: null },
-  ]);
+  expect(seen.find(({ f }) => f === "measured")!.value).toMatchObject({ ms: null });
+  expect(verdict).toMatch(
+    /^unknown: .*16 of 16 probe keys were still blocked after n1 had been paused/,
+  );
 });
 
 test("the reference store passes the whole plan", async () => {

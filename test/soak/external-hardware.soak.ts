@@ -60,7 +60,6 @@ function project({ hardware, flags = [], run }: ProjectOptions): string {
     concurrency: 3,
     rate: 100,
     timeLimit: "3s",
-    nemesisInterval: "1200ms",
   };
   const suite = { database, run: { ...defaults, ...run }, tests: [{ name: "notebook" }] };
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
@@ -190,7 +189,6 @@ test.skipIf(noCalls || noClock)(
       nemesis: "clock,disk",
       set: "disk.failures=full",
       timeLimit: "20s",
-      nemesisInterval: "1s",
     };
     const dir = project({ hardware: CLOCK, run });
     const harness = spawn(process.execPath, [program, "ci", "--verbose"], {

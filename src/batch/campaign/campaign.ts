@@ -33,18 +33,11 @@ import type { Checklist, ChecklistRun } from "./checklist.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { isViolation, type RunOutcome, sumExercised, UNPROMISED } from "./run-outcome.js";
-import { findShortestSeries } from "../shrink/fewer-trials.js";
-import {
-  type Attempt,
-  countResults,
-  findHit,
-  removeFolders,
-  repeatTest,
-  TRIES,
-} from "../shrink/repeat-test.js";
+import { type Attempt, findHit, removeFolders, repeatTest } from "../shrink/repeat-test.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
+import { type AttemptsInput, makeAttempts } from "../shrink/attempts.js";
 
 export interface CampaignTest {
   readonly name: string;
@@ -61,7 +54,8 @@ export interface CampaignTest {
   readonly plan: (request: Omit<DrawRequest, "hazard">) => CampaignRun;
 }
 
-export interface CampaignRun extends Pick<RunRequest, "mayShareCluster" | "usesLearned"> {
+export interface CampaignRun
+  extends Pick<RunRequest, "mayShareCluster" | "usesLearned" | "onWaiting"> {
   readonly test: PlannedTest;
   /** The command with which the user can repeat the run. */
   readonly command: string;
@@ -101,6 +95,15 @@ const BLOCK_MS = 10_000;
 const FAILURES_MAX = 4;
 /** The share of the time for repeating the findings, if there are any. */
 const REPEAT_SHARE = 0.2;
+/**
+ * How often each series of trials of a finding is tried. Real runs take seconds, and three of them
+ * show a violation that occurs every other time in 7 of 8 cases.
+ */
+const TRIES = { simulated: 10, real: 3 } as const;
+
+/** A run that goes on for this long after the time of the campaign is stopped, and does not count. */
+const OVERTIME_MS = 45_000;
+
 /** If this many first runs all fail, the database does not start, and more runs are pointless. */
 const FAILED_STARTS_MAX = 2;
 
@@ -221,6 +224,8 @@ class ShardRun {
   readonly #runner: Runner;
   readonly #repeats: RepeatedFailure[];
   readonly #scheduler: Scheduler;
+  /** Aborted when the overtime is used up. */
+  readonly #overdue: AbortSignal;
   /** When the last line was written. The time since then belongs to the next one. */
   #writtenAt = performance.now();
 
@@ -250,6 +255,11 @@ class ShardRun {
         failures: own.flatMap(({ failures }) => failures),
       };
     });
+
+    // No timer can be longer than about 24 days.
+    const leftMs = Math.max(0, (options.budget.forMs ?? Infinity) - this.#spentMs) + OVERTIME_MS;
+    this.#overdue =
+      leftMs < 2 ** 31 ? AbortSignal.timeout(Math.ceil(leftMs)) : new AbortController().signal;
   }
 
   /** The time that the shard has spent, in all of its starts. */
@@ -293,7 +303,7 @@ class ShardRun {
     const { signal, budget, jobs } = this.#options;
     await this.#scheduler.run(
       () => this.#takeSeed(),
-      (job) => this.#runSeed(job),
+      (job, stepAside) => this.#runSeed(job, stepAside),
     );
     for (const progress of this.#progress) this.#writeBlock(progress);
     if (this.#hasFailedFast) return true;
@@ -378,13 +388,18 @@ class ShardRun {
     return job;
   }
 
-  async #runSeed({ progress, position, leftMs }: SeedJob): Promise<void> {
+  async #runSeed({ progress, position, leftMs }: SeedJob, onWaiting: () => void): Promise<void> {
     const { test, unfinished, unwritten } = progress;
     const seed = seedAt(this.#options.header, position);
     const run = test.plan({ seed, leftMs, listed: test.findListed(seed) });
     // What an unpromised fault has broken must not be held against the database in a later run.
     const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
-    const ended = await this.#runOnce(test, { ...run, mayShareCluster, usesLearned: test.drawn });
+    const ended = await this.#runOnce(test, {
+      ...run,
+      mayShareCluster,
+      usesLearned: test.drawn,
+      onWaiting,
+    });
     if (ended === null) return;
 
     unfinished.delete(position);
@@ -414,46 +429,47 @@ class ShardRun {
     if (trials === null) return;
 
     const isOver = (): boolean => signal.aborted || this.#spentMs >= untilMs;
-    const tries = TRIES[test.simulated ? "simulated" : "real"];
     const like = formatLikeCommand(drawn.test);
     const attemptsBySeries = new Map<readonly Trial[], readonly Attempt[]>();
-    const reproduces = async (written: readonly Trial[]): Promise<boolean> => {
+    const attempt: AttemptsInput["repeat"] = async (written, { earlier, isEnough }) => {
       const attempts = await repeatTest(
         { ...drawn.test, written },
         {
+          earlier,
           runner: this.#runner,
           violation: failure,
           kept: { out: this.#runsFolder, command: like },
           usesLearned: true,
+          stop: this.#overdue,
           listFindings: (outcome) => listFindings(test, drawn, outcome),
-          isEnough: ({ all }) => all >= tries || (all > 0 && isOver()),
+          isEnough: (tally) => isEnough(tally) || (tally.all > 0 && isOver()),
         },
       );
       attemptsBySeries.set(written, attempts);
-      return findHit(attempts) !== undefined;
+      return attempts;
     };
-    const series = await findShortestSeries({
+    const { series, tally } = await makeAttempts({
       trials: trials.slice(0, failure.trial + 1),
-      reproduces,
-      isOver,
+      before: null,
+      repeat: attempt,
+      failFast: false,
+      attemptsMax: TRIES[test.simulated ? "simulated" : "real"],
     });
 
     const everyAttempt = [...attemptsBySeries.values()].flat();
-    const attempts = series === null ? everyAttempt : attemptsBySeries.get(series)!;
-    const hitDir = findHit(attempts)?.dir;
+    const hitDir = findHit(attemptsBySeries.get(series) ?? [])?.dir;
     removeFolders(everyAttempt.filter((one) => one.dir !== hitDir));
-    if (signal.aborted) return;
+    if (signal.aborted || tally.all === 0) return;
 
-    const shortest =
-      series !== null && hitDir
-        ? {
-            trials: series.map(({ name }) => name),
-            of: trials.length,
-            command: appendDirectory(like, hitDir),
-          }
-        : null;
+    const shortest = hitDir
+      ? {
+          trials: series.map(({ name }) => name),
+          of: trials.length,
+          command: appendDirectory(like, hitDir),
+        }
+      : null;
     const index = this.#progress.findIndex((one) => one.test === test);
-    const { all: runs, same: recurred } = countResults(attempts);
+    const { all: runs, same: recurred } = tally;
     const counts = { runs, recurred, tookMs: this.#takeTime() };
     const repeat = { kind: "repeat", test: index, title, seed, shortest, ...counts } as const;
     this.#repeats.push(repeat);
@@ -587,7 +603,7 @@ class ShardRun {
     run: CampaignRun,
     isKept = !test.simulated,
   ): Promise<Ended | null> {
-    const { test: planned, command, suite, listed, mayShareCluster, usesLearned } = run;
+    const { test: planned, command, suite, listed, mayShareCluster, usesLearned, onWaiting } = run;
     const like = formatLikeCommand(planned);
     const out = this.#runsFolder;
     // After a violation the cluster may be broken, so a run on a new one is more useful.
@@ -595,8 +611,14 @@ class ShardRun {
     const request = { test: planned, usesLearned, kept: isKept ? { ...about, out } : null };
 
     // A simulation is not worth stopping, but a real run could go on for minutes.
-    const stop = test.simulated ? undefined : this.#scheduler.signal;
-    let ended = await this.#runner.evaluate({ ...request, mayShareCluster }, "outcome", stop);
+    const stop = test.simulated
+      ? undefined
+      : AbortSignal.any([this.#scheduler.signal, this.#overdue]);
+    let ended = await this.#runner.evaluate(
+      { ...request, mayShareCluster, onWaiting },
+      "outcome",
+      stop,
+    );
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
     if (ended?.result === null && test.drawn && !test.simulated) {
       ended = await this.#runner.evaluate(request, "outcome", stop);

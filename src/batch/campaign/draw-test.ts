@@ -41,12 +41,13 @@ import {
 } from "../../config/possible-faults.js";
 import type { Choices, Hazard } from "../../core/database.js";
 import type { TestSpec, ParseResult } from "../../core/test-spec.js";
-import { estimateDuration, type Trial } from "../../core/trial.js";
+import { estimateDuration, type Trial, hasLoad } from "../../core/trial.js";
 import { readMeta } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";
 import { formatArguments, type Setting, toOptions } from "../sweep/settings.js";
 import type { Checklist, ChecklistRun } from "./checklist.js";
+import { RANDOM_TRIALS } from "../../plan/random-plan.js";
 
 export interface DrawnTest {
   readonly planned: PlannedTest;
@@ -124,7 +125,7 @@ export function createChecklist(source: LoadedTest, given: Setting): Checklist |
     return [...families].map(([name, trials]) => ({
       name,
       forMs: estimateDuration(trials),
-      isFullSpeed: trials[0]!.load !== undefined,
+      isFullSpeed: hasLoad(trials[0]!, "max") || hasLoad(trials[0]!, "fill"),
     }));
   };
 
@@ -179,7 +180,7 @@ const NOTHING_PROMISED =
   "the database promises nothing with these options: say what to check with --expect";
 
 /** Options of a definition's `run` that are only suggestions. */
-const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials", "nemesisInterval"];
+const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials"];
 
 /**
  * A cache for each test, by its options. Trying every workload and fault takes as long as a short
@@ -276,9 +277,7 @@ class Draft {
   } | null {
     const cluster = this.#drawCluster([]);
     if (cluster === null || cluster.placement.simulated === true) return null;
-    const isFixed = ["faults", "random", "nemesisInterval", "timeLimit", "operations"].some(
-      (name) => this.#has(name),
-    );
+    const isFixed = ["faults", "timeLimit", "operations"].some((name) => this.#has(name));
     if (isFixed || "trials" in this.#options || this.#givenKinds === "none") return null;
 
     const options = formatArguments(this.#options);
@@ -464,6 +463,7 @@ class Draft {
   #drawFaults(planned: PlannedTest): string | null {
     const given = this.#givenKinds;
     const { listed, hazard } = this.#request;
+    const { trials = RANDOM_TRIALS } = this.#options;
     if (listed !== undefined) {
       const nemesis = given ?? listed.options?.["nemesis"];
       if (nemesis !== given) {
@@ -494,10 +494,7 @@ class Draft {
     if (kinds.length === 0) return null;
 
     if (given === undefined && kinds.length > 1) this.#optional = kinds;
-    this.#options = { ...this.#options, nemesis: kinds.join(",") };
-    if (!this.#has("nemesisInterval") && !("trials" in this.#options)) {
-      this.#options = { ...this.#options, random: "" };
-    }
+    this.#options = { ...this.#options, nemesis: kinds.join(","), trials };
     this.#drawFaultParams(faults);
     return null;
   }

@@ -12,7 +12,6 @@ import { findProofBefore, isEvidence, type RunVerdict } from "../../../checker/j
 import type { CompletionDetails } from "../../../checker/run/completion.js";
 import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
 import { sumReached } from "../../../checker/run/situations.js";
-import { definitionOf, FAULT_KINDS } from "../../../nemesis/fault.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
 import { findReached } from "../../diagnosis/outline.js";
 import { explainPattern } from "../../diagnosis/patterns.js";
@@ -21,6 +20,8 @@ import type { JudgedHistory } from "../../run/result.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
 import { HAZARDOUS } from "../../config/possible-faults.js";
 import { reachedSchema } from "../results-file.js";
+import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
+import { stopsNodes } from "../../../nemesis/schedule/draw-faults.js";
 
 export const violation = z.object({
   /** The checker that found it. */
@@ -237,13 +238,11 @@ function measureExercised({ config, history, verdict }: JudgedHistory): Exercise
   const effective = listEnded(history, true);
   const ids = new Set(effective.map(({ fault }) => fault));
   const stopped = history.faults
-    .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && RESTARTING.includes(f))
+    .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && stopsNodes(f))
     .map(({ value }) => fieldOf(value, "nodes"));
 
-  const waits = (history.run ?? [])
-    .filter(({ f }) => f === "failover")
-    .map(({ value }) => fieldOf(value, "ms"));
-  const failovers = waits.filter((ms) => typeof ms === "number");
+  const outages = listOutages(history);
+  const failovers = outages.filter(hasFailedOver).map(({ keys }) => findFailoverMs(keys)!);
 
   const outcomes = columnsOf(history).type.filter((_, row) => markLoad(history)[row] === 1);
   return {
@@ -256,13 +255,8 @@ function measureExercised({ config, history, verdict }: JudgedHistory): Exercise
     trials: listTrials(history).length,
     failovers: failovers.length,
     failoversMs: failovers.reduce((sum, ms) => sum + ms, 0),
-    missedFailovers: waits.length - failovers.length,
+    missedFailovers: outages.filter(({ keys }) => keys.blocked.length > 0).length,
     operations: outcomes.length,
     succeeded: outcomes.filter((type) => type === OK).length,
   };
 }
-
-/** The kinds of faults that stop nodes and start them again. */
-const RESTARTING: readonly string[] = FAULT_KINDS.filter(
-  (kind) => definitionOf(kind).stopsNodes === true,
-);

@@ -111,7 +111,15 @@ class SharedTest {
     await scheduler
       .run(
         () => (hasVacancy() ? this.#addCluster() : undefined),
-        async (cluster) => this.#decideWhatFollows(await this.#runCluster(cluster)),
+        async (cluster, stepAside) => {
+          // A cluster that waits for its nodes must not hold up the trials that are still open.
+          const waiting = (): void => {
+            if (this.#options.jobs === 1 || this.#queue.progress.open === 0) return;
+            cluster.isReplaced = true;
+            stepAside();
+          };
+          this.#decideWhatFollows(await this.#runCluster(cluster, waiting));
+        },
       )
       .finally(() => clearInterval(growth));
   }
@@ -131,7 +139,7 @@ class SharedTest {
     if (this.#findings.size === known || !canRestart) return;
 
     this.#queue.release((taken) => taken.cluster === cluster && taken.tookMs === null);
-    cluster.isReplaced = this.#queue.progress.open > 0;
+    cluster.isReplaced ||= this.#queue.progress.open > 0;
   }
 
   #addCluster(): Cluster {
@@ -149,7 +157,7 @@ class SharedTest {
   }
 
   /** Starts a cluster, which takes trials for as long as it can. */
-  async #runCluster(cluster: Cluster): Promise<Cluster> {
+  async #runCluster(cluster: Cluster, waiting?: () => void): Promise<Cluster> {
     const { jobs, observer, onProgress } = this.#options;
     const unneeded = new AbortController();
     const signal = AbortSignal.any([unneeded.signal, this.#scheduler.signal]);
@@ -179,6 +187,7 @@ class SharedTest {
         learned: this.#learned,
         observer: {
           ...completeObserver(observer),
+          waiting,
           learned: (facts) => {
             this.#learned = { ...this.#learned, ...facts };
           },
@@ -222,7 +231,8 @@ class SharedTest {
     for (const { result } of this.clusters.filter((one) => !needed.includes(one))) {
       if (result !== null) rmSync(result.dir, { recursive: true, force: true });
     }
-    if (needed.some(isInvalid)) return needed;
+    // Keys that stayed blocked in the measurement did so while their cluster ran alone.
+    if (needed.some(isInvalid) || this.#learned.failover?.blocked) return needed;
 
     const valid = needed.filter(isValid);
     const undecided = needed.filter((one) => !isValid(one));
@@ -250,7 +260,9 @@ class SharedTest {
     if (missed.length === 0) return [];
 
     this.#options.observer?.note?.(`${describeMissed(missed)} These trials run once more.`);
-    this.#queue.release(({ trial }) => missed.some(({ id }) => trial.aims?.includes(id)));
+    this.#queue.release(({ trial }) =>
+      missed.some(({ id }) => trial.aims?.some((aim) => aim === id)),
+    );
     // A trial that every cluster runs is not in the queue.
     return this.#queue.progress.open === 0 ? [] : [await this.#runCluster(this.#addCluster())];
   }

@@ -1,6 +1,6 @@
 /** Hands out the trials of one test to the clusters that run them, each trial once. Pure. */
 
-import { type Trial, dropRepeated } from "../../core/trial.js";
+import { type Trial, dropRepeated, estimateDuration } from "../../core/trial.js";
 
 export interface TrialProgress {
   readonly done: number;
@@ -9,6 +9,8 @@ export interface TrialProgress {
   readonly open: number;
   /** The mean duration of the finished trials, with their read-backs. Null if none has finished. */
   readonly meanMs: number | null;
+  /** How long the trials that are not done will take on one cluster. Null if none has finished. */
+  readonly leftMs: number | null;
   /** The names of the trials that are not done. */
   readonly remaining: readonly string[];
 }
@@ -38,6 +40,9 @@ export class TrialQueue<Cluster> {
   /** The trials by `keyOf`. A trial that no cluster has taken is null. */
   readonly #trials = new Map<string, Taken<Cluster> | null>();
 
+  /** The usual duration of each trial, by the same keys. */
+  readonly #usualMs = new Map<string, number>();
+
   constructor(isWanted: (trial: Trial) => boolean) {
     this.#isWanted = isWanted;
   }
@@ -66,6 +71,7 @@ export class TrialQueue<Cluster> {
       const taken =
         i === index ? { cluster, trial: trials[i]!, beganMs: nowMs, tookMs: null } : null;
       this.#trials.set(keys[i]!, taken);
+      this.#usualMs.set(keys[i]!, estimateDuration([trials[i]!]));
     }
     return index;
   }
@@ -88,14 +94,23 @@ export class TrialQueue<Cluster> {
   get progress(): TrialProgress {
     const taken = this.#listTaken();
     const times = taken.flatMap(({ tookMs }) => tookMs ?? []);
+    const remaining = [...this.#trials.keys()].filter(
+      (key) => (this.#trials.get(key)?.tookMs ?? null) === null,
+    );
+
+    // Trials differ in length. Each takes its own time, and as much longer as those before did.
+    const tookMs = times.reduce((sum, ms) => sum + ms, 0);
+    const done = taken.filter((one) => one.tookMs !== null).map(({ trial }) => trial);
+    const extraMs = Math.max(0, tookMs - estimateDuration(done)) / done.length;
+    const leftMs = remaining.reduce((sum, key) => sum + this.#usualMs.get(key)! + extraMs, 0);
+
     return {
       done: times.length,
       all: this.#trials.size,
       open: this.#trials.size - taken.length,
-      meanMs: times.length === 0 ? null : times.reduce((sum, ms) => sum + ms) / times.length,
-      remaining: [...this.#trials]
-        .filter(([, one]) => one === null || one.tookMs === null)
-        .map(([key]) => nameOf(key)),
+      meanMs: times.length === 0 ? null : tookMs / times.length,
+      leftMs: times.length === 0 ? null : leftMs,
+      remaining: remaining.map(nameOf),
     };
   }
 

@@ -9,7 +9,7 @@
 import type { Validity } from "../../../checker/verdict.js";
 import type { Trial } from "../../core/trial.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
-import { findShortestSeries } from "./fewer-trials.js";
+import { findShortestSeries, listEpisodes } from "./fewer-trials.js";
 import { type Attempt, countResults, type Tally } from "./repeat-test.js";
 
 /** The chance that a defect is called fixed although its rate has not changed. */
@@ -19,7 +19,7 @@ const RISK = 0.01;
  * but a change that only halves the rate often passes four times. Such a change passes ten attempts
  * only once in 1,000 times.
  */
-export const ATTEMPTS_MIN = 10;
+const ATTEMPTS_MIN = 10;
 /**
  * The most attempts that confirm a fix. At some seconds for each attempt, this is as long as a user
  * will wait for a confirmation.
@@ -48,6 +48,8 @@ export interface AttemptsInput {
   ) => Promise<readonly Attempt[]>;
   /** Whether the first violation is enough. */
   readonly failFast: boolean;
+  /** The most attempts with one series. Default: as many as it takes to measure its rate. */
+  readonly attemptsMax?: number;
 }
 
 export interface AttemptsResult {
@@ -68,7 +70,7 @@ export interface AttemptsResult {
  * earlier measurement, it first looks for the shortest series that shows the violation.
  */
 export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult> {
-  const { before, trials, failFast } = input;
+  const { before, trials, failFast, attemptsMax = Infinity } = input;
   const attemptsBySeries = new Map<readonly Trial[], readonly Attempt[]>();
   const countAll = (): Tally => countResults([...attemptsBySeries.values()].flat());
   // Attempts end early after a violation with `failFast`, or if far too many of them do not count.
@@ -77,7 +79,8 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
     tally.missed + tally.unknown >= tally.counted + ATTEMPTS_MIN;
 
   let isOver = false;
-  const repeat = async (series: readonly Trial[], isDone: (tally: Tally) => boolean) => {
+  const repeat = async (series: readonly Trial[], isKnown: (tally: Tally) => boolean) => {
+    const isDone = (tally: Tally): boolean => tally.all >= attemptsMax || isKnown(tally);
     const isEnough = (tally: Tally): boolean => isOver || mustEnd(tally) || isDone(tally);
     attemptsBySeries.set(
       series,
@@ -90,11 +93,11 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
     return tally;
   };
 
-  // Each series has about the same budget of trials, so a long series gets few attempts. The series
+  // Each series has about the same budget of episodes, so a long series gets few attempts. The series
   // of all trials gets the larger budget of a measurement, because nothing is left to try after it.
   const reproduces = async (series: readonly Trial[]): Promise<boolean> => {
-    const budget = series.length === trials.length ? MEASUREMENTS_MAX : ATTEMPTS_MIN;
-    const attempts = Math.max(2, budget / series.length);
+    const budget = series === trials ? MEASUREMENTS_MAX : ATTEMPTS_MIN;
+    const attempts = Math.max(2, budget / listEpisodes(series).length);
     return (await repeat(series, ({ same, counted }) => same > 0 || counted >= attempts)).same > 0;
   };
   const isSearchOver = (): boolean => isOver || (countAll().same === 0 && countAll().other > 0);

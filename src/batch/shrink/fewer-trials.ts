@@ -1,6 +1,7 @@
 /** Finds the shortest series of trials of a run that still shows its violation. */
 
-import type { Trial } from "../../core/trial.js";
+import type { Trial, Action } from "../../core/trial.js";
+import { asyncProperty, check, subarray } from "fast-check";
 
 export interface SeriesSearch {
   /** The trials of the run, up to the trial in which the violation showed. */
@@ -11,31 +12,76 @@ export interface SeriesSearch {
   readonly isOver: () => boolean;
 }
 
-/** Longer series are not thinned out, because leaving out single trials takes a run for each. */
-const THINNED_MAX = 8;
+/** Each series takes several runs, so the search tries at most so many. */
+const SERIES_MAX = 12;
+
+/** Actions of a trial that need none of its other actions, such as one episode of churn. */
+export interface Episode {
+  readonly trial: Trial;
+  readonly actions: Action[];
+}
+
+/** Splits trials wherever they wait for a recovery from their faults. */
+export function listEpisodes(trials: readonly Trial[]): readonly Episode[] {
+  const episodes: Episode[] = [];
+  for (const trial of trials) {
+    episodes.push({ trial, actions: [] });
+    for (const action of trial.actions) {
+      const isRecovery = "until" in action && action.until === "recovery";
+      const hasFault = isRecovery && episodes.at(-1)!.actions.some((one) => "inject" in one);
+      if (hasFault) episodes.push({ trial, actions: [] });
+      episodes.at(-1)!.actions.push(action);
+    }
+  }
+  return episodes;
+}
+
+function joinEpisodes(episodes: readonly Episode[]): readonly Trial[] {
+  return [...new Set(episodes.map(({ trial }) => trial))].map((trial) => {
+    const actions = episodes.filter((one) => one.trial === trial).flatMap((one) => one.actions);
+    if (actions.length === trial.actions.length) return trial;
+
+    // The other aims may be those of the episodes that are left out.
+    const hasTakeover = actions.some((one) => "until" in one && one.until === "takeover");
+    const aims = trial.aims?.filter(
+      (aim) => hasTakeover && ["all-served", "failover"].includes(aim),
+    );
+    return { ...trial, actions, aims };
+  });
+}
 
 /**
- * Tries the last 1, 2, 4, ... trials, and then leaves out single trials. Returns null if none of
- * the series that were tried showed the violation.
+ * Lets fast-check shrink the list of episodes. It begins with the last one alone. Returns null if
+ * none of the series that were tried showed the violation.
  */
 export async function findShortestSeries({
-  trials: all,
+  trials,
   reproduces,
   isOver,
 }: SeriesSearch): Promise<readonly Trial[] | null> {
-  let series = all.slice(-1);
-  while (!(await reproduces(series))) {
-    if (series.length === all.length || isOver()) return null;
-    series = all.slice(-2 * series.length);
+  const all = [...listEpisodes(trials)];
+  const harmless: (readonly Episode[])[] = [];
+  const found: (readonly Trial[])[] = [];
+
+  const passes = async (episodes: readonly Episode[]): Promise<boolean> => {
+    // The run has shown that the whole list fails.
+    if (episodes.length === all.length) return false;
+
+    const tried = harmless.length + found.length;
+    const isKnown =
+      episodes.length === 0 || harmless.some((more) => episodes.every((one) => more.includes(one)));
+    if (isKnown || tried >= SERIES_MAX || (tried > 0 && isOver())) return true;
+
+    const series = joinEpisodes(episodes);
+    const fails = await reproduces(series);
+    if (fails) found.push(series);
+    else harmless.push(episodes);
+    return !fails;
+  };
+  if (all.length > 1 && (await passes(all.slice(-1)))) {
+    await check(asyncProperty(subarray(all), passes), { examples: [[all]], numRuns: 1, seed: 0 });
   }
 
-  if (series.length > THINNED_MAX) return series;
-
-  for (const trial of series.toReversed()) {
-    const fewer = series.filter((kept) => kept !== trial);
-    // The last trial alone has been tried already, and an empty series shows nothing.
-    const isUntried = fewer.some((kept) => kept !== all.at(-1));
-    if (isUntried && !isOver() && (await reproduces(fewer))) series = fewer;
-  }
-  return series;
+  if (found.length > 0) return found.at(-1)!;
+  return (harmless.length === 0 || !isOver()) && (await reproduces(trials)) ? trials : null;
 }

@@ -1,6 +1,6 @@
 /**
  * Runs a test again and again, and says of each attempt whether it showed a known violation.
- * `run --like`, `shrink` and campaigns all count their attempts with this file.
+ * `run --like` and campaigns count their attempts with this file.
  */
 
 import { rmSync } from "node:fs";
@@ -10,6 +10,7 @@ import type { PlannedTest } from "../../config/loaded-test.js";
 import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
 import type { EndedRun } from "../evaluations.js";
 import type { Runner, RunRequest } from "../runner.js";
+import { Scheduler } from "../scheduler.js";
 
 export interface Attempt {
   /**
@@ -55,14 +56,10 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
   readonly attemptsPerCluster?: number;
   /** What counts as a violation. Default: what refutes a claim. */
   readonly listFindings?: (outcome: RunOutcome) => readonly FoundViolation[];
+  /** Ends the attempts in progress, which then do not count. */
+  readonly stop?: AbortSignal;
   readonly onAttempt?: (attempt: Attempt) => void;
 }
-
-/**
- * How often a search tries a smaller test before that test counts as passing. Real runs take
- * seconds, and three of them show a violation that occurs every other time in 7 of 8 cases.
- */
-export const TRIES = { simulated: 10, real: 3 } as const;
 
 /**
  * Makes attempts until `isEnough` holds. The first attempt has the seed of the test, and each
@@ -79,18 +76,22 @@ export async function repeatTest(
   const kept = options.kept && { ...options.kept, failFast: !isSimulated };
   const attempts = [...(options.earlier ?? [])];
 
-  while (!isEnough(countResults(attempts))) {
-    const seed = (planned.test.seed + attempts.length) % 2 ** 32;
+  const scheduler = new Scheduler(1);
+  let begun = attempts.length;
+
+  const attempt = async (number: number, onWaiting: () => void): Promise<void> => {
+    const seed = (planned.test.seed + number) % 2 ** 32;
     const test = planAttempt(planned, seed);
     const request = {
       test,
       usesLearned,
       kept: isSimulated ? null : kept,
       mayShareCluster: attemptsPerCluster !== undefined,
-      needsNewCluster: attempts.length % (attemptsPerCluster ?? 1) === 0,
+      onWaiting,
+      needsNewCluster: number % (attemptsPerCluster ?? 1) === 0,
     };
-    const ended = await runner.evaluate(request, "outcome");
-    if (ended === null) break;
+    const ended = await runner.evaluate(request, "outcome", options.stop);
+    if (ended === null) return scheduler.stop();
 
     const judged = judgeAttempt(ended, options);
     const { result } = judged;
@@ -105,7 +106,9 @@ export async function repeatTest(
 
     attempts.push({ ...judged, seed, dir });
     options.onAttempt?.(attempts.at(-1)!);
-  }
+  };
+
+  await scheduler.run(() => (isEnough(countResults(attempts)) ? undefined : begun++), attempt);
   return attempts;
 }
 

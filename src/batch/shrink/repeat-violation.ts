@@ -10,7 +10,7 @@ import type { MessageRetention } from "../../check/judge-run.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import type { RunObserver } from "../../core/observer.js";
 import type { TestSpec } from "../../core/test-spec.js";
-import type { Step, Trial } from "../../core/trial.js";
+import { type Trial, estimateDuration, listFaults } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { writeJson } from "../../directory/create-run.js";
@@ -23,6 +23,7 @@ import { readRun } from "../evaluations.js";
 import { withRunner } from "../runner.js";
 import { type AttemptsInput, type AttemptsResult, makeAttempts } from "./attempts.js";
 import { type Attempt, isAlike, repeatTest } from "./repeat-test.js";
+import { USUAL_LOAD } from "../../plan/cast.js";
 
 export interface RepetitionOptions {
   /** The folder of the invalid run. The measured rate is saved there. */
@@ -115,7 +116,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
  * Reads the history and the verdict of the run that is to be repeated.
  * @throws UsageError if the run cannot be read
  */
-export const readFailedRun = (dir: string): Promise<JudgedHistory> =>
+const readFailedRun = (dir: string): Promise<JudgedHistory> =>
   readRun(dir).catch((error: unknown) => {
     throw new UsageError("cannot repeat this run:", [errorMessage(error)]);
   });
@@ -149,16 +150,15 @@ function dropUnreadableClaims(
  * node waits for as long as the faults last, provided that the node has another client that does
  * not wait.
  */
-function addWaitingClients(trial: Trial, { concurrency, nodes }: TestSpec): Trial {
-  const waitingClients = Array.from({ length: concurrency }, (_, client) => client).slice(
+function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: TestSpec): Trial {
+  const clients = [...Array(concurrency).keys()].slice(
     Math.max(nodes.length, concurrency - nodes.length),
   );
-  const hasUsualTimeouts = (step: Step): boolean =>
-    step.faults.length > 0 && step.timeoutMs === undefined && step.waitingClients === undefined;
-  return {
-    ...trial,
-    steps: trial.steps.map((step) => (hasUsualTimeouts(step) ? { ...step, waitingClients } : step)),
-  };
+  const timeout = { ms: estimateDuration([trial]) + timeoutMs, clients };
+  const actions = [USUAL_LOAD, ...trial.actions].map((action) =>
+    "load" in action ? { load: { timeout, ...action.load } } : action,
+  );
+  return listFaults([trial]).length === 0 ? trial : { ...trial, actions };
 }
 
 /**

@@ -11,6 +11,7 @@ import {
   type SweepTask,
   findTaskSeed,
   formatTaskCommand,
+  joinOptions,
 } from "./sweep-plan.js";
 import { openResults } from "../results-file.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
@@ -66,11 +67,7 @@ function toRequest(
   { dir, plan, databases, withReports = false }: RunSweepOptions,
   task: SweepTask,
 ): RunRequest {
-  const planned = planSetting(
-    databases,
-    { ...plan.fixed, ...plan.settings[task.setting] },
-    findTaskSeed(plan, task),
-  );
+  const planned = planSetting(databases, joinOptions(plan, task.setting), findTaskSeed(plan, task));
   if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
 
   if (planned.value.test.simulated === true && !withReports) {

@@ -5,35 +5,12 @@ import { createPlan } from "../../config/choose-plan.js";
 import { MAJORITY_LOST } from "../../plan/scripts.js";
 import { type Databases, isAboutFaults, planSetting, type Setting } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
-
-/** The time limits that are tried if the default is too short, in seconds. */
-const LONGER_LIMITS = ["20", "25", "30", "40", "50", "60"];
+import { REFERENCE } from "../../reference/reference.js";
 
 /**
- * Settings that survive the loss of one node differ only once a majority is gone. So the time limit
- * grows until every setting that can have that trial has room for it. Nothing is added if the user,
- * or the file of a database, names a time limit or the trials.
- */
-export function chooseTimeLimit(
-  databases: Databases,
-  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
-): Setting {
-  const given = [fixed, ...settings, ...[...databases.values()].map(({ options }) => options)];
-  const isNamed = (name: string): boolean => given.some((options) => name in options);
-  if (["timeLimit", ...PLAN_OPTIONS].some(isNamed)) return {};
-
-  const losesMajority = (setting: Setting, limit: Setting): boolean =>
-    planFamilies(databases, { ...fixed, ...setting, ...limit }, seed).includes(MAJORITY_LOST);
-  const limits: readonly Setting[] = [{}, ...LONGER_LIMITS.map((timeLimit) => ({ timeLimit }))];
-  const canLoseMajority = settings.filter((setting) => losesMajority(setting, limits.at(-1)!));
-  return limits.find((limit) => canLoseMajority.every((setting) => losesMajority(setting, limit)))!;
-}
-
-/**
- * Which trials fit into a time limit depends on the cluster: one with a leader needs two to take
- * one node down, and one without needs a trial for each node. If settings differ in this way, each
- * gets `trials`: all that one of them would have had, as far as all of them can have those.
- * Settings with other faults or another time limit are meant to differ.
+ * Which trials begin within a time limit depends on the cluster and on its speed. So each setting
+ * gets the option `trials`: all that one of them is expected to have, as far as all of them can
+ * have those. Settings with other faults or another time limit are meant to differ.
  */
 export function equalizeTrials(
   databases: Databases,
@@ -42,11 +19,20 @@ export function equalizeTrials(
   const listFamilies = (setting: Setting): readonly string[] =>
     planFamilies(databases, { ...fixed, ...setting }, seed);
 
-  // The result is empty if the settings of the group already have the same trials.
+  const isGiven = (option: string, setting: Setting): boolean =>
+    option in
+    { ...databases.get(setting["db"] ?? fixed["db"] ?? REFERENCE)?.options, ...fixed, ...setting };
+
   const chooseTrials = (group: readonly Setting[]): string => {
-    const own = group.map(listFamilies);
-    const wanted = [...new Set(own.flat())].sort();
-    if (own.every((families) => wanted.every((family) => families.includes(family)))) return "";
+    // Settings that survive the loss of one node differ only once a majority is gone.
+    const inOrder = isGiven("timeLimit", group[0]!)
+      ? []
+      : listFamilies({ ...group[0], timeLimit: "1h" });
+    const more = inOrder.slice(0, inOrder.indexOf(MAJORITY_LOST) + 1);
+    const expected = group.flatMap(listFamilies);
+    if (expected.length === 0) return "";
+
+    const wanted = [...new Set([...expected, ...more])].sort();
     const possible = group.map((setting) => listFamilies({ ...setting, trials: "all" }));
     return wanted
       .filter((family) => possible.every((families) => families.includes(family)))
@@ -54,21 +40,23 @@ export function equalizeTrials(
   };
 
   const chosen = new Map<string, string>();
-  return settings.map((setting) => {
-    if (PLAN_OPTIONS.some((option) => option in fixed || option in setting)) return setting;
+  return settings.map((setting): Setting => {
+    if (PLAN_OPTIONS.some((option) => isGiven(option, setting))) return {};
     const group = nameGroup(setting);
     if (!chosen.has(group)) {
       chosen.set(group, chooseTrials(settings.filter((other) => nameGroup(other) === group)));
     }
     const trials = chosen.get(group)!;
-    return trials === "" ? setting : { ...setting, trials };
+    return trials === "" ? {} : { trials };
   });
 }
 
-/** Lists the families of the trials that a setting would have. */
+/** Lists the families of the standard trials that a setting would have. */
 function planFamilies(databases: Databases, setting: Setting, seed: number): readonly string[] {
   const planned = planSetting(databases, setting, seed);
-  return planned.ok ? createPlan(planned.value).known.map(({ name, family = name }) => family) : [];
+  const plan = planned.ok ? createPlan(planned.value) : null;
+  const trials = plan?.arrange ? plan.known.filter((trial) => !trial.measuresFailover) : [];
+  return trials.map(({ name, family = name }) => family);
 }
 
 /** Returns the same text for settings that are meant to have the same trials. */

@@ -121,14 +121,20 @@ export async function loadDatabases(settings: readonly Setting[]): Promise<Datab
 }
 
 /** Plans the test that `kvtest run` makes of a setting. Its database must be in `databases`. */
-export const planSetting = (
+export function planSetting(
   databases: Databases,
   setting: Setting,
   seed: number,
-): ParseResult<PlannedTest> =>
-  planTest(
-    withOptions(databases.get(setting["db"] ?? REFERENCE)!, { ...toOptions(setting), seed }),
-  );
+): ParseResult<PlannedTest> {
+  const loaded = databases.get(setting["db"] ?? REFERENCE)!;
+  const planned = planTest(withOptions(loaded, { ...toOptions(setting), seed }));
+  if (!planned.ok) return planned;
+
+  // That a setting leaves keys blocked is one of the things that a sweep is to show.
+  const { test } = planned.value;
+  const nemesis = { ...test.nemesis, mayMissAims: true } as const;
+  return { ok: true, value: { ...planned.value, test: { ...test, nemesis } } };
+}
 
 const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
 

@@ -36,6 +36,8 @@ export interface SweepPlan {
   /** The flags with several values. */
   readonly axes: readonly string[];
   readonly settings: readonly Setting[];
+  /** For each setting, the option that gives it the same trials as the others. Default: none. */
+  readonly trials?: readonly Setting[];
   /**
    * Runs per setting. Run n of every setting uses seed + n, so that settings are compared with the
    * same random draws.
@@ -71,6 +73,7 @@ const planSchema = z.object({
   fixed: settingSchema,
   axes: z.array(z.string()),
   settings: z.array(settingSchema).min(1),
+  trials: z.array(settingSchema).optional(),
   repeat: z.int().positive(),
   seed: z.int().nonnegative(),
 });
@@ -154,7 +157,7 @@ export const findTaskSeed = ({ seed }: SweepPlan, { repeat }: SweepTask): number
 /** The command that repeats one run of the plan. */
 export function formatTaskCommand(plan: SweepPlan, task: SweepTask): string {
   const seed = String(findTaskSeed(plan, task));
-  const options = { db: REFERENCE, ...plan.fixed, ...plan.settings[task.setting], seed };
+  const options = { db: REFERENCE, ...joinOptions(plan, task.setting), seed };
   return `npx kvtest run ${formatArguments(options)}`;
 }
 
@@ -183,3 +186,9 @@ export function remainingTasks(
     .flat()
     .filter((task) => !finished.has(taskId(task)));
 }
+
+/** All options of the setting with this index. */
+export const joinOptions = (
+  { fixed, settings, trials }: Pick<SweepPlan, "fixed" | "settings" | "trials">,
+  index: number,
+): Setting => ({ ...fixed, ...settings[index], ...trials?.[index] });

@@ -52,7 +52,7 @@ export const mongodb = defineKnownDatabase("mongodb", {
     ]),
   },
   results: [
-    { flags: "--nemesis partition,kill --nemesis-interval 12 --time-limit 30", found: null },
+    { flags: "--nemesis partition,kill --time-limit 30", found: null },
     { flags: '--trials "all nodes killed"', found: null },
     { flags: `--workload list-append ${FAILOVER}`, found: null },
     { flags: `--workload watch ${FAILOVER}`, found: null },

@@ -114,8 +114,7 @@ const results = [
     found: "acknowledged writes are lost at a power failure",
   },
   {
-    flags:
-      "--expect linearizable --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
+    flags: "--expect linearizable --nemesis partition",
     found: "acknowledged writes are lost",
   },
   {
@@ -123,8 +122,7 @@ const results = [
     found: "stale reads",
   },
   {
-    flags:
-      "--workload lock --expect lock --nemesis partition --set partition.shapes=leader --nemesis-interval 10",
+    flags: "--workload lock --expect lock --nemesis partition",
     found: "two holders or repeated tokens",
   },
 ];

@@ -13,7 +13,6 @@ import {
   parseReplicaQuorum,
   MODE_OPTIONS,
   readModeSettings,
-  scaleQuorum,
   type SettingProblem,
 } from "./mode.js";
 
@@ -106,11 +105,6 @@ export const LEADER_MODE: Mode<LeaderConfig> = {
   quorums: ({ writeQuorum, readFrom, readQuorum }) => ({
     writeQuorum: writeQuorum + 1,
     readQuorum: readFrom === "quorum" ? readQuorum : 1,
-  }),
-  restrict: ({ writeQuorum, readQuorum, readFrom }, { before, now }) => ({
-    // The setting counts followers only; a majority includes the leader.
-    writeQuorum: scaleQuorum(writeQuorum + 1, before, now) - 1,
-    ...(readFrom === "quorum" && { readQuorum: scaleQuorum(readQuorum, before, now) }),
   }),
 };
 

@@ -97,11 +97,6 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
    * without this method has no fixed quorums.
    */
   quorums?(protocol: Config, nodes: number): Quorums;
-  /**
-   * Returns the settings that must change if only some of the nodes remain, or null if too few
-   * nodes remain. Without this method no setting changes.
-   */
-  restrict?(protocol: Config, nodes: RemainingNodes): Given | null;
 }
 
 const QUORUM = text<number | "majority" | "all">();
@@ -186,15 +181,6 @@ interface Quorums {
   readonly writeQuorum: number;
 }
 
-export interface RemainingNodes {
-  /** The number of nodes before some were removed. */
-  readonly before: number;
-  /** The number of nodes that remain. */
-  readonly now: number;
-  /** The nodes that remain, by the names that they had before. */
-  readonly remaining: readonly string[];
-}
-
 /** Parses `--read-quorum` and `--write-quorum`. Each counts replicas, from 1 to all. */
 export const parseReplicaQuorums = (
   { readQuorum = "majority", writeQuorum = "majority" }: Given,
@@ -241,23 +227,6 @@ export function parseQuorum(
     return min;
   }
   return value;
-}
-
-export const scaleQuorums = (
-  { readQuorum, writeQuorum }: Quorums,
-  before: number,
-  now: number,
-): Quorums => ({
-  readQuorum: scaleQuorum(readQuorum, before, now),
-  writeQuorum: scaleQuorum(writeQuorum, before, now),
-});
-
-/**
- * Adapts a quorum to fewer nodes. A majority stays a majority. Any other quorum keeps its size,
- * limited to the number of nodes.
- */
-export function scaleQuorum(quorum: number, before: number, now: number): number {
-  return quorum === majorityOf(before) ? majorityOf(now) : Math.min(quorum, now);
 }
 
 /**

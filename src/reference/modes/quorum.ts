@@ -5,15 +5,13 @@
 
 import { formatDuration, toKebabCase, invalidValue } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, integer, ON_OFF, orWord, option, type Given, formatValue } from "../../option.js";
+import { choice, integer, ON_OFF, orWord, option, formatValue } from "../../option.js";
 import type { QuorumConfig } from "../server/protocol/wire.js";
 import { MATRIX_FAULTS, EVENTUAL, ONE_KEY, UNLESS_LOST } from "./claims.js";
 import {
   type Mode,
   type ModeInput,
   parseReplicaQuorums,
-  type RemainingNodes,
-  scaleQuorums,
   type SettingProblem,
   INTERVAL,
   readModeSettings,
@@ -163,7 +161,6 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   client: { tombstones: true },
   supportsMembershipChange: ({ replicas }, nodes) => replicas !== undefined && replicas < nodes,
   quorums: (protocol) => protocol,
-  restrict: restrictQuorum,
 };
 
 function configureQuorum(input: ModeInput): QuorumConfig {
@@ -390,21 +387,5 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
       assumes:
         "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins.",
     }),
-  };
-}
-
-function restrictQuorum(protocol: QuorumConfig, { before, now }: RemainingNodes): Given | null {
-  const { replicas } = protocol;
-  const replicasBefore = replicas ?? before;
-  const replicasNow = Math.min(replicasBefore, now);
-  // Sloppy quorums and virtual nodes both need nodes that do not store the key.
-  const needsOthers = protocol.sloppyQuorum === true || protocol.virtualNodes !== undefined;
-  if (needsOthers && replicasNow === now) return null;
-
-  return {
-    // The consistency level is replaced by the quorums that it stood for, scaled to fewer nodes.
-    consistencyLevel: undefined,
-    ...scaleQuorums(protocol, replicasBefore, replicasNow),
-    ...(replicas === undefined ? {} : { replicas: replicasNow }),
   };
 }

@@ -85,11 +85,6 @@ export const RAFT_MODE: Mode<RaftConfig> = {
   findTransactionProblem: () => null,
   client: { sessions: true },
   supportsMembershipChange: () => true,
-  restrict({ voters }, { remaining }) {
-    if (voters === undefined) return {};
-    const { length } = voters.filter((voter) => remaining.includes(voter));
-    return length === 0 ? null : { voters: length };
-  },
 };
 
 function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeInput): RaftConfig {

@@ -4,13 +4,7 @@ import { guaranteeAll } from "../../core/guarantees.js";
 import { choice, option } from "../../option.js";
 import type { SequencerConfig } from "../server/protocol/wire.js";
 import { EVENTUAL, EVERYTHING } from "./claims.js";
-import {
-  type Mode,
-  type ModeInput,
-  parseReplicaQuorums,
-  readModeSettings,
-  scaleQuorums,
-} from "./mode.js";
+import { type Mode, type ModeInput, parseReplicaQuorums, readModeSettings } from "./mode.js";
 
 export const SEQUENCER_SETTINGS = {
   reads: option("whether reads wait for the order", choice(["linearizable", "eventual"]), {
@@ -68,7 +62,6 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
   cas: "atomic",
   leadership: ({ sequencer }) => ({ always: sequencer }),
   client: { switchesNodes: true },
-  restrict: (protocol, { before, now }) => ({ ...scaleQuorums(protocol, before, now) }),
 };
 
 function configureSequencer({ given, nodes, shared, problems }: ModeInput): SequencerConfig {

@@ -5,12 +5,13 @@ import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js
 import type { RunTestOptions } from "../../../src/config/run-test-options.js";
 import type { Trial } from "../../../src/core/trial.js";
 import type { RunResult } from "../../../src/run/result.js";
+import { SITUATION_IDS } from "../../../checker/run/situations.js";
 
-const MEASUREMENT: Trial = { name: "m", steps: [], measuresFailover: true };
-const TRIALS: readonly Trial[] = ["a", "b", "c", "d"].map((name) => ({
+const MEASUREMENT: Trial = { name: "m", actions: [], measuresFailover: true };
+const TRIALS: readonly Trial[] = ["a", "b", "c", "d"].map((name, i) => ({
   name,
-  steps: [],
-  aims: name === "d" ? undefined : [name],
+  actions: [],
+  aims: name === "d" ? undefined : [SITUATION_IDS[i]!],
 }));
 
 interface Store {
@@ -39,10 +40,10 @@ async function share({ stops = {}, misses }: Store, options: Partial<Sharing> = 
       trials = TRIALS;
     }
 
-    const situations = TRIALS.map(({ name }) => {
+    const situations = TRIALS.map(({ name }, i) => {
       const tried = done.filter((one) => one === name);
       return {
-        id: name,
+        id: SITUATION_IDS[i],
         name,
         count: misses?.includes(name) ? 0 : tried.length,
         obstacle: null,

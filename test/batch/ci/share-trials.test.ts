@@ -9,7 +9,7 @@ import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js
 import type { RunTestOptions } from "../../../src/config/run-test-options.js";
 import type { RunResult } from "../../../src/run/result.js";
 
-const TRIALS = ["a", "b", "c"].map((name) => ({ name, steps: [] }));
+const TRIALS = ["a", "b", "c"].map((name) => ({ name, actions: [] }));
 
 /** "slow": it starts after all others have ended, and is valid unless it was stopped. */
 type Fate = Validity | "slow" | "crashes" | "never starts";

@@ -2,9 +2,10 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TrialQueue } from "../../../src/batch/ci/trial-queue.js";
 import type { Trial } from "../../../src/core/trial.js";
+import { wait } from "../../../src/plan/cast.js";
 
 const plan = (...names: readonly string[]): readonly Trial[] =>
-  names.map((name) => ({ name, steps: [] }));
+  names.map((name) => ({ name, actions: [] }));
 const TRIALS = plan("no fault", "killed", "isolated", "killed", "paused", "many writes");
 
 test("every trial is handed out once, in whichever order the clusters ask", () => {
@@ -58,13 +59,14 @@ test("a trial is done when its cluster asks for the next one", () => {
     all: 6,
     open: 2,
     meanMs: 5000,
+    leftMs: 20_000,
     remaining: TRIALS.slice(2).map(({ name }) => name),
   });
 });
 
 test("a trial is skipped only if the one that repeats its outage runs in the same shard", () => {
   const trials: readonly Trial[] = [
-    { name: "leader down", repeatedIn: "churn", steps: [] },
+    { name: "leader down", repeatedIn: "churn", actions: [] },
     ...plan("churn"),
   ];
   const pickTwice = (isWanted: (trial: Trial) => boolean) => {
@@ -74,4 +76,13 @@ test("a trial is skipped only if the one that repeats its outage runs in the sam
 
   expect(pickTwice(() => true)).toEqual([1, null]);
   expect(pickTwice(({ name }) => name !== "churn")).toEqual([0, null]);
+});
+
+test("the time that is left follows from the lengths of the open trials", () => {
+  const trials = [1000, 10_000, 20_000].map((ms) => ({ name: `${ms}`, actions: [wait(ms)] }));
+  const queue = new TrialQueue<string>(() => true);
+  queue.pick("cluster", trials, 0);
+  queue.pick("cluster", trials, 1500);
+
+  expect(queue.progress.leftMs).toBe(31_000);
 });

@@ -21,7 +21,6 @@ test("the plan, the baseline and the trials are read as they were recorded", () 
   const baseline = { rate: 10, leader: "n1" };
   const trial = {
     family: "a",
-    isFullSpeed: true,
     cast: { node: "n1", role: "leader", isConfirmed: true },
   };
 
@@ -59,7 +58,7 @@ test("what is missing or malformed is left out", () => {
     seesExits: false,
     load: { rate: null },
     exits: [{ state: "running", status: "unknown status" }],
-    trials: [{ from: -1, isFullSpeed: false }],
+    trials: [{ from: -1 }],
   });
   expect(record.writesShowLeader).toBeUndefined();
   expect(record.baseline).toEqual({
@@ -77,16 +76,6 @@ test.each<Line>([{ clients: 0 }, { clients: "2" }, { timeLimitMs: null }])(
     expect(read(note("start", { load: { ...LOAD, ...change } })).load).toBeUndefined();
   },
 );
-
-test("a trial has failed over only if the time for that was measured", () => {
-  const events = [
-    note("failover", { ms: 5 }),
-    note("failover", { ms: null }),
-    note("late", { ms: 5 }),
-  ];
-  const { trials } = read(...events.flatMap((event) => [note("trial"), event, note("reverted")]));
-  expect(trials.map(({ hasFailedOver }) => hasFailedOver)).toEqual([true, false, false]);
-});
 
 test("a comparison begins after the previous one, a read-back or the last trial", () => {
   const wait = note("replicas", { outcome: "agreed", replicas: "2", shortfall: { lost: 1 } });

@@ -19,6 +19,7 @@ const HOW = { cut: "cut off", pause: "paused", kill: "down" };
  * A history from a story in which n1 leads. `cut n1`, `pause n1` and `kill n1+n2` take nodes away
  * until `back n1`, or `back n1 10` if that was for ten seconds. `write n2`, `delete n2` and
  * `read n2` succeed on one key, unless `fail`, `info` or `elsewhere` follows.
+ * The first write of another node while n1 is away takes over a probe key too.
  * With `slowly` they end only at `replies`, and with `keyless` they name no key.
  */
 function tell(
@@ -39,31 +40,38 @@ function tell(
       writesUntilSnapshot: 3,
       ...start,
     }),
-    ...note("baseline", { leader: "n1", services, failed: [], failAbsent: [], ...baseline }),
+    ...note("baseline", {
+      leader: "n1",
+      canProbeKeys: true,
+      services,
+      failed: [],
+      failAbsent: [],
+      ...baseline,
+    }),
     ...note("trial", { name: "churn", faults: [], aims }),
   ];
-  const away = new Map<string, Line>();
+  const away = new Set<string>();
+  let isTakenOver = false;
+  let longFrom = { index: Infinity, ns: 0 };
   const replies: Line[] = [];
 
   for (const [verb = "", who = "", detail] of story.split(", ").map((part) => part.split(" "))) {
     if (verb === "cut" || verb === "pause" || verb === "kill") {
       const nodes = who.split("+");
-      // Faults that begin together take effect before the same event.
-      const from = lines.push(...(detail === "together" ? [] : fault(who, "begin")));
-      if (detail === "together") lines.push(...fault(who, "begin"));
-      away.set(who, {
-        fault: who,
-        nodes,
-        how: HOW[verb],
-        from,
-        isLeader: nodes.includes("n1"),
-        isAfterWrite: detail === "at-once",
-      });
-    } else if (verb === "back") {
+      const isAfterWrite = detail === "at-once";
       lines.push(
-        ...note("absence", { ...away.get(who), ms: 1000 * Number(detail ?? 1) }),
-        ...fault(who, "end"),
+        ...fault(who, "begin"),
+        ...note("away", { fault: who, nodes, how: HOW[verb], isAfterWrite }),
       );
+      away.add(who);
+    } else if (verb === "back") {
+      if (detail !== undefined) longFrom = { index: lines.length, ns: 1e9 * Number(detail) };
+      lines.push(...note("back", { fault: who }), ...fault(who, "end"));
+      away.delete(who);
+      if (who === "n1") isTakenOver = false;
+    } else if (verb === "probe") {
+      const served = [{ key: "p", node: "n2", ms: 5, index: lines.length }];
+      lines.push(...note("keys", { [who]: served, blocked: detail === undefined ? [] : ["q"] }));
     } else if (verb === "replies") {
       lines.push(...replies.splice(0));
     } else if (verb === "trial") {
@@ -82,15 +90,34 @@ function tell(
       const [invocation, reply] = events.map((event) => ({ ...event, key, process: lines.length }));
       lines.push(invocation!);
       (detail === "slowly" ? replies : lines).push(reply!);
+
+      if (verb === "write" && !detail && who !== "n1" && away.has("n1") && !isTakenOver) {
+        isTakenOver = true;
+        lines.push(
+          ...note("keys", { takenOver: [{ key: "p", node: who, ms: 5, index: lines.length }] }),
+        );
+      }
     }
   }
 
-  return countSituations(toHistory(lines, more, note("final"), note("final-reads")))!;
+  const history = toHistory(lines, more, note("final"), note("final-reads"));
+  const run = history.run!.map((event) => ({
+    ...event,
+    time: event.index < longFrom.index ? 0 : longFrom.ns,
+  }));
+  return countSituations({ ...history, run })!;
 }
 
 const STORIES: { [id in SituationId]: readonly [has: string, ...nearMisses: string[]] } = {
+  "all-served": [
+    "cut n3, probe atOnce, back n3",
+    "cut n3, probe atOnce partly, back n3",
+    "cut n3, write n2, back n3",
+  ],
   failover: [
     "kill n1, write n2, back n1",
+    "kill n1, probe atOnce, back n1",
+    "kill n1, probe takenOver partly, back n1",
     "kill n1, write n2 info, back n1, write n2",
     "kill n3, write n2, back n3",
     "cut n1, write n1, back n1",
@@ -180,16 +207,18 @@ const AIMED = { aims: ["failover"] };
 test("each zero has its reason, and only a possible situation that a trial waited for is missed", () => {
   const explain = (options: Parameters<typeof tell>[1]) => {
     const reached = tell(STALLED, options);
-    return [explainZero(reached.situations[0]!), listMissed(reached).length];
+    return [explainZero(reached.situations[1]!), listMissed(reached).length];
   };
 
   expect(explain(AIMED)).toEqual(['it did not come about in "churn"', 1]);
   expect(explain({})).toEqual(["no trial of this test waits for it", 0]);
-  expect(explain({ ...AIMED, baseline: { leader: null } })).toEqual(["no leader was found", 0]);
-  expect(explain({ ...AIMED, baseline: { failover: { ms: null, waitedMs: 60_000 } } })).toEqual([
-    "no node took over from the leader within 60 s",
+  expect(explain({ ...AIMED, baseline: { canProbeKeys: false } })).toEqual([
+    "kvtest cannot send writes of its own to single nodes",
     0,
   ]);
+  expect(
+    explain({ ...AIMED, baseline: { failover: { ms: null, blocked: "keys stayed blocked" } } }),
+  ).toEqual(["keys stayed blocked", 0]);
 });
 
 test("a situation counts on whichever cluster it happened, and no other cluster excuses a miss", () => {
@@ -197,7 +226,9 @@ test("a situation counts on whichever cluster it happened, and no other cluster 
     listMissed(sumReached([other, tell(STALLED, AIMED)])).map(({ id }) => id);
 
   expect(listWith(tell(STORIES.failover[0]))).toEqual([]);
-  expect(listWith(tell(STALLED, { ...AIMED, baseline: { leader: null } }))).toEqual(["failover"]);
+  expect(listWith(tell(STALLED, { ...AIMED, baseline: { canProbeKeys: false } }))).toEqual([
+    "failover",
+  ]);
 });
 
 test.each([
@@ -223,7 +254,7 @@ test.each<[SituationId, string, number]>([
   ["second-loss", "cut n3, back n3, kill n1, write n2, back n1", 0],
   ["second-loss", "kill n1, cut n1+n3, back n1+n3, write n2, back n1", 0],
   ["conflict", "cut n3, write n3, write n2, write n2 elsewhere, back n3", 1],
-  ["second-loss", "kill n1, cut n3 together, back n3, write n2, back n1", 1],
+  ["second-loss", "kill n1, cut n3, back n3, write n2, back n1", 1],
   ["open-write", "write n1 slowly, cut n1, replies, write n2, back n1, read n2", 1],
   ["conflict", "cut n3, write n3 keyless, write n2 keyless, back n3", 0],
   ["delete-conflict", "cut n3, delete n3, write n3, write n2, write n2 elsewhere, back n3", 1],
@@ -245,11 +276,9 @@ test("where clients look for a node themselves, any write counts while a majorit
   expect([count("n2+n3"), count("n1+n2+n3")]).toEqual([1, 0]);
 });
 
-const WITH_ROLES = note("trial", {
-  name: "next",
-  faults: [],
-  cast: { node: "n1", isConfirmed: true },
-});
+const FIXED = { baseline: { failover: { ms: null } } };
+const withoutEach = (nodes: readonly string[]) =>
+  nodes.map((node) => `cut ${node}, probe atOnce, back ${node}`).join(", ");
 const TOO_SLOW = note("left-out", {
   untested: [{ what: "churn", why: "too few writes" }],
   faults: [],
@@ -259,13 +288,22 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
   ["failover", "only one node", STALLED, { start: { nodes: ["n1"] } }],
   ["failover", null, STALLED, { start: { nodes: ["n1", "n2"] } }],
   ["second-loss", null, STORIES.failover[0], { baseline: { failover: { ms: null } } }],
-  ["failover", "never replaced", STALLED, { baseline: { failover: { ms: null } } }],
-  ["failover", null, STALLED, { baseline: { leader: null }, more: WITH_ROLES }],
+  ["failover", "no failover", STALLED, { baseline: { failover: { ms: null } } }],
+  ["failover", null, STALLED, { baseline: { leader: null } }],
+  [
+    "second-loss",
+    "too quickly",
+    `${STORIES.failover[0]}, kill n1, cut n3, back n3, probe atOnce, back n1`,
+  ],
+  ["second-loss", null, "kill n1, cut n3, back n3, probe atOnce, back n1"],
+  ["failover", "served at once", withoutEach(NODES)],
+  ["failover", null, withoutEach(["n1", "n2"])],
   ["isolated-read", "register workloads", STALLED, { start: { hasRegisters: false } }],
   ["isolated-read", "do not stay with each node", STALLED, { start: { serving: ["n1"] } }],
-  ["far-behind", "no write succeeds", "kill n3, write n1 info, back n3"],
-  ["far-behind", null, "kill n2+n3, write n1 info, back n2+n3"],
-  ["far-behind", null, "kill n3, back n3, kill n2, write n1, back n2"],
+  ["far-behind", "no write succeeded", "kill n3, write n1 info, back n3", FIXED],
+  ["far-behind", null, "kill n3, write n1 info, back n3"],
+  ["far-behind", null, "kill n2+n3, write n1 info, back n2+n3", FIXED],
+  ["far-behind", null, "kill n3, back n3, kill n2, write n1, back n2", FIXED],
   ["far-behind", "too few writes", STALLED, { aims: ["far-behind"], more: TOO_SLOW }],
   ["far-behind", null, STALLED, { more: TOO_SLOW }],
   ["conflict", "only one side", "cut n3, write n1, back n3, cut n1, write n1, back n1"],
@@ -293,9 +331,10 @@ test("a cluster that has not tried a situation does not make it possible", () =>
 test("the summary adds up the clusters, and groups the zeros by their reason", () => {
   const one = tell("leader n1, kill n1, write n2, back n1");
 
-  expect(listSituationLines(sumReached([one, null, one])).slice(0, 3)).toEqual([
-    "1 of 16 possible situations reached, 2 changes of leader seen",
-    "   2  another node acknowledged a write while the leader was away",
+  expect(listSituationLines(sumReached([one, null, one])).slice(0, 4)).toEqual([
+    "2 of 17 possible situations reached, 2 changes of leader seen",
+    "   2  the other nodes served every probe key while a node was away",
+    "   2  other nodes took over the keys of a node that was away",
     "not reached, because no trial of this test waits for it:",
   ]);
 });
@@ -307,7 +346,7 @@ test("a gate names the possible situations, and counts the others by their reaso
   const counted = lines.flatMap((line) => /^(\d+) cannot happen, because \w/.exec(line)?.[1] ?? []);
 
   expect(counted).not.toEqual([]);
-  expect(counted.reduce((sum, count) => sum + Number(count), named.length)).toBe(16);
+  expect(counted.reduce((sum, count) => sum + Number(count), named.length)).toBe(17);
 });
 
 test("a history without faults, or from elsewhere, has no situations", () => {
@@ -317,7 +356,7 @@ test("a history without faults, or from elsewhere, has no situations", () => {
 });
 
 test("a history that has lost its baseline and its trials is still counted", () => {
-  const absence = note("absence", { fault: "f1", nodes: ["n1"], how: "down", from: 0 });
+  const absence = note("away", { fault: "f1", nodes: ["n1"], how: "down" });
   const history = toHistory(
     note("start", { nodes: NODES }),
     fault("f1", "begin"),
@@ -331,5 +370,5 @@ test("a history that has lost its baseline and its trials is still counted", () 
 test("a run on one node does not make a situation impossible for the other runs", () => {
   const single = tell(STALLED, { start: { nodes: ["n1"] } });
 
-  expect(sumReached([single, tell(STALLED)])!.situations[0]!.obstacle).toBeNull();
+  expect(sumReached([single, tell(STALLED)])!.situations[1]!.obstacle).toBeNull();
 });

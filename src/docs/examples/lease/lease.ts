@@ -32,6 +32,8 @@ const compact: CustomFault = {
   },
 };
 
+const compactAt = (ms: number) => `at ${ms}ms custom compact n1 for 100ms`;
+
 export default defineTest({
   database: {
     name: "lease service",
@@ -57,7 +59,7 @@ export default defineTest({
     checkers: [linearizable(lease)],
   },
   nemesis: [compact],
-  nemesisInterval: "200ms",
+  faults: Array.from({ length: 24 }, (_, i) => compactAt(200 * (i + 1))).join("; "),
   nodes: 3,
   concurrency: 6,
   rate: 200,

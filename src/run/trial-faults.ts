@@ -1,0 +1,123 @@
+/** Injects and reverts the faults of one trial, and records them and their outages. */
+
+import { findAbsentNodes } from "../../nemesis/absent-nodes.js";
+import { listClients, type TimedFault } from "../../nemesis/fault.js";
+import { createFaultRunner, type ScheduleEvent } from "../../nemesis/run-schedule.js";
+import { numberOfClient } from "../../nemesis/system.js";
+import { forgetLeader } from "./find-leader.js";
+import type { Run } from "./run-context.js";
+
+interface RunningFault extends TimedFault {
+  readonly reverting: AbortController;
+  /** Resolves when the fault is over. */
+  readonly ended: Promise<unknown>;
+  /** Called when the fault is in effect. */
+  readonly onHold: () => void;
+}
+
+export class TrialFaults {
+  /** The name of each fault that took effect. */
+  readonly effective: string[] = [];
+  readonly #run: Run;
+  readonly #runner: ReturnType<typeof createFaultRunner>;
+  readonly #running = new Set<RunningFault>();
+  /** The faults since all were last reverted. */
+  #injected: TimedFault[] = [];
+  #triggerFaults = (): void => undefined;
+
+  /** All faults end when the signal of `run` is aborted. */
+  constructor(run: Run) {
+    this.#run = run;
+    this.#runner = createFaultRunner({
+      system: run.system,
+      injector: run,
+      signal: run.signal,
+      startedAt: 0,
+      watchWrites: (trigger) => (this.#triggerFaults = trigger),
+      onEvent: (event) => this.#record(event),
+      onHold: (begin) => this.#hold(begin),
+    });
+  }
+
+  /**
+   * Begins a fault, whose `atMs` is on the clock of the run. Resolves when it is in effect, or has
+   * turned out to be impossible.
+   */
+  inject(timed: TimedFault): Promise<void> {
+    this.#injected.push(timed);
+    return new Promise((onHold) => {
+      const reverting = new AbortController();
+      const ended = this.#runner.run(timed, reverting.signal).finally(() => {
+        this.#running.delete(running);
+        onHold();
+      });
+      const running: RunningFault = { ...timed, reverting, ended, onHold };
+      this.#running.add(running);
+    });
+  }
+
+  /**
+   * Reverts the fault with this id, or "all". A fault that was to end by now may be late, because
+   * the machine is busy. It is left to end by itself, so that it is not skipped.
+   */
+  async revert(id: string): Promise<void> {
+    const chosen = [...this.#running].filter((fault) => id === "all" || fault.id === id);
+    for (const { atMs, forMs, after, withinMs, reverting } of chosen) {
+      const hasPlannedEnd = after === undefined || withinMs !== undefined;
+      if (!hasPlannedEnd || atMs + forMs > this.#run.time.nowMs()) reverting.abort();
+    }
+
+    await Promise.all(chosen.map(({ ended }) => ended));
+    if (id !== "all") return;
+
+    this.#injected = [];
+    await this.#runner.revertAll();
+  }
+
+  /**
+   * Begins the faults that wait for an acknowledged write. With a slow disk, a crash is meant to
+   * follow a write that was too quick to have reached the disk. A correct database has no such
+   * write, so a fault that waits without a time limit accepts any write.
+   */
+  noteWrite(tookMs: number): void {
+    const faults = this.#injected;
+    const acceptsAny = faults.some(({ after, withinMs }) => after && withinMs === undefined);
+    const mayBeOnDisk = faults.some(
+      ({ fault }) =>
+        fault.f === "disk" && fault.failure.kind === "slow" && tookMs >= fault.failure.delayMs,
+    );
+    if (acceptsAny || !mayBeOnDisk) this.#triggerFaults();
+  }
+
+  #record(event: ScheduleEvent): void {
+    const { id, f, phase, value } = event;
+    if (phase === "end" && value["effective"] === true) this.effective.push(f);
+
+    const clients = listClients(this.#injected.findLast((one) => one.id === id)!.fault).map(
+      numberOfClient,
+    );
+    const hitsClients = phase === "begin" && clients.length > 0;
+    this.#run.history.fault(hitsClients ? { ...event, value: { ...value, clients } } : event);
+    this.#run.observer.fault(event);
+  }
+
+  /** Called when a fault is in effect. Returns the function to call just before it is reverted. */
+  #hold({ id: fault, f, value }: ScheduleEvent): () => void {
+    const { history, test, clients } = this.#run;
+    const { how, nodes = [] } = findAbsentNodes(f, value, test.nodes) ?? {};
+    for (const running of this.#running) if (running.id === fault) running.onHold();
+
+    // A node that comes and goes while the fault lasts may serve in between.
+    const isOutage = how !== undefined && how !== "restarting" && !("flap" in value);
+    if (isOutage) {
+      history.record("away", { fault, nodes, how, isAfterWrite: value["after"] === "write" });
+    }
+    const endCut = isOutage && how === "cut off" ? clients.noteCut?.(nodes) : undefined;
+
+    return () => {
+      endCut?.();
+      if (isOutage) history.record("back", { fault });
+      if (f !== "delay") forgetLeader(this.#run);
+    };
+  }
+}

@@ -1,0 +1,179 @@
+/** Outages are measured key by key, on a sharded store whose owners and times are known. */
+
+import { expect, test } from "vitest";
+import type { Json } from "../../checker/history/event.js";
+import { pairEvents } from "../../checker/history/pair.js";
+import { judgeHistory } from "../../checker/judge.js";
+import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
+import { listTrials } from "../../checker/run/run-record.js";
+import { countSituations } from "../../checker/run/situations.js";
+import { createJudgeOptions } from "../../src/check/judge-options.js";
+import { PROBE_KEYS } from "../../src/run/prober.js";
+import { planReference } from "../config/plan-test.js";
+import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
+
+const NODES = ["n1", "n2", "n3"];
+const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;
+
+interface Shards {
+  /** How long an owner must be away until the next node serves its keys, in the n-th outage. */
+  readonly takeoverMs: (outage: number) => number;
+  /** Whether the other nodes redirect to the owner, instead of passing requests on. */
+  readonly redirects?: boolean;
+  /** Whether an owner that is cut off goes on serving its own copy after the takeover. */
+  readonly splits?: boolean;
+}
+
+const createShards =
+  ({ takeoverMs, redirects = false, splits = false }: Shards): SimulationSettings["wrap"] =>
+  (clients, history, time) => {
+    const values = new Map<string, Json>();
+    let away: { node: string; replacedMs: number; copy?: typeof values } | null = null;
+    let outages = 0;
+    history.listen(({ f, value }) => {
+      const [node = ""] = f === "away" ? (value as { nodes: string[] }).nodes : [];
+      if (f === "away") away = { node, replacedMs: time.nowMs() + takeoverMs(outages++) };
+      if (f === "back") away = null;
+    });
+
+    const serve = (node: string, f: string, key: string, value: Json) => {
+      const isReplaced = away?.node === findOwner(key) && time.nowMs() >= away.replacedMs;
+      if (isReplaced) away!.copy ??= new Map(values);
+      const isDeposed = isReplaced && node === away!.node;
+      const owner =
+        isReplaced && !isDeposed ? NODES.find((one) => one !== away!.node)! : findOwner(key);
+
+      const isCut = owner !== node && [owner, node].includes(away?.node ?? "") && !redirects;
+      if (isCut || (isDeposed && !splits)) {
+        return { type: "fail", error: "unreachable: no owner" } as const;
+      }
+
+      const data = isDeposed ? away!.copy! : values;
+      if (f === "write") data.set(key, value);
+      const redirectedTo = redirects && owner !== node ? owner : undefined;
+      return { type: "ok", value: data.get(key) ?? null, redirectedTo } as const;
+    };
+
+    return {
+      homes: NODES,
+      serving: "each",
+      replicas: null,
+      open: (node, mapping) => ({
+        nodeFor: () => node,
+        close() {},
+        async invoke(op) {
+          // A request to the simulated cluster takes time, and gives the partition traffic to stop.
+          const client = clients.open(node, mapping);
+          await client.invoke({ ...op, f: "read", key: "k", timeoutMs: 5 });
+          client.close();
+          return { node, value: op.value, ...serve(node, op.f, op.key!, op.value) };
+        },
+      }),
+    };
+  };
+
+async function runShards(
+  shards: Shards,
+  { rate = 30, failoverMs = 2000 }: { rate?: number; failoverMs?: number | null } = {},
+) {
+  const options = { simulate: true, mode: "abd", nodes: 3, nemesis: "partition", timeLimit: 1 };
+  const planned = planReference({
+    ...options,
+    rate,
+    workload: "unique-register",
+    expect: "linearizable",
+  });
+  const database = { ...planned.database, campaign: { failoverMs } };
+  const history = pairEvents(
+    await simulateEvents({ ...planned, database }, { wrap: createShards(shards) }),
+  );
+
+  const verdict = judgeHistory(history, createJudgeOptions(planned.test, { allowVacuous: false }));
+  return { history, verdict: `${verdict.status}: ${verdict.because}` };
+}
+
+test.each([false, true])(
+  "exactly the keys of the absent owner are taken over, at the true time (redirects: %s)",
+  async (redirects) => {
+    const { history, verdict } = await runShards({ takeoverMs: () => 6000, redirects });
+    expect(verdict).toMatch(/^valid/);
+    expect(listOutages(history)).not.toEqual([]);
+
+    for (const { nodes, keys } of listOutages(history)) {
+      const owned = PROBE_KEYS.filter((key) => findOwner(key) === nodes[0]);
+      expect(keys.takenOver.map(({ key }) => key).sort()).toEqual(owned.sort());
+      expect(keys.atOnce).toHaveLength(PROBE_KEYS.length - owned.length);
+      expect(findFailoverMs(keys)).toBeGreaterThanOrEqual(6000);
+      expect(findFailoverMs(keys)).toBeLessThan(6200);
+    }
+  },
+);
+
+test.each([
+  [false, 60],
+  [true, 60],
+  [false, 5],
+  [true, 5],
+])("two owners of a key are caught (redirects: %s, rate: %i)", async (redirects, rate) => {
+  const { verdict } = await runShards(
+    { takeoverMs: () => 6000, redirects, splits: true },
+    { rate },
+  );
+  expect(verdict).toMatch(/^invalid/);
+});
+
+test("keys that stay blocked twice are no pass, unless the definition says that they do", async () => {
+  const never = { takeoverMs: () => Infinity, redirects: true };
+  const { history, verdict } = await runShards(never);
+  expect(verdict).toMatch(
+    /^unknown: .*[56] of 16 probe keys were still blocked after n1 had been cut off for 1[89]/,
+  );
+  expect(listTrials(history).map(({ name }) => name)).toEqual([
+    "leader isolated",
+    "leader isolated",
+  ]);
+
+  // Both sides were asked, but only the owner has ever acknowledged a key.
+  expect(countSituations(history)!.situations.find(({ id }) => id === "conflict")!.count).toBe(0);
+  expect((await runShards(never, { failoverMs: null })).verdict).toMatch(/^valid/);
+});
+
+test("a replica that was not ready at first gets a second chance", async () => {
+  const takeoverMs = (outage: number) => (outage === 0 ? Infinity : 1000);
+  expect((await runShards({ takeoverMs })).verdict).toMatch(/^valid/);
+  expect((await runShards({ takeoverMs, splits: true })).verdict).toMatch(/^invalid/);
+});
+
+test("if no key depends on the supposed leader, each node is taken away", async () => {
+  const { history } = await runShards({
+    takeoverMs: (outage) => (outage === 0 ? 0 : 1000),
+    redirects: true,
+  });
+  const [first, ...others] = listOutages(history);
+
+  expect(first!.keys.takenOver).toEqual([]);
+  expect(others.map(({ nodes }) => nodes.join())).toEqual(NODES);
+});
+
+test.each([1, 2, 5])(
+  "two leaders of the reference store are both asked at a low rate, seed %i",
+  async (seed) => {
+    const store = { set: "failover=naive", writeQuorum: 0, expect: "linearizable" };
+    const planned = planReference(
+      {
+        ...store,
+        simulate: true,
+        nemesis: "partition",
+        rate: 10,
+        timeLimit: 1,
+        recoveryTimeout: 5,
+      },
+      seed,
+    );
+    const history = pairEvents(await simulateEvents(planned));
+
+    expect(
+      judgeHistory(history, createJudgeOptions(planned.test, { allowVacuous: false })).status,
+    ).toBe("invalid");
+  },
+);
