@@ -224,8 +224,10 @@ class Comparison {
       for (const reader of readers) reader.forget([...this.differing, ...this.#listIncomplete()]);
     }
 
+    // If only some nodes hold each key, the probes so far may have avoided the node that is behind.
     const hasResumed =
       !this.isReplicating &&
+      readers.every((reader) => reader.probes.size > 0 || reader.state?.size === 0) &&
       this.#probes.some((keys) => keys.every((key) => this.#hasArrived(key)));
     this.isReplicating ||= hasResumed;
     return hasResumed || changes.includes(true);
