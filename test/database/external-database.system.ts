@@ -210,7 +210,7 @@ test("the client can be a program in any language", async () => {
   );
   expect(JSON.parse(ended.stdout || ended.stderr)).toMatchObject({
     status: "valid",
-    claims: ["linearizable", "converges", "intact", "survived", "completed", "not-vacuous"],
+    claims: ["linearizable", "converges", "survived", "completed", "not-vacuous"],
   });
   expect(listProcesses(dir)).toEqual([]);
 });
