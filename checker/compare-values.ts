@@ -5,6 +5,7 @@
 
 import { isArray, type Json } from "./base/json.js";
 import { formatShort } from "./counterexample/counterexample.js";
+import { canonical } from "./history/canonical.js";
 import type { Operation } from "./history/operation.js";
 import {
   columnsOf,
@@ -47,7 +48,7 @@ export const assumeOtherShape =
 
     // The usual shape is stored early, so the history is read only as far as needed.
     const unread = listStored(columns);
-    const shapes = new Set([...initial, ...columns.initial.values()].map(describeShape));
+    const shapes = new Set<string>();
     const isStored = (value: Json): boolean => {
       while (!shapes.has(describeShape(value))) {
         const next = unread.next();
@@ -57,6 +58,10 @@ export const assumeOtherShape =
       return true;
     };
 
+    // Seeing an initial value says nothing about the shape in which written values come back.
+    const initialTexts = new Set(initial.map((value) => canonical(value)));
+    const needsWrite = (value: Json): boolean => !initialTexts.has(canonical(value));
+
     for (const [f, name] of columns.names.entries()) {
       if (name !== "cas" && name !== "txn" && !returnsValue(name)) continue;
 
@@ -65,7 +70,8 @@ export const assumeOtherShape =
         if (columns.f[row] !== f) continue;
         const seen = listSeen(columns.operation(row), hasElements).filter(hasShape);
         if (!seen.some(isStored)) {
-          if (seen.length > 0) odd.set(row, seen[0]!);
+          const unexplained = seen.find(needsWrite);
+          if (unexplained !== undefined) odd.set(row, unexplained);
         } else if (hasTypes) {
           odd.clear();
           break;

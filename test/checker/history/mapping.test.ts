@@ -183,6 +183,22 @@ describe("values of another shape", () => {
     );
   });
 
+  test.each<CheckOptions>([
+    {},
+    { initial: { kind: "observed" } },
+    { initial: { kind: "value", value: 5 } },
+  ])("are a question even if the initial value has that shape: %j", (options) => {
+    const registers = inTurn("read nil -> 5", 'write "?"', "read nil -> 6");
+    const transactions = inTurn('txn [[:r 1 5] [:w 1 "?"]]', "txn [[:r 1 6]]");
+    expect(verdictOf(registers, options)).toContain('written values look like "?"');
+    expect(verdictOf(transactions, options)).toContain('written values look like "?"');
+  });
+
+  test("do not excuse a stale read of the initial value that the user gave", () => {
+    const text = inTurn('write "a"', "read nil -> 5");
+    expect(verdictOf(text, { initial: { kind: "value", value: 5 } })).toBe("invalid");
+  });
+
   test.each([
     'write "1"; write 1; read nil -> "1"',
     'write 1; read nil -> 1; read nil -> "garbage"',
