@@ -22,7 +22,7 @@ const PATTERNS = new Map<string, Words>(
     "lost write": ["acknowledged writes were lost", "a write that the database confirmed is gone"],
     "lost append": [
       "an acknowledged append is missing",
-      "a read has a later append to the list, but not this one",
+      "a read lacks an append that the database had confirmed",
     ],
     "missing initial value": [
       "initial data was missing",

@@ -10,6 +10,7 @@ import type { Operation } from "../../checker/history/operation.js";
 import type { ExplainedAnomaly, IsolationDetails } from "../../checker/isolation/details.js";
 import { sentenceText } from "../../checker/sentence.js";
 import { createLimitChecker } from "../../src/check/limits.js";
+import { explainPattern } from "../../src/diagnosis/patterns.js";
 import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { inTurn } from "../checker/history/in-turn.js";
@@ -330,4 +331,13 @@ test("a stale read has no age in a file without times", () => {
   expect(
     summarize(text, { claims: [], checkers: [createLimitChecker("staleness < 1s")] }).status,
   ).toBe("unknown");
+});
+
+test("the definition of a lost append is also true of a read that has no append at all", () => {
+  const append = 'append "a" :key "x"';
+  const text = inTurn(append, 'get "" :key "x"', append, 'get "aa" :key "x"');
+  expect(summarize(text).patterns).toEqual(["lost append"]);
+  expect(explainPattern("lost append").definition).toBe(
+    "a read lacks an append that the database had confirmed",
+  );
 });
