@@ -36,10 +36,16 @@ export function answeringNodePhrase(op: Pick<Operation, "node" | "redirectedTo">
 /** A longer key would push the rest of its sentence out of sight. */
 const KEY_LENGTH_MAX = 40;
 
+/** Names that read as variables: a single letter such as x, or a numbered name such as k9. */
+const VARIABLE = /^([a-z]|[a-z]+\d[\w-]*)$/;
+const NODE = /^n\d+$/;
+
 /**
- * Puts "key" before a key that could be taken for a value, such as 7, in short forms like `x = 1`.
+ * Puts "key" before a key that could be taken for something else: a value (7, nil), a word of the
+ * sentence (all), a transaction (T1) or a node (n2).
  */
-export const markKey = (key: string): string => (/^[a-z]/i.test(key) ? key : `key ${key}`);
+export const markKey = (key: string): string =>
+  VARIABLE.test(key) && !NODE.test(key) ? key : `key ${key}`;
 
 /** The phrase for a key. `rest` is what follows the key in it, such as its value. */
 export function keyPhrase(key: Json, rest = ""): Phrase {

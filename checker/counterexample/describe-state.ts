@@ -5,6 +5,7 @@ import type { Json } from "../history/event.js";
 import { builtInName, type Model } from "../model/model.js";
 import { formatShort } from "./counterexample.js";
 import { isArray } from "../base/json.js";
+import { markKey } from "../sentence.js";
 
 /** Maximum number of elements in a description; further ones are counted. */
 const NAMED_MAX = 6;
@@ -68,7 +69,9 @@ function describeRegisters(state: Json): string {
   if (state === null || typeof state !== "object" || isArray(state)) {
     return `the registers hold ${formatShort(state)}`;
   }
-  const held = Object.entries(state).map(([key, value]) => `${key} = ${canonical(value ?? null)}`);
+  const held = Object.entries(state).map(
+    ([key, value]) => `${markKey(key)} = ${canonical(value ?? null)}`,
+  );
   return held.length === 0 ? "the registers are empty" : `the registers hold ${formatList(held)}`;
 }
 

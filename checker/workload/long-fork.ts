@@ -51,6 +51,6 @@ const forkOf = (a: GroupRead, b: GroupRead): Finding | null => {
 
   const keyA = JSON.stringify(onlyA.key);
   const keyB = JSON.stringify(onlyB.key);
-  const because = `client ${clientOf(a.op)} saw the write of ${keyA} but not that of ${keyB} (#${a.op.invoked}), client ${clientOf(b.op)} the reverse (#${b.op.invoked})`;
+  const because = `client ${clientOf(a.op)} saw the write of key ${keyA} but not that of key ${keyB} (#${a.op.invoked}), client ${clientOf(b.op)} the reverse (#${b.op.invoked})`;
   return { kind: "fork", because, proof: [a.op, b.op, onlyA.op, onlyB.op] };
 };

@@ -25,7 +25,7 @@ import {
 import { isPredicateStep, isReadStep } from "../../checker/model/signatures.js";
 import { formatCount } from "../../checker/base/text.js";
 import type { FaultOnPage, Payload } from "./payload.js";
-import { sentenceText } from "../../checker/sentence.js";
+import { markKey, sentenceText } from "../../checker/sentence.js";
 import type { IllustratedViolation, Picture, Violation } from "../diagnosis/violations.js";
 
 // All positions and sizes in this file are in pixels.
@@ -599,7 +599,7 @@ const chooseCells = (
 };
 
 const formatMicroOperation = (f: string, key: Json, value: Json, room: number): string => {
-  const name = formatKey(key);
+  const name = markKey(formatKey(key));
   if (f === "w" && value === null) return `delete ${name}`;
 
   if (isPredicateStep(f)) {

@@ -286,14 +286,15 @@ const describeMicroOp = ([f, key, argument]: readonly [string, Json, Json]): str
 
 const describeStep = ({ f, type, key, value }: ShownOperation): string => {
   const text = value === null ? "nil" : JSON.stringify(value).slice(0, 60);
-  const on = key === null ? "" : `${key} `;
+  const name = key === null ? "the object" : markKey(key);
+  const on = key === null ? "" : `${name} `;
 
-  if (f === "read") return type === "ok" ? `reads ${on}= ${text}` : `reads ${key ?? "the object"}`;
-  if (f === "write") return `writes ${text} to ${key ?? "the object"}`;
+  if (f === "read") return type === "ok" ? `reads ${on}= ${text}` : `reads ${name}`;
+  if (f === "write") return `writes ${text} to ${name}`;
   if (f === "cas" && Array.isArray(value)) {
     return `changes ${on}from ${JSON.stringify(value[0])} to ${JSON.stringify(value[1])}`;
   }
-  return `calls ${f}${key === null ? "" : ` on ${key}`}${value === null ? "" : `: ${text}`}`;
+  return `calls ${f}${key === null ? "" : ` on ${name}`}${value === null ? "" : `: ${text}`}`;
 };
 
 export const renderAllChecks = ({ checks, levels }: Payload): Html => {

@@ -130,7 +130,7 @@ test("a long fork names both reads and both writes", () => {
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3, 4, 5, 6, 7] });
   expect(verdict.because).toBe(
-    '1 long fork: client 2 saw the write of "x" but not that of key "y" (#4), client 3 the reverse (#6)',
+    '1 long fork: client 2 saw the write of key "x" but not that of key "y" (#4), client 3 the reverse (#6)',
   );
 });
 
