@@ -14,7 +14,7 @@ import { listFaults, type Trial } from "../core/trial.js";
 import { measureBaseline } from "./baseline.js";
 import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
-import { runTrial } from "./run-trial.js";
+import { runTrial, type TrialOutcome } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 import { countSituations, listMissed, LONG_MS } from "../../checker/run/situations.js";
@@ -85,7 +85,7 @@ async function runTrials(run: Run): Promise<void> {
     let outcome = await runTrial(run, trial);
 
     // A replica may not have been ready to take over, so it gets some time and a second chance.
-    const stuck = findBlocked(trial, outcome.outages);
+    const stuck = findBlocked(trial, outcome);
     if (stuck && outcome.hasRecovered && (await readBack(run))) {
       run.observer.note(
         `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "campaign: { failoverMs: null }" in its definition says so.`,
@@ -96,7 +96,7 @@ async function runTrials(run: Run): Promise<void> {
     done.push({ ...trial, actions: outcome.actions });
     run.onTrials?.(done);
     untested.push(...outcome.untested);
-    noteFailover(run, trial, outcome.outages);
+    noteFailover(run, trial, outcome);
 
     const { failover } = run.baseline;
     next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });
@@ -116,11 +116,15 @@ async function runTrials(run: Run): Promise<void> {
 }
 
 /** Finds an outage in which keys stayed blocked, although the trial needs them to be served. */
-const findBlocked = ({ aims }: Trial, outages: readonly Outage[]): Outage | undefined =>
-  outages.find(({ keys }) => aims?.includes("all-served") && keys.blocked.length > 0);
+function findBlocked({ aims }: Trial, { outages, hasStalled }: TrialOutcome): Outage | undefined {
+  // A trial has no further outage after it has stalled.
+  const last = hasStalled && aims?.includes("all-served") ? outages.at(-1) : undefined;
+  return last && findFailoverMs(last.keys) === null ? last : undefined;
+}
 
 /** Records what a trial has shown about the failover, for the plan and for the verdict. */
-function noteFailover(run: Run, trial: Trial, outages: readonly Outage[]): void {
+function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
+  const { outages } = outcome;
   const { history, observer, baseline } = run;
   const times = outages.flatMap(({ keys }) => findFailoverMs(keys) ?? []);
   if (baseline.failover?.ms === null) {
@@ -132,7 +136,7 @@ function noteFailover(run: Run, trial: Trial, outages: readonly Outage[]): void 
     return;
   }
 
-  const stuck = findBlocked(trial, outages);
+  const stuck = findBlocked(trial, outcome);
   if (stuck === undefined && !trial.measuresFailover) return;
 
   // Without probes, each outage has lasted until a write of the clients succeeded.
@@ -155,5 +159,8 @@ function noteFailover(run: Run, trial: Trial, outages: readonly Outage[]): void 
   if (trial.measuresFailover && (stuck || isWhole)) observer.learned({ failover });
 }
 
-const describeBlocked = ({ keys, nodes, how, fromMs, toMs }: Outage): string =>
-  `${keys.blocked.length} of ${PROBE_KEYS.length} probe keys were still blocked after ${formatList(nodes)} had been ${how} for ${formatDuration(toMs - fromMs)}`;
+function describeBlocked({ keys: { blocked }, nodes, how, fromMs, toMs }: Outage): string {
+  const what =
+    blocked.length === 0 ? "writes" : `${blocked.length} of ${PROBE_KEYS.length} probe keys`;
+  return `${what} were still blocked after ${formatList(nodes)} had been ${how} for ${formatDuration(toMs - fromMs)}`;
+}

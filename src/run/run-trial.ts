@@ -41,6 +41,8 @@ export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages">
   readonly actions: readonly Action[];
   /** What the trial left out, because the database did not acknowledge writes in time. */
   readonly untested: readonly Remark[];
+  /** Whether a wait for writes or probes was in vain. */
+  readonly hasStalled: boolean;
   /**
    * Whether the trial ran to its end and the database serves again, so that another trial can
    * follow.
@@ -136,6 +138,7 @@ class ActionInterpreter {
       return {
         actions,
         untested: this.#untested,
+        hasStalled: this.#hasStalled,
         effective: this.#faults.effective,
         outages: tracker.timeline.outages.slice(earlierOutages),
         hasRecovered: (await awaitRecovery(this.#whole, this.#clients.ended)) && isComplete,

@@ -229,3 +229,18 @@ test("a trial that ends before its first fault, because no probe key is served, 
     /^unknown: .*planned fault.* never began/,
   );
 });
+
+test("without probes, an outage in which no write succeeds is no failover", async () => {
+  const actions = pauseUntil("takeover", "n1", "n2");
+  const find = await runTrial("abd", {
+    name: "away",
+    aims: ["all-served"],
+    measuresFailover: true,
+    actions,
+  });
+
+  expect(find("measured")).toMatchObject({
+    ms: null,
+    blocked: expect.stringMatching(/^writes were still blocked/),
+  });
+});
