@@ -22,6 +22,7 @@ import {
   unsupportedHistory,
 } from "./evidence.js";
 import { findOverlaps } from "../base/overlaps.js";
+import { markKey } from "../sentence.js";
 
 const CHECKER = "watch";
 /**
@@ -159,7 +160,7 @@ interface Subscription {
 }
 
 const formatChange = (key: Json, value: Json): string =>
-  `${typeof key === "string" ? key : canonical(key)} = ${canonical(value)}`;
+  `${markKey(typeof key === "string" ? key : canonical(key))} = ${canonical(value)}`;
 const nameAt = (subscriber: string, { node }: Operation): string =>
   node === null ? subscriber : `${subscriber} on ${node}`;
 

@@ -134,7 +134,7 @@ const drawPath = (
   const oldValue = show(violation.observed?.value ?? null);
   const newValue = show(violation.missed?.value ?? null);
   const name = (value: string): string =>
-    small ? value : `${truncate(violation.key ?? "", 12)} = ${value}`;
+    small || violation.key === null ? value : `${markKey(truncate(violation.key, 12))} = ${value}`;
   const strip = (from: number, to: number, y: number, words: string, kind = ""): Html =>
     html`<rect x="${px(from)}" y="${y}" width="${px(to - from - 1)}" height="20" class="strip ${kind}"/>${text(from + 7, y + 14.5, fit(words, to - from - 8), kind === "" ? "" : "red")}`;
 

@@ -16,6 +16,7 @@ import {
 } from "../sections.js";
 import { createFilter, FAILED, OK, type Operations, UNKNOWN_AGE_MS } from "./operations.js";
 import { type Tab, TABS, type View } from "./view.js";
+import { markKey } from "../../../checker/sentence.js";
 
 export interface PanelData {
   readonly payload: Payload;
@@ -67,7 +68,7 @@ const renderOperation = (i: number, { operations }: PanelData): Html => {
     if (key[j] === key[i] && mayHaveWritten) writes.unshift(j);
   }
 
-  return html`${BACK}<h2>${keyName === "" ? "" : `${keyName}: `}${operations.text(i)}</h2>
+  return html`${BACK}<h2>${keyName === "" ? "" : `${markKey(keyName)}: `}${operations.text(i)}</h2>
 <dl>${fact("Client", html`<button type="button" class="name" data-client="${process[i]!}">${process[i]!}</button>`)}
 ${nodeName === "" ? EMPTY_HTML : fact("Node", html`<button type="button" class="name" data-node="${nodeName}">${nodeName}</button>`)}
 ${fact("Start", formatTime(start[i]! * 1e9, 4))}${fact("Took", formatDuration(duration[i]! * 1000))}${fact("Outcome", OUTCOMES[outcome[i]!] ?? "")}
@@ -77,9 +78,9 @@ ${fact("Event", html`<code>history.jsonl:${invoked[i]! + 1}</code>`)}</dl>
 ${
   writes.length === 0
     ? EMPTY_HTML
-    : html`<h2>Writes to ${keyName} before it</h2><ul class="list">${writes.map((j) => html`<li><button type="button" data-operation="${invoked[j]!}"><span>${operations.text(j)} by client ${process[j]!}</span><time>−${formatDuration((start[i]! - start[j]!) * 1000)}</time></button></li>`)}</ul>`
+    : html`<h2>Writes to ${markKey(keyName)} before it</h2><ul class="list">${writes.map((j) => html`<li><button type="button" data-operation="${invoked[j]!}"><span>${operations.text(j)} by client ${process[j]!}</span><time>−${formatDuration((start[i]! - start[j]!) * 1000)}</time></button></li>`)}</ul>`
 }
-<div class="actions"><button type="button" data-zoom="${start[i]! - duration[i]! * 4} ${start[i]! + duration[i]! * 5}">Zoom to it</button>${keyName === "" ? EMPTY_HTML : html`<button type="button" data-key="${keyName}">Only ${truncate(keyName, 20)}</button>`}<button type="button" data-client="${process[i]!}">Only client ${process[i]!}</button></div>`;
+<div class="actions"><button type="button" data-zoom="${start[i]! - duration[i]! * 4} ${start[i]! + duration[i]! * 5}">Zoom to it</button>${keyName === "" ? EMPTY_HTML : html`<button type="button" data-key="${keyName}">Only ${markKey(truncate(keyName, 20))}</button>`}<button type="button" data-client="${process[i]!}">Only client ${process[i]!}</button></div>`;
 };
 
 const renderFault = (id: string, { payload, operations }: PanelData): Html => {
@@ -130,7 +131,8 @@ const renderList = (view: View, { operations }: PanelData): Html => {
     if (outcome[i] === OK) took = formatDuration(duration[i]! * 1000);
     else if (outcome[i] === FAILED) took = "failed";
 
-    return html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keys[key[i]!] ?? ""} ${operations.text(i)}</td><td>${took}</td></tr>`;
+    const keyName = keys[key[i]!] ?? "";
+    return html`<tr class="${staleMs[i]! > 0 ? "stale" : ""}"><td><button type="button" data-operation="${invoked[i]!}">${formatTime(start[i]! * 1e9, 4)}</button></td><td>${process[i]!}</td><td>${keyName && markKey(keyName)}  ${operations.text(i)}</td><td>${took}</td></tr>`;
   };
   const note =
     count > LISTED_MAX

@@ -22,6 +22,7 @@ import {
   type View,
   writeAddress,
 } from "./view.js";
+import { markKey } from "../../../checker/sentence.js";
 
 const KEYS = [
   ["← →", "pan, or go to the next operation of the same row"],
@@ -403,7 +404,7 @@ function describeHit(hit: Hit, operations: Operations): string | null {
   const outcome = ["", " (failed)", " (unknown outcome)"][operations.outcome[i]!] ?? "";
   const start = formatTime(operations.start[i]! * 1e9, 4);
   const lines = [
-    `client ${operations.process[i]!}: ${key} ${operations.text(i)}${outcome}`,
+    `client ${operations.process[i]!}: ${key && markKey(key)} ${operations.text(i)}${outcome}`,
     `${node} at ${start}, took ${formatDuration(operations.duration[i]! * 1000)}`,
   ];
 

@@ -21,6 +21,7 @@ import { NODE_STATES } from "../plot-legend.js";
 import { writeNames } from "./names.js";
 import { createFilter, FAILED, type Operations, UNKNOWN_AGE_MS } from "./operations.js";
 import type { View } from "./view.js";
+import { markKey } from "../../../checker/sentence.js";
 
 const COLOURS = [
   "bg",
@@ -542,9 +543,10 @@ export class Timeline {
     const space = left + width - Math.max(left, 0) - 9;
     if (height < 10 || space < 12) return;
     const { keys, key, outcome } = this.#operations;
+    const keyName = escapeInvisible(keys[key[i]!] ?? "");
     const text = `${outcome[i] === FAILED ? "✕ " : ""}${this.#operations.text(i)}`;
     const fitting = [
-      `${escapeInvisible(keys[key[i]!] ?? "")} ${text}`.trim(),
+      `${keyName && markKey(keyName)} ${text}`.trim(),
       text,
       text.startsWith("txn") ? "" : (text.split(" ").at(-1) ?? ""),
     ].find((each) => context.measureText(each).width <= space);
