@@ -735,7 +735,7 @@ function listDivergence(
     const finding =
       tooFew === null
         ? ["The replicas still disagree on ", keyPhrase(key)]
-        : [keyPhrase(key), ` has ${tooFew}`];
+        : ["The ", keyPhrase(key), ` has ${tooFew}`];
     return locateKey(
       key,
       (replicas) => [

@@ -109,7 +109,7 @@ test.each<[string, Delay, Partial<DatabaseDefinition>, RegExp]>([
     "holders that differ",
     (copy) => (copy.version === 0 ? TWO_COPIES(copy) : ONE_COPY(copy)),
     { copies: 2 },
-    /disagree on k\d+ [^:]*: n\d has \d+; n\d has \d+\./,
+    /disagree on key k\d+ [^:]*: n\d has \d+; n\d has \d+\./,
   ],
   ["a node that gets nothing", EMPTY_N3, {}, /n3 has nothing/],
   ["two copies in place of all", TWO_COPIES, { copies: "all" }, /n\d has nothing/],
