@@ -241,9 +241,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     const event = await bar.getAttribute("data-operation");
     await bar.click();
     expect((await address(page)).get("op")).toBe(event);
-    expect(await page.locator("#details").innerText()).toContain(
-      `history.jsonl:${Number(event) + 1}`,
-    );
+    expect(await page.locator("#details").innerText()).toContain(`#${Number(event)}`);
     await page.getByRole("button", { name: "← Back" }).click();
     expect((await address(page)).has("op")).toBe(false);
     await bar.click();
@@ -258,7 +256,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     )!;
     for (const event of [invoked, completed]) {
       const { page } = await open(`link-${event}`, input, `#op-${event}`);
-      expect(await page.locator("#details").innerText()).toContain(`history.jsonl:${invoked + 1}`);
+      expect(await page.locator("#details").innerText()).toContain(`#${invoked}`);
     }
   });
 

@@ -74,7 +74,7 @@ ${nodeName === "" ? EMPTY_HTML : fact("Node", html`<button type="button" class="
 ${fact("Start", formatTime(start[i]! * 1e9, 4))}${fact("Took", formatDuration(duration[i]! * 1000))}${fact("Outcome", OUTCOMES[outcome[i]!] ?? "")}
 ${error === "" ? EMPTY_HTML : fact("Error", error)}
 ${staleMs[i]! > 0 ? fact("Stale", html`<b class="invalid">overwritten ${staleMs[i] === UNKNOWN_AGE_MS ? "" : formatDuration(staleMs[i]!)} before the read began</b>`) : EMPTY_HTML}
-${fact("Event", html`<code>history.jsonl:${invoked[i]! + 1}</code>`)}</dl>
+${fact("Event", html`<code>#${invoked[i]!}</code>`)}</dl>
 ${
   writes.length === 0
     ? EMPTY_HTML
