@@ -122,11 +122,13 @@ export const GRPC: Protocol<GrpcTemplate> = {
 
 /** Waits until the node has accepted the channel. No request was sent if this throws. */
 async function awaitReady(client: Client): Promise<void> {
-  const { IDLE, CONNECTING, READY } = (await import("@grpc/grpc-js")).connectivityState;
+  const { IDLE, CONNECTING, READY, SHUTDOWN } = (await import("@grpc/grpc-js")).connectivityState;
   const channel = client.getChannel();
   for (;;) {
     const state = channel.getConnectivityState(true);
     if (state === READY) return;
+    // A call on a closed channel would never end.
+    if (state === SHUTDOWN) throw new DefiniteError("unreachable", "no gRPC connection");
     if (state !== IDLE && state !== CONNECTING) {
       // The library gives the reason, such as a bad certificate, only in the error of a call.
       const error = await new Promise<ServiceError | null>((done) => {
