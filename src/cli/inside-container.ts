@@ -2,7 +2,7 @@
 
 import { writeFileSync } from "node:fs";
 
-/** What the container is told about the machine outside. */
+/** The facts about the host that are passed to the container. */
 export interface Outside {
   /** The width of each output that is a terminal. */
   readonly columns: { readonly stdout?: number; readonly stderr?: number };

@@ -193,7 +193,7 @@ export function listSteps({ programs = [], packages = [] }: DatabaseDefinition):
   return { install, packages };
 }
 
-/** The variable of a GitHub repository that says where kvtest is, if `init` was not told. */
+/** The GitHub repository variable that locates kvtest, if `init` had no `--install-from`. */
 export const SOURCE_VARIABLE = "KVTEST_PACKAGE";
 
 /** Where the workflow gets kvtest. */
