@@ -4,10 +4,11 @@ import { createServer, type ListenOptions, type Server } from "node:net";
 
 /**
  * The range of ports lies below the ephemeral ranges of Linux and other systems. Another process
- * could otherwise be given the port of a node that is down or does not listen yet.
+ * could otherwise be given the port of a node that is down or does not listen yet. It lies above
+ * 10080, the highest port to which `fetch` refuses to connect (Fetch Standard, "Port blocking").
  */
-const FIRST = 10_000;
-const COUNT = 10_000;
+const FIRST = 10_081;
+const COUNT = 20_000 - FIRST;
 /** Processes start at different offsets, and reuse a port only after all others. */
 let next = (process.pid * 97) % COUNT;
 

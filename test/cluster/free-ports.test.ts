@@ -17,20 +17,26 @@ test("the ports are distinct, free, and outside the ephemeral range", async () =
 
 test("ports in use and ports that were returned before are skipped", async () => {
   const [first = 0] = await findFreePorts(1);
-  // The next ports, unless they are in use.
+  const following = Array.from({ length: 10 }, (_, i) => first + 1 + i);
   const holders = await Promise.all(
-    Array.from({ length: 10 }, async (_, i) => {
+    following.map(async (port) => {
       const server = createServer();
       const listens = new Promise((resolve) =>
         server.once("error", resolve).once("listening", resolve),
       );
-      server.listen(10_000 + ((first - 10_000 + 1 + i) % 10_000), "127.0.0.1");
+      server.listen(port, "127.0.0.1");
       await listens;
       return server;
     }),
   );
   const ports = await findFreePorts(20);
-  const taken = Array.from({ length: 11 }, (_, i) => 10_000 + ((first - 10_000 + i) % 10_000));
+  const taken = [first, ...following];
   expect(ports.filter((port) => taken.includes(port))).toEqual([]);
   for (const holder of holders) holder.close();
+});
+
+test("no port is one that fetch refuses, even after a round through the whole range", async () => {
+  for (let round = 0; round < 100; round++) {
+    expect(Math.min(...(await findFreePorts(100)))).toBeGreaterThan(10_080);
+  }
 });
