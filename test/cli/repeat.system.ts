@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runInProject } from "../run/broken-stores.js";
 import { freshDir } from "./kvtest.js";
+import { isolate } from "../../nemesis/schedule/grudge.js";
 
 const STORE = join(import.meta.dirname, "../run/gate-store.mjs");
 const LIKE = ["run", "--db", "kvtest.config.yaml", "--like", "runs/latest"];
@@ -38,7 +39,17 @@ test.concurrent("a change that only delays the stale answer past the timeout is 
 
 test.concurrent("a fix is confirmed although it makes the followers refuse reads", async () => {
   const dir = freshDir();
-  const run = { timeLimit: "1.5s", faults: "at 0.3s isolate n3 for 1s" };
+  // The partition lasts for a number of writes, so that n3 is asked for some on any machine.
+  const fault = { f: "partition", shape: "by-hand", grudge: isolate("n3", ["n1", "n2", "n3"]) };
+  const actions = [
+    { inject: fault, as: "f1" },
+    { until: "writes", count: 60 },
+  ];
+  writeFileSync(
+    join(dir, "trials.json"),
+    JSON.stringify({ trials: [{ name: "n3 isolated", actions }] }),
+  );
+  const run = { faults: "trials.json" };
   writeSuite(dir, run);
   const gate = await runInProject(dir, ["ci", "--quiet"], { READS: "local" });
   expect(gate.exitCode, gate.output).toBe(1);
