@@ -200,8 +200,6 @@ export type RunPlan = {
   readonly requires: readonly string[];
   /** Whether kvtest would notice that a node exits. */
   readonly seesExits: boolean;
-  /** Writes are sent to the leader, so the node that accepts one leads. */
-  readonly writesShowLeader?: boolean;
   /** The nodes that the definition names for writes. */
   readonly writing?: readonly string[];
   readonly load?: Load;
@@ -422,7 +420,6 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     ...(isObject(operations) && { operations }),
     readsBack: plan["readsBack"] === true,
     seesExits: plan["seesExits"] === true,
-    ...(plan["writesShowLeader"] === true && { writesShowLeader: true }),
     ...(plan["writing"] !== undefined && { writing: textsOf(plan["writing"]) }),
     load: parseLoad(plan["load"]),
     shapes: textsOf(plan["shapes"]),

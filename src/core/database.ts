@@ -324,8 +324,6 @@ export interface ClusterClients {
    * the function to call before the cut ends.
    */
   readonly noteCut?: (nodes: readonly string[]) => () => void;
-  /** Writes are sent only to the leader. */
-  readonly writesShowLeader?: boolean;
   /** Nodes that must each accept writes. Default: one node is enough. */
   readonly writing?: readonly string[];
   /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */

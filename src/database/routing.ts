@@ -94,7 +94,6 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
         for (const node of nodes) cutOff.splice(cutOff.indexOf(node), 1);
       };
     },
-    writesShowLeader: writeNodes === "leader" || writeNodes.length === 1,
     ...(writeNodes !== "leader" && writeNodes.length > 1 && { writing: writeNodes }),
     open: (home, mapping, name) =>
       createRoutedClient(

@@ -33,9 +33,8 @@ interface NodePeriod {
 export function describeLanes(history: History, nodes: readonly string[], end: number): Lanes {
   const toSeconds = (ns = Infinity): number => Math.min(end, ns / 1e9);
 
-  const isReported = history.run?.some(({ f }) => f === "leader") === true;
   const leaders = listLeaderships(history).map(({ node, fromTime, toTime }): NodePeriod => {
-    const source = isReported ? "as the database reported it" : "it accepted writes";
+    const source = "as the database reported it";
     return { node, state: "leader", from: toSeconds(fromTime), to: toSeconds(toTime), source };
   });
 

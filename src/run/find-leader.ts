@@ -38,18 +38,10 @@ export async function lookForLeader(run: ConnectedRun): Promise<string | null | 
 export const reportsLeader = ({ system, database }: Run): boolean =>
   system.leader !== undefined && database.support.findsLeaderByWrites !== true;
 
-/** Remembers the leader, and records it if the history would not show it otherwise. */
+/** Records a new leader, if the database has reported it. A guess would pass for evidence. */
 export function noteLeader(run: Run, leader: string | null): void {
-  const { tracker, history, clients } = run;
-  tracker.leader = leader;
-  // Where only the leader accepts writes, the history shows each leader without further events.
-  const isShown = clients.writesShowLeader === true && !reportsLeader(run);
-  if (!isShown && leader !== tracker.recordedLeader) history.record("leader", leader);
-}
-
-/** After a fault, an elected leader is not known until it is looked for again. */
-export function forgetLeader(run: Run): void {
-  if (!reportsLeader(run) && run.baseline.failover?.ms !== null) noteLeader(run, null);
+  if (reportsLeader(run) && leader !== run.tracker.recordedLeader)
+    run.history.record("leader", leader);
 }
 
 /**

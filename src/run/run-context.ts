@@ -285,7 +285,6 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
     readsBack: workload.readBack !== undefined && workload.final === undefined,
     seesExits: cluster.watchExits !== undefined,
     ...(workload.operations && { operations: workload.operations }),
-    ...(clients.writesShowLeader === true && { writesShowLeader: true }),
     ...(clients.writing && { writing: clients.writing }),
     load: {
       clients: concurrency,

@@ -87,8 +87,6 @@ export class RunTracker {
    * may still be working on them.
    */
   timeouts = 0;
-  /** The node that is known to lead now. */
-  leader: string | null;
   /** The leader that the history has named last. */
   recordedLeader: Json = null;
   /** Gets the invocation of each write that succeeded, and the node that acknowledged it. */
@@ -108,7 +106,6 @@ export class RunTracker {
 
   constructor(workload: Workload, baseline: Baseline, refuted?: AbortSignal) {
     this.#refuted = refuted;
-    this.leader = baseline.leader;
     this.#workload = workload;
     this.ledger = new Ledger(workload);
 

@@ -4,7 +4,6 @@ import { findAbsentNodes } from "../../nemesis/absent-nodes.js";
 import { listClients, type TimedFault } from "../../nemesis/fault.js";
 import { createFaultRunner, type ScheduleEvent } from "../../nemesis/run-schedule.js";
 import { numberOfClient } from "../../nemesis/system.js";
-import { forgetLeader } from "./find-leader.js";
 import type { Run } from "./run-context.js";
 
 interface RunningFault extends TimedFault {
@@ -117,7 +116,6 @@ export class TrialFaults {
     return () => {
       endCut?.();
       if (isOutage) history.record("back", { fault });
-      if (f !== "delay") forgetLeader(this.#run);
     };
   }
 }

@@ -59,8 +59,10 @@ test.runIf(HAS_NAMESPACES)(
     );
     expect([run.exitCode, run.stdout], run.stderr).toEqual([
       1,
-      expect.stringMatching(/^no fault +[\d,]+, at followers /m),
+      expect.stringMatching(/^no fault +[\d,]+ /m),
     ]);
+    // The store does not report its leader, so the nodes are named.
+    expect(run.stdout.replaceAll("\n", " ")).toMatch(/Only (n2|n3|n2 and n3) returned old values/);
     expect(run.stdout).toContain("WRITE_QUORUM=1");
     expect(run.stdout).not.toContain("never written");
     expect(listProcesses(dir)).toEqual([]);

@@ -34,7 +34,7 @@ const listStates = (history: History, nodes = ["n1", "n2", "n3"]): readonly stri
   );
 
 test("a reported leader leads until the next report, whoever accepts writes", () => {
-  const start = note("start", { writesShowLeader: true });
+  const start = note("start", {});
   const history = record(
     start,
     note("leader", "n1"),
@@ -47,17 +47,8 @@ test("a reported leader leads until the next report, whoever accepts writes", ()
   expect(listStates(history)).toEqual(["n1 leader 1..4", "n2 leader 5..100"]);
 });
 
-test("without reports a node leads from a write that it accepted to the last one before it failed one", () => {
-  const calls = ["n1 ok", "n3 ok read", "n2 ok", "n1 ok", "n1 fail", "n2 ok", "n1 ok"].map(
-    (text) => {
-      const [node, type, f] = text.split(" ");
-      return call(node!, type!, f);
-    },
-  );
-  const led = listLeaders(record(note("start", { writesShowLeader: true }), ...calls));
-  expect(led).toEqual(["n1 1..8", "n2 5..12", "n1 13..14"]);
-  // Any node may accept writes here.
-  expect(listLeaders(record(note("start", {}), ...calls))).toEqual([]);
+test("without reports no node is shown as the leader, although only one accepts writes", () => {
+  expect(listLeaders(record(note("start", {}), call("n1", "ok"), call("n2", "fail")))).toEqual([]);
 });
 
 test("only a node that reaches no majority is cut off", () => {

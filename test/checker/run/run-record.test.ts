@@ -13,7 +13,6 @@ test("the plan, the baseline and the trials are read as they were recorded", () 
   const plan = {
     operations: { take: "write" },
     seesExits: true,
-    writesShowLeader: true,
     load: LOAD,
     shapes: ["long keys"],
     refusalAdvice: "Ask again.",
@@ -60,7 +59,6 @@ test("what is missing or malformed is left out", () => {
     exits: [{ state: "running", status: "unknown status" }],
     trials: [{ from: -1 }],
   });
-  expect(record.writesShowLeader).toBeUndefined();
   expect(record.baseline).toEqual({
     services: [{ node: null, kind: "read", error: "" }],
     failed: [],
