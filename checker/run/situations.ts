@@ -7,7 +7,7 @@
  * An *obstacle* is a reason why a database cannot get into a situation.
  */
 
-import { addTo, countEach } from "../base/lists.js";
+import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatNumber } from "../base/text.js";
 import type { History } from "../history/operation.js";
@@ -20,7 +20,6 @@ import {
   findFailoverMs,
   hasFailedOver,
 } from "./outages.js";
-import { listLeaderships } from "./leaders.js";
 import { readRunRecord } from "./run-record.js";
 
 /** Leases and timers of several seconds expire within this time. */
@@ -256,11 +255,6 @@ export interface SituationCount {
 /** What the database went through. */
 export interface Reached {
   readonly situations: readonly SituationCount[];
-  /**
-   * How often the leader changed; null if no leader is known. A leader that came and went unseen is
-   * not counted.
-   */
-  readonly leaderChanges: number | null;
 }
 
 /**
@@ -299,7 +293,7 @@ export function countSituations(history: History): Reached | null {
       };
     },
   );
-  return { situations, leaderChanges: countLeaderChanges(history, observed) };
+  return { situations };
 }
 
 /** A node that two faults keep away at the same time counts once. */
@@ -310,28 +304,6 @@ const dropOverlaps = (outages: readonly ObservedOutage[]): readonly ObservedOuta
         .slice(0, i)
         .some((earlier) => from <= earlier.to && earlier.nodes.join() === nodes.join()),
   );
-
-function countLeaderChanges(history: History, { outages, record }: ObservedRun): number | null {
-  const seen = listLeaderships(history).map(({ node, from }) => ({ at: from, nodes: [node] }));
-  if (seen.length === 0) return null;
-
-  // After a takeover, one of the other nodes must have led.
-  const implied = outages.filter(hasFailedOver).map((outage) => ({
-    at: outage.to,
-    nodes: record.nodes.filter((node) => !outage.nodes.includes(node)),
-  }));
-
-  // Count the fewest changes that explain these observations. `possible` holds the nodes that may
-  // have led since the last change. A change is needed when an observation rules out all of them.
-  let changes = 0;
-  let possible = record.nodes;
-  for (const { nodes } of [...seen, ...implied].sort((a, b) => a.at - b.at)) {
-    const same = possible.filter((node) => nodes.includes(node));
-    if (same.length === 0) changes++;
-    possible = same.length === 0 ? nodes : same;
-  }
-  return changes;
-}
 
 /** Adds up the counts of several runs of the same database. Null if none of the runs has counts. */
 export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
@@ -354,11 +326,7 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
     };
   });
 
-  const changes = all.flatMap(({ leaderChanges }) => leaderChanges ?? []);
-  return {
-    situations,
-    leaderChanges: changes.length === 0 ? null : changes.reduce((a, b) => a + b),
-  };
+  return { situations };
 }
 
 /**
@@ -384,14 +352,12 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
     : `it did not come about in ${trials.map((name) => `"${name}"`).join(", ")}`;
 }
 
-const isPossible = ({ count, obstacle }: SituationCount): boolean => count > 0 || obstacle === null;
-
-/** Such as `12 of 13 possible situations reached, 26 changes of leader seen`. */
-function describeReached({ situations, leaderChanges }: Reached): string {
-  const possible = situations.filter(isPossible);
-  const reached = possible.filter(({ count }) => count > 0);
-  const changes = leaderChanges ? `, ${formatCount(leaderChanges, "change")} of leader seen` : "";
-  return `${reached.length} of ${formatCount(possible.length, "possible situation")} reached${changes}`;
+/** Such as `12 situations seen, with 26 takeovers`. */
+function describeReached({ situations }: Reached): string {
+  const seen = situations.filter(({ count }) => count > 0);
+  const takeovers = seen.find(({ id }) => id === "failover");
+  const rest = takeovers ? `, with ${formatCount(takeovers.count, "takeover")}` : "";
+  return `${formatCount(seen.length, "situation")} seen${rest}`;
 }
 
 /** The situations that happened, or those that did not for the same reason. */
@@ -408,8 +374,7 @@ export function groupSituations(reached: Reached | null): readonly SituationGrou
   for (const one of reached.situations) addTo(byReason, explainZero(one), one);
 
   return [...byReason].map(([why, situations]) => {
-    const verdict = situations.every(isPossible) ? "not reached" : "not possible";
-    const title = why === "" ? describeReached(reached) : `${verdict}, because ${why}:`;
+    const title = why === "" ? describeReached(reached) : `not tested, because ${why}`;
     return { title, situations };
   });
 }
@@ -417,21 +382,12 @@ export function groupSituations(reached: Reached | null): readonly SituationGrou
 /** The total, and then every situation with its count. */
 export const listSituationLines = (reached: Reached | null): readonly string[] =>
   groupSituations(reached).flatMap(({ title, situations }) => [
-    title,
+    `${title}:`,
     ...situations.map(({ count, name }) => `${formatNumber(count).padStart(4)}  ${name}`),
   ]);
 
-/**
- * Like `listSituationLines`, but the situations that cannot happen get one line for each reason.
- */
-export function summarizeSituations(reached: Reached | null): readonly string[] {
-  if (reached === null) return [];
-
-  const possible = reached.situations.filter(isPossible);
-  const impossible = reached.situations.filter((one) => !isPossible(one));
-  const countByObstacle = countEach(impossible.map(({ obstacle }) => obstacle!));
-  return [
-    ...listSituationLines({ ...reached, situations: possible }),
-    ...[...countByObstacle].map(([why, count]) => `${count} cannot happen, because ${why}`),
-  ];
-}
+/** The total, and a line for each reason why situations were not tested. */
+export const summarizeSituations = (reached: Reached | null): readonly string[] =>
+  groupSituations(reached).map(({ title, situations }, i) =>
+    i === 0 ? title : `${situations.length} ${title}`,
+  );

@@ -75,6 +75,5 @@ export const reachedSchema = z
         }),
       )
       .readonly(),
-    leaderChanges: z.int().nonnegative().nullable(),
   })
   .nullable();

@@ -10,7 +10,7 @@ import {
   describeUnsent,
   summarizeAvailability,
 } from "../../checker/run/performance-text.js";
-import { listSituationLines } from "../../checker/run/situations.js";
+import { listSituationLines, summarizeSituations } from "../../checker/run/situations.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
 import { describeEffects, type VacuityDetails } from "../../checker/run/vacuity.js";
 import { findDetails, type Validity } from "../../checker/verdict.js";
@@ -47,7 +47,8 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isExpectationPlain = isValid || scorecard.every(({ isExpected }) => isExpected);
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
-  const [situationTotal = "", ...situations] = listSituationLines(reached);
+  const [situationTotal = ""] = summarizeSituations(reached);
+  const situations = listSituationLines(reached).slice(1);
   const vacuity = findDetails(verdicts, "not-vacuous") as VacuityDetails | null;
   const effects = describeEffects(vacuity?.faults.filter(({ began }) => began) ?? []);
   const faults = [effects, situationTotal].filter((text) => text !== "").join("; ");

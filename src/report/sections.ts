@@ -160,7 +160,7 @@ export const renderSituations = (groups: Payload["situations"]): readonly Html[]
     // were not, folded under the reason why.
     return i === 0
       ? html`<p>${title}</p>${list}`
-      : html`<details class="zeros"><summary>${situations.length} ${title.replace(/:$/, "")}</summary>${list}</details>`;
+      : html`<details class="zeros"><summary>${situations.length} ${title}</summary>${list}</details>`;
   });
 
 const renderMessages = (messages: Payload["messages"][number]): Html =>

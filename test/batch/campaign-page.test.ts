@@ -156,7 +156,6 @@ test("the summary gives rates per minute, and the measured failover time", () =>
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
   const counts = {
     operations: 900,
-    reached: { situations: [], leaderChanges: 20 },
     faults: { kill: 2, pause: 1 },
     failovers: 4,
     failoversMs: 1000,
@@ -164,7 +163,7 @@ test("the summary gives rates per minute, and the measured failover time", () =>
   const exercised = { ...sumExercised([]), ...counts, nodes: { 1: 2, 3: 8 } };
   const blocks = shard.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
   const text = formatCampaign(reportCampaign([{ ...shard, blocks }]));
-  expect(text).toContain("per minute  40 leader changes, 6.0 effective faults, 1,800 operations");
+  expect(text).toContain("per minute  8.0 takeovers, 6.0 effective faults, 1,800 operations");
   expect(text).toContain("failover    250 ms, the mean of 4");
 });
 
@@ -204,18 +203,17 @@ test("the summary and the page say which workloads and trials the shards have co
   );
 });
 
-test("a campaign on single nodes says nothing about leaders", () => {
+test("a campaign on single nodes says nothing about takeovers", () => {
   const shard = shardOf([{ expected: "valid", invalid: 0 }]);
   const exercised = {
     ...sumExercised([]),
     operations: 900,
-    reached: { situations: [], leaderChanges: 0 },
     nodes: { 1: 10 },
   };
   const blocks = shard.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
   const text = formatCampaign(reportCampaign([{ ...shard, blocks }]));
   expect(text).toContain("per minute  0.0 effective faults, 1,800 operations");
-  expect(text).not.toContain("leader");
+  expect(text).not.toContain("failover");
 });
 
 test.each([

@@ -200,7 +200,6 @@ test("a run counts its faults, restarts and changes of the leader", async () => 
     nodes: { 3: 1 },
     faults: { kill: 2, pause: 1 },
     restarts: 2,
-    reached: { leaderChanges: 2 },
   });
 });
 

@@ -157,7 +157,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   );
   expect(lines.length).toBeLessThanOrEqual(15);
   expect(brief).toMatch(/not tested one follower isolated and \d+ more \(no time/);
-  expect(brief).toMatch(/^ {2}faults +1 took effect; \d of \d possible situations reached$/m);
+  expect(brief).toMatch(/^ {2}faults +1 took effect; \d situations? seen$/m);
   const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
     /\s+/g,
     " ",
@@ -169,7 +169,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
     "Served by: n1",
     "Read back: the last write",
     "long partition of leader",
-    "not possible, because the database states that it has no failover",
+    "not tested, because the database states that it has no failover",
     "p99",
   ]) {
     expect(

@@ -106,7 +106,7 @@ const RATE_NOTE = "Rate: violations among the runs that proved something, with t
 const VACUOUS_NOTE =
   "Vacuous runs proved nothing, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
-  "Faults count if they took effect. Restarts and leader changes are lower bounds: a crash loop counts once, and the leader is asked several times a second. A minute is one of a shard, with all its parallel runs.";
+  "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and not every outage is probed. A minute is one of a shard, with all its parallel runs.";
 const CHECKLIST_NOTE =
   "A pair is covered once its faults have taken effect in a valid run of the checklist. Runs with random faults do not count.";
 const HISTORY_NOTE = "Runs with a violation, of those that proved something.";
@@ -233,11 +233,6 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
   if (listCounts(idle) !== "") rows.push(["no effect", `another ${listCounts(idle)}`]);
   rows.push(["restarts", formatNumber(restarts)]);
 
-  const hasPeers = Object.keys(nodes).some((size) => size !== "1");
-  const leaderChanges = all.reached?.leaderChanges ?? null;
-  const leader =
-    leaderChanges === null ? "changes not measured" : formatCount(leaderChanges, "change");
-  if (hasPeers) rows.push(["leader", leader]);
   const failovers = describeFailovers(all);
   if (failovers !== "") rows.push(["failover", failovers]);
 
@@ -248,7 +243,7 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
   };
   const faultCount = Object.values(faults).reduce((sum, count) => sum + count, 0);
   const rates = [perMinute(faultCount, "effective faults"), perMinute(operations, "operations")];
-  if (leaderChanges !== null && hasPeers) rates.unshift(perMinute(leaderChanges, "leader changes"));
+  if (all.failovers > 0) rates.unshift(perMinute(all.failovers, "takeovers"));
   rows.push(["per minute", rates.join(", ")]);
 
   const thrown = tests.flatMap((test) => test.thrown);

@@ -50,9 +50,7 @@ async function share({ stops = {}, misses }: Store, options: Partial<Sharing> = 
         trials: tried,
       };
     });
-    const verdicts = [
-      { checker: "completed", details: { reached: { situations, leaderChanges: null } } },
-    ];
+    const verdicts = [{ checker: "completed", details: { reached: { situations } } }];
     const verdict = { status: pattern ? "invalid" : "valid", because: done.join(""), verdicts };
     // Nothing else of a result is read.
     return {

@@ -231,14 +231,6 @@ test("a situation counts on whichever cluster it happened, and no other cluster 
   ]);
 });
 
-test.each([
-  ["leader n1, kill n3, write n2, back n3, leader n1", 0],
-  ["leader n1, kill n1, write n2, back n1, leader n2", 1],
-  ["leader n1, kill n1, write n2, back n1, leader n1", 2],
-])("%s: the leader has changed %i times", (story, changes) => {
-  expect(tell(story).leaderChanges).toBe(changes);
-});
-
 test.each<[SituationId, string, number]>([
   ["failover", "write n2 slowly, kill n1, replies, back n1", 0],
   ["failover", "kill n1, write n2 slowly, back n1, replies", 0],
@@ -332,21 +324,22 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
   const one = tell("leader n1, kill n1, write n2, back n1");
 
   expect(listSituationLines(sumReached([one, null, one])).slice(0, 4)).toEqual([
-    "2 of 17 possible situations reached, 2 changes of leader seen",
+    "2 situations seen, with 2 takeovers:",
     "   2  the other nodes served every probe key while a node was away",
     "   2  other nodes took over the keys of a node that was away",
-    "not reached, because no trial of this test waits for it:",
+    "not tested, because no trial of this test waits for it:",
   ]);
 });
 
-test("a gate names the possible situations, and counts the others by their reason", () => {
+test("a gate counts the situations that were not tested by their reason", () => {
   const reached = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
-  const lines = summarizeSituations(reached);
-  const named = lines.filter((line) => /^ +\d+ {2}/.test(line));
-  const counted = lines.flatMap((line) => /^(\d+) cannot happen, because \w/.exec(line)?.[1] ?? []);
 
-  expect(counted).not.toEqual([]);
-  expect(counted.reduce((sum, count) => sum + Number(count), named.length)).toBe(17);
+  expect(summarizeSituations(reached)).toEqual([
+    "0 situations seen",
+    "8 not tested, because the database states that it has no failover",
+    "5 not tested, because no trial of this test waits for it",
+    "4 not tested, because no write succeeded while a node was away",
+  ]);
 });
 
 test("a history without faults, or from elsewhere, has no situations", () => {
@@ -364,7 +357,7 @@ test("a history that has lost its baseline and its trials is still counted", () 
     note("trial", { name: "later" }),
   );
 
-  expect(countSituations(history)).toMatchObject({ leaderChanges: null });
+  expect(countSituations(history)?.situations).toHaveLength(17);
 });
 
 test("a run on one node does not make a situation impossible for the other runs", () => {
