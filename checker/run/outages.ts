@@ -7,7 +7,7 @@
  * with a fixed set of probe keys.
  */
 
-import { isArray, isCount, isObject, type Json } from "../base/json.js";
+import { isCount, type Json } from "../base/json.js";
 import { countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { formatCount, formatDuration, formatList } from "../base/text.js";
@@ -22,6 +22,7 @@ import {
   type RunRecord,
   type ServedKey,
   textsOf,
+  objectsOf,
 } from "./run-record.js";
 import { listKinds } from "./services.js";
 import { effectsOf } from "./vacuity.js";
@@ -81,7 +82,7 @@ export class Timeline {
 function parseKeys(value: Json): ProbedKeys {
   const { atOnce, takenOver, blocked } = fieldsOf(value);
   const parseServed = (list: Json = null): readonly ServedKey[] =>
-    (isArray(list) ? list.filter(isObject) : []).flatMap(({ key, node, ms, index }) =>
+    objectsOf(list).flatMap(({ key, node, ms, index }) =>
       typeof key === "string" && typeof node === "string" && isCount(ms) && isCount(index)
         ? { key, node, ms, index }
         : [],
@@ -112,6 +113,10 @@ export function findFailoverMs({ atOnce, takenOver, blocked }: ProbedKeys): numb
 /** Whether the other nodes took over keys, and left none blocked. */
 export const hasFailedOver = ({ keys }: Outage): boolean =>
   keys.takenOver.length > 0 && keys.blocked.length === 0;
+
+/** The event at which the first key had been taken over; infinity if none was. */
+export const findTakeover = ({ keys }: Outage): number =>
+  Math.min(...keys.takenOver.map(({ index }) => index));
 
 /** Such as `10 keys served at once, 6 keys taken over within 2.7 s (n2 answered)`, or "". */
 export function describeKeys({ atOnce, takenOver, blocked }: ProbedKeys): string {

@@ -386,13 +386,14 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   if (run.length === 0) return null;
 
   const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
-  const all = (f: keyof RunEventValues) => run.filter((event) => event.f === f);
+  const all = <Value>(f: keyof RunEventValues, parse: (value: Json) => readonly Value[]) =>
+    run
+      .filter((event) => event.f === f)
+      .flatMap(({ index, time, value }) => parse(value).map((one) => ({ index, time, ...one })));
 
   const plan = fieldsOf(last("start")?.value);
   const { operations = null } = plan;
   const { shared, earlier } = fieldsOf(last("files")?.value);
-  const unrecovered = last("unrecovered");
-  const { lost, waitedMs, isUserLimit } = fieldsOf(unrecovered?.value);
   const leftOut = fieldsOf(last("left-out")?.value);
   const trials = parseTrials(run);
 
@@ -426,33 +427,14 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
     changed: parseRemarks(plan["changed"]),
     harmful: parseRemarks(plan["harmful"]),
-    refusalAdvice: textsOf([plan["refusalAdvice"] ?? null])[0],
-    exits: all("exit").map(({ index, time, value }) => ({ index, time, ...parseExit(value) })),
-    logged: all("logged").flatMap(parseLogged),
+    refusalAdvice: textOf(plan["refusalAdvice"]),
+    exits: all("exit", (value) => [parseExit(value)]),
+    logged: all("logged", parseLogged),
     trials,
-    unrecovered: unrecovered
-      ? {
-          index: unrecovered.index,
-          time: unrecovered.time,
-          lost: parseServices(lost),
-          isUserLimit: isUserLimit === true,
-          waitedMs: toNumber(waitedMs),
-        }
-      : null,
-    probes: all("probe").flatMap(({ index, time, value }) =>
-      parseServices([value]).map((service) => ({ index, time, ...service })),
-    ),
-    late: all("late").map(({ index, time, value }) => ({
-      index,
-      time,
-      ms: toNumber(fieldsOf(value)["ms"]),
-    })),
-    unwritable:
-      all("unwritable").map(({ index, time, value }) => ({
-        index,
-        time,
-        why: textsOf([value]).join(),
-      }))[0] ?? null,
+    unrecovered: all("unrecovered", parseUnrecovered).at(-1) ?? null,
+    probes: all("probe", (value) => parseServices([value])),
+    late: all("late", (value) => [{ ms: toNumber(fieldsOf(value)["ms"]) }]),
+    unwritable: all("unwritable", (value) => [{ why: textOf(value) ?? "" }])[0] ?? null,
     finalFrom: last("final")?.index ?? null,
     ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
     hasFinalReads: last("final-reads") !== undefined,
@@ -486,24 +468,24 @@ function parseBaseline(value: Json | undefined): Baseline | null {
     failAbsent: textsOf(failAbsent),
     canProbeKeys: canProbeKeys === true || undefined,
     rate: typeof rate === "number" ? rate : null,
-    leader: typeof leader === "string" ? leader : null,
+    leader: textOf(leader) ?? null,
   };
 }
 
 function parseFailover(value: Json | undefined): Failover | undefined {
-  const { ms, blocked = null } = fieldsOf(value);
+  const { ms, blocked } = fieldsOf(value);
   if (typeof ms === "number") return { ms };
-  return ms === null ? { ms, blocked: textsOf([blocked])[0] } : undefined;
+  return ms === null ? { ms, blocked: textOf(blocked) } : undefined;
 }
 
 const parseServices = (value: Json = null): readonly FailedService[] =>
-  (isArray(value) ? value.map(fieldsOf) : []).flatMap(({ node, kind, error, key }) =>
+  objectsOf(value).flatMap(({ node, kind, error, key }) =>
     typeof kind === "string"
       ? {
-          node: typeof node === "string" ? node : null,
+          node: textOf(node) ?? null,
           kind,
-          error: typeof error === "string" ? error : "",
-          ...(typeof key === "string" && { key }),
+          error: textOf(error) ?? "",
+          key: textOf(key),
         }
       : [],
   );
@@ -540,7 +522,7 @@ function parseWaits(run: readonly RunEvent[]): readonly RecordedWait[] {
 }
 
 const parseRemarks = (value: Json = null): readonly Remark[] =>
-  (isArray(value) ? value.map(fieldsOf) : []).flatMap(({ what, why }) =>
+  objectsOf(value).flatMap(({ what, why }) =>
     typeof what === "string" && typeof why === "string" ? { what, why } : [],
   );
 
@@ -558,13 +540,13 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
     const { name, family, faults, aims, cast } = fieldsOf(begin?.value);
     const { role, node, isConfirmed } = fieldsOf(cast);
     return {
-      name: typeof name === "string" ? name : "",
-      ...(typeof family === "string" && { family }),
+      name: textOf(name) ?? "",
+      family: textOf(family),
       faults: textsOf(faults),
       ...(typeof node === "string" && {
         cast: {
           node,
-          ...(typeof role === "string" && { role }),
+          role: textOf(role),
           isConfirmed: isConfirmed === true,
         },
       }),
@@ -622,22 +604,33 @@ export function readUnsent(history: History): readonly UnsentEntry[] | null {
 export function parseExit(value: Json): NodeExit {
   const { node, state, status, log, allowed } = fieldsOf(value);
   return {
-    node: typeof node === "string" ? node : "a node",
+    node: textOf(node) ?? "a node",
     state: state === "starting" || state === "not-ready" ? state : "running",
-    status: typeof status === "string" ? status : "unknown status",
+    status: textOf(status) ?? "unknown status",
     log: textsOf(log),
-    allowed: typeof allowed === "string" ? allowed : null,
+    allowed: textOf(allowed) ?? null,
   };
 }
 
-function parseLogged({ index, time, value }: RunEvent): Recorded<LoggedFailure> | [] {
+function parseUnrecovered(value: Json): readonly LostService[] {
+  const { lost, waitedMs, isUserLimit } = fieldsOf(value);
+  return [
+    { lost: parseServices(lost), waitedMs: toNumber(waitedMs), isUserLimit: isUserLimit === true },
+  ];
+}
+
+function parseLogged(value: Json): readonly LoggedFailure[] {
   const { node, text, isForbidden } = fieldsOf(value);
   if (typeof node !== "string" || typeof text !== "string") return [];
-  return { index, time, node, text, isForbidden: isForbidden === true };
+  return [{ node, text, isForbidden: isForbidden === true }];
 }
 
 export const fieldsOf = (value: Json | undefined): { readonly [name: string]: Json | undefined } =>
   typeof value === "object" && value !== null && !isArray(value) ? value : {};
+
+export const objectsOf = (value: Json = null) => (isArray(value) ? value.map(fieldsOf) : []);
+
+export const textOf = (value?: Json) => (typeof value === "string" ? value : undefined);
 
 export const textsOf = (value: Json | undefined): readonly string[] =>
   value !== undefined && isArray(value) ? value.filter((one) => typeof one === "string") : [];

@@ -19,6 +19,7 @@ import {
   type ObservedRun,
   findFailoverMs,
   hasFailedOver,
+  findTakeover,
 } from "./outages.js";
 import { readRunRecord } from "./run-record.js";
 
@@ -80,10 +81,6 @@ const OF_ELECTIONS = [needsPeers, needsFailover, needsOwners];
 const OF_READS = [needsPeers, needsKeys, needsClientsEverywhere];
 
 const shareKey = (a: Request, b: Request): boolean => a.key !== null && a.key === b.key;
-
-/** The event at which the first key had been taken over; infinity if none was. */
-const findTakeover = ({ keys }: ObservedOutage): number =>
-  Math.min(...keys.takenOver.map(({ index }) => index));
 
 /**
  * Whether one of the requests is a read that an absent node could only answer with an old value.

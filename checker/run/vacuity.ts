@@ -3,7 +3,7 @@
  * broken.
  */
 
-import { isObject, type Json } from "../base/json.js";
+import type { Json } from "../base/json.js";
 import type { History } from "../history/operation.js";
 import {
   columnsOf,
@@ -22,7 +22,7 @@ import type { Verdict } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
 import { formatCount, formatList, formatNumber } from "../base/text.js";
 import { countEach, addTo } from "../base/lists.js";
-import type { RunPlan } from "./run-record.js";
+import { type RunPlan, fieldsOf, textOf } from "./run-record.js";
 import { listKinds, wasRejected } from "./services.js";
 
 /** What a run of kvtest had planned. */
@@ -438,34 +438,22 @@ export const summarizeFaults = (history: History, planned: readonly string[]): F
   return [...ids].map((id) => {
     const begin = history.faults.find(({ fault, phase }) => fault === id && phase === "begin");
     const end = history.faults.findLast(({ fault, phase }) => fault === id && phase === "end");
+    const { stuck, effective, evidence, bypassed } = fieldsOf(end?.value);
     return {
       id,
       f: begin?.f ?? end?.f ?? null,
       began: begin !== undefined,
       index: begin?.index ?? -1,
-      ended: end !== undefined && memberOf(end.value, "stuck") !== true,
-      effective: end === undefined ? null : effectiveOf(end.value),
-      evidence: end === undefined ? null : evidenceOf(end.value),
-      ...(end !== undefined && memberOf(end.value, "bypassed") === true ? { bypassed: true } : {}),
+      ended: end !== undefined && stuck !== true,
+      effective: typeof effective === "boolean" ? effective : null,
+      evidence: textOf(evidence) ?? null,
+      ...(bypassed === true && { bypassed }),
       overlapped: countOverlapping(
         history,
         spans.filter((span) => span.id === id),
       ),
     };
   });
-};
-
-const memberOf = (value: Json, name: string): Json =>
-  isObject(value) ? (value[name] ?? null) : null;
-
-const effectiveOf = (value: Json): boolean | null => {
-  const effective = memberOf(value, "effective");
-  return typeof effective === "boolean" ? effective : null;
-};
-
-const evidenceOf = (value: Json): string | null => {
-  const evidence = memberOf(value, "evidence");
-  return typeof evidence === "string" ? evidence : null;
 };
 
 /** What a history records about one fault. */

@@ -3,7 +3,7 @@
  * that it held.
  */
 
-import { isArray, isObject, sameJson } from "../../checker/base/json.js";
+import { isArray, sameJson } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
 import {
   endOf,
@@ -24,9 +24,12 @@ import {
 import type { Miss } from "../../checker/staleness/misses.js";
 import type { RecordedMessage } from "../core/message.js";
 import { formatDuration } from "./format.js";
-import { type RecordedFault, tookEffect } from "./spans.js";
+import type { RecordedFault } from "./spans.js";
 import { findDelivery } from "./messages.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
+import { hasFailedOver } from "../../checker/run/outages.js";
+import type { LinkName } from "../../nemesis/system.js";
+import { fieldsOf, objectsOf } from "../../checker/run/run-record.js";
 
 /** What is known about a run: its operations, faults and messages. */
 export interface Recording {
@@ -47,7 +50,7 @@ export interface Scene {
    * are the first and the last event of the proof.
    */
   readonly gap?: { readonly from: number; readonly to: number };
-  /** The nodes that served the operations. If none is known, no fault is named. */
+  /** The nodes that served the operations. It is empty if none is known. */
   readonly nodes: readonly string[];
   /** The clients that sent the operations, if they are known. */
   readonly clients?: readonly number[];
@@ -67,7 +70,8 @@ export interface Cause {
 const endIndex = ({ end }: RecordedFault): number => end?.index ?? Infinity;
 
 /**
- * The faults between `from` and `to` that touched a node of the scene, or the leader of that time.
+ * The faults between `from` and `to` that touched a node of the scene, the leader that the database
+ * reported, or a node whose keys were taken over.
  */
 export function findCauses(scene: Scene, { history, faults }: Recording): readonly Cause[] {
   const isolation = findIsolation(scene, faults);
@@ -81,7 +85,9 @@ export function findCauses(scene: Scene, { history, faults }: Recording): readon
     const wasActive = fault.begin.index < to && endIndex(fault) > from;
     if (fault.begin.isUninterpreted || !wasActive) return [];
 
-    const effect = describeClientEffect(fault, clients) ?? describeEffect(fault, nodes, leaders);
+    const owners = fault.outage && hasFailedOver(fault.outage) ? fault.outage.nodes : [];
+    const effect =
+      describeClientEffect(fault, clients) ?? describeEffect(fault, [...nodes, ...owners], leaders);
     return effect === null ? [] : { fault, effect: describeTiming(fault, effect, scene) };
   });
 }
@@ -138,23 +144,11 @@ function describeTiming(
 export const isBetweenFaults = ({ from, to }: Scene, { faults }: Recording): boolean =>
   faults.every((fault) => fault.begin.index > to || endIndex(fault) < from);
 
-/** Whether no fault was active during the scene, and none had ever touched its nodes. */
-export const isUntouched = ({ from, to, nodes }: Scene, { history, faults }: Recording): boolean =>
-  faults.every(
-    (fault) =>
-      fault.begin.index > to ||
-      (endIndex(fault) < from &&
-        !fault.begin.isUninterpreted &&
-        nodes.length > 0 &&
-        readTargets(fault.done).length > 0 &&
-        describeEffect(fault, nodes, findLeaders(history, 0, to)) === null),
-  );
-
 /**
  * Names the client that the fault was aimed at. Returns null if the fault hit none of `clients`.
  */
 function describeClientEffect(fault: RecordedFault, clients: readonly number[]): Sentence | null {
-  const hit = isObject(fault.done) ? (fault.done["clients"] ?? null) : null;
+  const { clients: hit = null } = fieldsOf(fault.done);
   const client = clients.find((sender) => isArray(hit) && hit.includes(sender));
   if (client === undefined) return null;
 
@@ -177,7 +171,7 @@ function describeEffect(
   const isolated = involved.find((node) => cutOff.includes(node));
   if (isolated !== undefined) return [" cut off ", ...name(isolated)];
 
-  const isBetweenThem = ({ from, to }: Link): boolean =>
+  const isBetweenThem = ({ from, to }: LinkName): boolean =>
     involved.includes(from) && involved.includes(to);
   const cut = readCutLinks(fault.done).find(isBetweenThem);
   const link = cut ?? listLinks(fault).find(isBetweenThem);
@@ -225,32 +219,17 @@ export function describeCauses(causes: readonly Cause[]): Sentence {
 const listCutOff = ({ away }: RecordedFault): readonly string[] =>
   away?.how === "cut off" ? away.nodes : [];
 
-/** A directed link between two nodes, or between a node and a client. */
-interface Link {
-  readonly from: string;
-  readonly to: string;
-}
-
 /** The links that a fault slowed or disturbed otherwise, as recorded. */
-function listLinks({ done }: RecordedFault): readonly Link[] {
-  const links = isObject(done) ? (done["links"] ?? null) : null;
-  return (isArray(links) ? links : []).flatMap((link) => {
-    const { from, to } = isObject(link) ? link : {};
-    return typeof from === "string" && typeof to === "string" ? { from, to } : [];
-  });
-}
-
-/**
- * Whether a fault may have had an effect. It is false only if the record shows that it had none.
- */
-export const isEffective = (fault: RecordedFault): boolean =>
-  tookEffect(fault) !== false && !(isObject(fault.done) && "nothing" in fault.done);
+const listLinks = ({ done }: RecordedFault): readonly LinkName[] =>
+  objectsOf(fieldsOf(done)["links"]).flatMap(({ from, to }) =>
+    typeof from === "string" && typeof to === "string" ? { from, to } : [],
+  );
 
 /** Whether the fault ended the process of this node. */
 export function hasStopped(fault: RecordedFault, node: string | null): boolean {
   const { how, nodes = [] } = fault.away ?? {};
   const isDown = how === "down" || how === "restarting";
-  return isDown && isEffective(fault) && nodes.includes(node ?? "");
+  return isDown && nodes.includes(node ?? "");
 }
 
 const faultPhrase = ({ id, name }: Pick<RecordedFault, "id" | "name">): Phrase => ({

@@ -1,11 +1,11 @@
 /** Combines the begin and end events of faults in a history. */
 
-import { isObject } from "../../checker/base/json.js";
 import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { nameFaults } from "../../checker/run/fault-names.js";
-import { readRunRecord } from "../../checker/run/run-record.js";
+import { readRunRecord, fieldsOf } from "../../checker/run/run-record.js";
 import { type AbsentNodes, findAbsentNodes } from "../../nemesis/absent-nodes.js";
+import { listOutages, type Outage } from "../../checker/run/outages.js";
 
 export interface RecordedFault {
   readonly id: string;
@@ -19,7 +19,14 @@ export interface RecordedFault {
   readonly done: Json;
   /** What shows that the fault took effect, as recorded when it ended. */
   readonly evidence: Json;
-  /** The nodes that the fault took away, or null if there were none. */
+  /** Whether the fault took effect, or null if the history does not say. */
+  readonly isEffective: boolean | null;
+  /** Its entry in the timeline of outages. */
+  readonly outage: Outage | undefined;
+  /**
+   * The nodes that the fault took away, or null if there were none. The timeline lacks the faults of
+   * other tools, and nodes that come and go, so these are found by the rule that fills it.
+   */
   readonly away: AbsentNodes | null;
 }
 
@@ -32,6 +39,9 @@ export const collectFaults = (history: History): readonly RecordedFault[] => {
     .filter((event) => event.phase === "begin")
     .map((begin) => {
       const end = ends.get(begin.fault) ?? null;
+      const { effective, nothing } = { ...fieldsOf(begin.value), ...fieldsOf(end?.value) };
+      const recorded = typeof effective === "boolean" ? effective : null;
+      const outage = listOutages(history).find(({ fault }) => fault === begin.fault);
       return {
         id: begin.fault,
         kind: begin.f,
@@ -40,18 +50,11 @@ export const collectFaults = (history: History): readonly RecordedFault[] => {
         end: end !== null && end.index > begin.index ? end : null,
         done: begin.value,
         evidence: end?.value ?? null,
-        away: findAbsentNodes(begin.f, begin.value, readRunRecord(history)?.nodes ?? []),
+        isEffective: nothing === undefined && recorded,
+        outage,
+        away: outage ?? findAbsentNodes(begin.f, begin.value, readRunRecord(history)?.nodes ?? []),
       };
     });
-};
-
-/** Whether the fault was recorded as effective, or null if the record does not say. */
-export const tookEffect = (span: RecordedFault): boolean | null => {
-  for (const record of [span.evidence, span.done]) {
-    const isEffective = isObject(record) ? record["effective"] : undefined;
-    if (typeof isEffective === "boolean") return isEffective;
-  }
-  return null;
 };
 
 /** The time of the last event, in nanoseconds since the start of the run. */

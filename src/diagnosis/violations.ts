@@ -5,7 +5,7 @@
  */
 
 import { addTo } from "../../checker/base/lists.js";
-import { formatCount } from "../../checker/base/text.js";
+import { formatCount, formatDuration } from "../../checker/base/text.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
 import {
@@ -19,12 +19,7 @@ import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { findLeaders } from "../../checker/run/leaders.js";
-import {
-  listTrials,
-  markLoad,
-  type RecordedTrial,
-  readRunRecord,
-} from "../../checker/run/run-record.js";
+import { listTrials, markLoad, readRunRecord } from "../../checker/run/run-record.js";
 import { joinSentences, nodePhrase, type Sentence } from "../../checker/sentence.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import type { Miss } from "../../checker/staleness/misses.js";
@@ -38,8 +33,6 @@ import {
   findMessage,
   hasStopped,
   isBetweenFaults,
-  isEffective,
-  isUntouched,
 } from "./causes.js";
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
@@ -58,6 +51,7 @@ import {
   type PlacedSymptom,
 } from "./symptoms.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
+import { listOutages, findTakeover } from "../../checker/run/outages.js";
 
 export type { Picture };
 
@@ -80,7 +74,7 @@ export interface Violation {
   /** The name with its definition, and the property that it violates. It may be empty. */
   readonly meaning: string;
   /**
-   * How often it occurred, the weakest condition under which it did, and what followed from it. It
+   * How often it occurred, when it was seen, and what followed from it. It
    * may be empty.
    */
   readonly circumstances: string;
@@ -135,7 +129,7 @@ export function diagnose({
   config = null,
   messages = [],
 }: DiagnosisInput): Diagnosis & { readonly symptoms: readonly (readonly string[])[] } {
-  const faults = collectFaults(history).filter(isEffective);
+  const faults = collectFaults(history).filter((fault) => fault.isEffective !== false);
   const context = {
     history,
     verdict,
@@ -307,7 +301,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const { history, verdict, config } = context;
   const { symptom } = defect;
   const { condition, simplest } = findCondition(symptom, context);
-  const { key, miss, causes, delivery, show } = chooseExample(simplest, context);
+  const { key, miss, causes, delivery, show, to } = chooseExample(simplest, context);
   const { what, why = [], operations, time, picture } = show();
 
   // Name the defect.
@@ -322,6 +316,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const circumstances = [
     describeCount(symptom),
     condition,
+    describeTakeover(to, history),
     nodes,
     describeSharedShape(symptom, history),
     describeEffects(defect),
@@ -428,12 +423,21 @@ function describeCount(symptom: Symptom): string {
   return `It ${verb} at least ${amount}.`;
 }
 
+/** Names the latest takeover that was seen before the event `index`, if there was one. */
+function describeTakeover(index: number, history: History): string {
+  const outage = listOutages(history).findLast((one) => findTakeover(one) < index);
+  if (outage === undefined) return "";
+
+  const { nodes, how, fromMs } = outage;
+  return `The example follows a takeover from ${formatList(nodes)} (${how} at ${formatDuration(fromMs)}).`;
+}
+
 /** With more later trials than this, they are counted instead of named. */
 const TRIALS_NAMED = 3;
 
 /**
- * The weakest condition under which a symptom occurred, and the occurrences that show this, in
- * order.
+ * Says when a symptom was seen, and returns the occurrences from which to take the example. What
+ * was in effect then need not be what the defect needs.
  */
 function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context: Context) {
   const { history, faults } = context;
@@ -447,18 +451,9 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
     return { condition: "", simplest: occurrences };
   }
 
-  const controls = listTrialsWithoutFaults(context);
-  const withoutFaults = located.filter(
-    ({ from, to }) =>
-      faults.every(({ begin }) => begin.index > to) ||
-      controls.some((trial) => trial.from < from && to < trial.to),
-  );
-  if (withoutFaults.length > 0) {
-    const isAll = withoutFaults.length === located.length;
-    return {
-      condition: isAll ? "It needs no fault." : "It happens also without faults.",
-      simplest: withoutFaults,
-    };
+  const beforeFaults = located.filter(({ to }) => faults.every(({ begin }) => begin.index > to));
+  if (beforeFaults.length > 0) {
+    return { condition: "It was first seen before any fault.", simplest: beforeFaults };
   }
 
   // A nemesis of another tool may log operations that kvtest cannot interpret.
@@ -472,13 +467,6 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
       );
     const condition = `Earlier, the nemesis logged ${formatList(logged)}; kvtest does not know in what state that left the cluster.`;
     return { condition, simplest: located };
-  }
-
-  const untouched = located.filter(
-    (occurrence) => occurrence.lost === undefined && isUntouched(occurrence, context),
-  );
-  if (untouched.length > 0) {
-    return { condition: "It needs no fault: none had touched these nodes.", simplest: untouched };
   }
 
   return findTrials(located, isComplete, context);
@@ -512,19 +500,6 @@ function findTrials(located: readonly Placed[], isComplete: boolean, context: Co
   const isMixed = between.length > 0 && between.length < located.length;
   const also = isMixed ? " It was also seen after a fault had ended." : "";
   return { condition: where + also, simplest };
-}
-
-/**
- * Lists the trials without faults, up to the first comparison in which the replicas did not agree.
- * After that, an earlier fault may have left them damaged.
- */
-function listTrialsWithoutFaults({ history, faults, details }: Context): readonly RecordedTrial[] {
-  const { at: damagedAt = Infinity } =
-    details.converges?.comparisons?.find(({ agreement }) => agreement !== "valid") ?? {};
-  return listTrials(history).filter(
-    ({ from, to }) =>
-      from < damagedAt && faults.every(({ begin }) => begin.index < from || begin.index > to),
-  );
 }
 
 /** The budget for the check of the other nodes: about a second. */

@@ -6,11 +6,11 @@
 import type { History } from "../../checker/history/operation.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
-import { isEffective } from "../diagnosis/causes.js";
 import { collectFaults, type RecordedFault } from "../diagnosis/spans.js";
 import type { NodeState } from "./plot-legend.js";
 import { readCutLinks } from "../../nemesis/absent-nodes.js";
 import { areClients } from "../../nemesis/schedule/target-fields.js";
+import { describeKeys } from "../../checker/run/outages.js";
 
 export interface Lanes {
   /**
@@ -41,7 +41,8 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
   const underFaults = collectFaults(history).flatMap((fault) => {
     const from = toSeconds(fault.begin.time);
     const to = toSeconds(fault.end?.time);
-    const source = fault.name;
+    const keys = fault.outage && describeKeys(fault.outage.keys);
+    const source = keys ? `${fault.name}: ${keys}` : fault.name;
     return listStates(fault).map(([node, state]) => ({ node, state, from, to, source }));
   });
 
@@ -64,7 +65,8 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
 /** The states into which a fault puts nodes. Cut links are shown only if no node is cut off. */
 function listStates(fault: RecordedFault): readonly (readonly [string, NodeState])[] {
   const { away, done } = fault;
-  if (away !== null) return isEffective(fault) ? away.nodes.map((node) => [node, away.how]) : [];
+  if (away !== null)
+    return fault.isEffective === false ? [] : away.nodes.map((node) => [node, away.how]);
 
   const ends = readCutLinks(done).map(({ from, to }) => [from, to]);
   const betweenNodes = ends.filter((names) => !names.some((name) => areClients(name)));

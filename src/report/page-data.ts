@@ -22,7 +22,7 @@ import {
   formatStart,
   truncate,
 } from "../diagnosis/format.js";
-import { collectFaults, endOfHistory, type RecordedFault, tookEffect } from "../diagnosis/spans.js";
+import { collectFaults, endOfHistory, type RecordedFault } from "../diagnosis/spans.js";
 import { describeNemesis, describeStore, describeWorkload } from "../diagnosis/describe.js";
 import { describeRecordedFault } from "../diagnosis/fault-text.js";
 import { listUndecided } from "../diagnosis/diagnosis-text.js";
@@ -274,7 +274,7 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
     trial: listTrials(history).findLast(({ from }) => from < begin.index)?.name ?? "",
     cuts: groupCuts(links),
     nodes: links.length > 0 ? [] : nodes.filter((name) => affected.has(name)),
-    isEffective: tookEffect(fault),
+    isEffective: fault.isEffective,
     evidence: typeof proof === "string" ? truncate(proof, 300) : "",
     operations: history.operations.filter(
       (op) =>

@@ -147,7 +147,7 @@ test("an empty history.edn does not hide history.txt, and a fault that touched n
     check(createStore("x", { "history.edn": "", "history.txt": text }));
   const later = await report(`${stale}\n${fault}`);
   expect(later).toMatch(/^INVALID/);
-  expect(later).toContain("It needs no fault.");
+  expect(later.replaceAll("\n", " ")).toContain("It was first seen before any fault.");
   expect(await report(fault + stale)).not.toMatch(/fault/i);
 });
 

@@ -131,11 +131,27 @@ test("a fault that touched no node that took part is not named, unless it touche
   expect(explain(mark("leader", "n3"), stale).found[0]!.example).toContain(
     "This happened during the pause at 0.001 s, which hit the leader n3.",
   );
-  const later = explain(stale, write("n1", "y", 1), read("n2", "y", null)).found[0]!;
-  expect([later.key, later.circumstances]).toEqual([
-    "y",
-    expect.stringContaining("It needs no fault: none had touched"),
-  ]);
+});
+
+test("an outage whose keys were taken over is named, although its node answered no request of the proof", () => {
+  const tell = (served: string): string => {
+    const outage = hit(
+      "pause",
+      "f1",
+      "n3",
+      mark("away", { fault: "f1", nodes: ["n3"], how: "paused" }),
+      mark("keys", { [served]: [{ key: "p", node: "n2", ms: 1, index: 2 }] }),
+      lagging("x"),
+      mark("back", { fault: "f1" }),
+    );
+    const [found] = explain(outage).found;
+    return `${found!.example} ${found!.circumstances}`;
+  };
+
+  expect(tell("takenOver")).toMatch(
+    /which hit n3\..* follows a takeover from n3 \(paused at 1\.0\sms\)/,
+  );
+  expect(tell("atOnce")).not.toContain("n3");
 });
 
 const lagging = (key: string): Events =>
@@ -148,32 +164,33 @@ const crash = [
   read("n2", "z", null),
 ];
 
-test("stale reads at followers are one finding, which needs no fault and says that the leader was right", () => {
+test("stale reads at followers are one finding, which comes before any fault and says that the leader was right", () => {
   const { found } = explain(mark("leader", "n1"), trial("no fault"), lagging("x"), lagging("y"));
   expect(found).toMatchObject([
     {
       title: "reads returned old values",
       meaning:
         "Stale read (not linearizable): a read misses a write that had completed before it began.",
-      circumstances: "It affects 2 reads. It needs no fault. Only followers returned old values.",
+      circumstances:
+        "It affects 2 reads. It was first seen before any fault. Only followers returned old values.",
       holds: "The 2 reads at the leader were linearizable.",
     },
   ]);
 });
 
-test("a race that a trial without faults shows too is not attributed to a partition, in whichever order they ran", () => {
+test("a race is said to come before any fault only if it did, since a fault may have lasting effects", () => {
   const cutOff = [trial("n2 isolated"), isolate("f1", "n2", lagging("x"))];
   const control = [trial("no fault"), lagging("y")];
-  for (const trials of [
-    [...cutOff, ...control],
-    [...control, ...cutOff],
-  ]) {
-    const [found] = explain(...trials).found;
-    expect(found!.example).toBe(
-      "Client 0 read y = nil from n2 after client 0's write of 1 had completed.",
-    );
-    expect(found!.circumstances).toContain("It happens also without faults.");
-  }
+
+  const [before] = explain(...control, ...cutOff).found;
+  expect(before!.example).toBe(
+    "Client 0 read y = nil from n2 after client 0's write of 1 had completed.",
+  );
+  expect(before!.circumstances).toContain("It was first seen before any fault.");
+
+  const [after] = explain(...cutOff, ...control).found;
+  expect(after!.circumstances).toContain('First in the trial "n2 isolated", later in "no fault".');
+
   const [alone] = explain(
     ...cutOff,
     trial("no fault"),
@@ -181,7 +198,7 @@ test("a race that a trial without faults shows too is not attributed to a partit
     read("n2", "y", 1),
   ).found;
   expect(alone!.example).toContain('This happened during the partition "n2 isolated"');
-  expect(alone!.circumstances).not.toMatch(/without faults|no fault/);
+  expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
 
 test("a stale read after a partition has healed is mentioned, but does not show that it needs no fault", () => {
@@ -210,10 +227,7 @@ test("lost writes come before stale reads, and the table shows where each was", 
   );
   expect(found.map(({ pattern, circumstances }) => [pattern, circumstances])).toEqual([
     ["lost write", 'Seen in the trial "all nodes killed".'],
-    [
-      "stale read",
-      expect.stringMatching(/^It affects at least|It needs no fault|also without faults/),
-    ],
+    ["stale read", expect.stringContaining("It was first seen before any fault.")],
   ]);
   expect(table).toBe(`trial             stale reads      lost writes
 no fault          1, at followers  ?
