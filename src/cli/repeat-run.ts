@@ -204,7 +204,8 @@ function formatRegressionTest({ status, tally, regression, dir }: Result): reado
     `To keep it as a regression test, add these lines to the tests of ${suiteFile}:`,
     "",
     ...lines.map(escapeInvisible),
-    ...(trialsFile === null ? [] : ["", `and copy its trials beside that file: ${copy}`]),
+    "",
+    `and copy its trials beside that file: ${copy}`,
   ];
 }
 

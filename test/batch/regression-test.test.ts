@@ -23,7 +23,7 @@ async function write(planned: PlannedTest) {
   const rateFile = join(dir, "rate.json");
   writeFileSync(rateFile, JSON.stringify(rate));
   const written = await writeRegressionTest({ planned, title: "data was lost", rate, rateFile });
-  if (written?.trialsFile) copyFileSync(rateFile, join(dir, written.trialsFile));
+  if (written !== null) copyFileSync(rateFile, join(dir, written.trialsFile));
   return written;
 }
 
@@ -57,13 +57,13 @@ test.each(["etcd", "postgres", "reference"])(
   },
 );
 
-test("trials that the gate does not have come from a file, and what the user expected is kept", async () => {
+test("the trials come from a file, and what the user expected is kept", async () => {
   const options = { faults: "at 1s kill n1 for 1s", expect: "causal,converges" };
   const planned = requirePlan(withOptions(await requireDatabase("etcd"), options));
   const { lines, trialsFile } = (await write(planned))!;
   const [kept] = await load(lines.join("\n"));
 
-  expect(trialsFile).toBe("data-was-lost.json");
+  expect(trialsFile).toBe("scheduled-faults-data-was-lost.json");
   expect(describeTest(kept!.planned)).toEqual(describeTest(planned));
   expect(kept!.planned.written).toEqual(planned.written);
 });
@@ -77,19 +77,6 @@ test("a suite without tests keeps all its trials, and the new test runs often, w
     ["all trials", 1],
     ["leader down: data was lost", 5],
   ]);
-});
-
-test("a trial of the leader is named, although only the run has found that there is one", async () => {
-  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  const database = { name: "mine", start: { command: "mine", args: ["{port}"] }, http };
-  const planned = await planWithSuite(JSON.stringify({ database }), { trials: "long partition" });
-  const trials = createPlan(planned).arrange!({ leader: "n2" }).trials.filter(
-    ({ name }) => name === "long partition of leader",
-  );
-  const rate = { trials, hits: 5, attempts: 10, missed: 0 };
-
-  const written = await writeRegressionTest({ planned, title: "lost", rate, rateFile: "unused" });
-  expect(written!.lines).toContain("      trials: long partition of leader");
 });
 
 test("a suite that selects its trials is not widened to all of them", async () => {
@@ -120,7 +107,8 @@ tests:
     "    database: ./mine.yaml",
     "    runs: 5",
     "    run:",
-    "      trials: no fault",
+    "      faults: no-fault-data-was-lost.json",
+    "      workload: unique-register",
     "      nodes: 3",
     "      recovery-timeout: 7000ms",
     "      network: direct",
@@ -128,10 +116,11 @@ tests:
   expect(describeTest(kept!.planned)).toEqual(describeTest(failed!.planned));
 });
 
-test("a trial whose faults had settings is not replaced by the standard one of its name", async () => {
-  const options = { nemesis: "kill", trials: "kill", set: { "kill.signals": "SIGTERM" } };
-  const planned = requirePlan(withOptions(await requireDatabase("etcd"), options));
-  expect((await write(planned))!.trialsFile).toBe("data-was-lost.json");
+test("a trial of churn keeps its actions, which another seed would draw differently", async () => {
+  const planned = await planWithSuite("database: etcd", { trials: "churn" });
+  const [, kept] = await load(["database: etcd", ...(await write(planned))!.lines].join("\n"));
+
+  expect(kept!.planned.written).toEqual(createPlan(planned).known.slice(-1));
 });
 
 test("a test with data centres is not written down as another one", async () => {

@@ -1,14 +1,13 @@
 /**
  * Writes down the trials of a violation as a test of a suite, so that the user can keep it as a
- * regression test. The test names its trial if that is a single standard trial, and otherwise reads
- * its trials from a file. It gets only the options that it needs.
+ * regression test. The test reads its trials from a file, because the rate was measured with
+ * exactly those actions. It gets only the options that it needs.
  */
 
 import { dirname, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { Document } from "yaml";
 import { toKebabCase } from "../../../checker/base/text.js";
-import { createPlan } from "../../config/choose-plan.js";
 import { addParts, loadDatabase, readSuiteOutline } from "../../config/load.js";
 import { type LoadedTest, type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { normalizeOptions, TEST_OPTIONS, WORKLOAD_PREFIX } from "../../config/options.js";
@@ -18,7 +17,6 @@ import { implyTest } from "../../config/suite.js";
 import { splitTest } from "../../config/test.js";
 import { HIDDEN, hideSecrets, isSecretName, replaceTexts } from "../../core/secrets.js";
 import { nameNodes, type TestSpec } from "../../core/test-spec.js";
-import type { Trial } from "../../core/trial.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
 import { REFERENCE } from "../../reference/reference.js";
 
@@ -26,10 +24,8 @@ export interface RegressionTest {
   /** The suite that gets the lines. */
   readonly suiteFile: string;
   readonly lines: readonly string[];
-  /**
-   * The file beside the suite from which the test reads its trials. Null if the test names them.
-   */
-  readonly trialsFile: string | null;
+  /** The file beside the suite from which the test reads its trials. */
+  readonly trialsFile: string;
 }
 
 export interface RegressionInput {
@@ -49,35 +45,22 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
   const target = await findTarget(planned);
   if (target === null) return null;
 
-  // The standard plan draws the order of its trials, so a test can name its trial only if the
-  // series has a single trial.
-  const { trials: selection, selectedFrom, omitted } = planned.test.nemesis;
-  const { name, family } = rate.trials.at(-1)!;
-  const byName = { trials: name, nemesis: omitted ? undefined : selectedFrom?.join() };
-  // Until a run has found the leader, its plan names nodes instead of roles, so a trial also
-  // matches by its family.
-  const isSame = (trial: Trial): boolean =>
-    trial.name === name || (family !== undefined && trial.family === family);
-  const hasTrial = (again: PlannedTest): boolean =>
-    createPlan(again).known.some(isSame) &&
-    describeSeverity(again.test) === describeSeverity(planned.test);
-  const isStandard = selection !== undefined && rate.trials.length === 1;
-  const named = isStandard ? findOptions(planned.test, target.base, byName, hasTrial) : null;
-  const options = named ?? findOptions(planned.test, target.base, { faults: resolve(rateFile) });
+  const options = findOptions(planned.test, target.base, resolve(rateFile));
   if (options === null) return null;
 
-  const trialsFile = named === null ? `${title.replaceAll(/\W+/g, "-")}.json` : null;
+  const name = `${rate.trials.at(-1)!.name}: ${title}`;
+  const trialsFile = `${name.replaceAll(/\W+/g, "-")}.json`;
   const { expect, ...run } = options;
   // One extra miss is assumed, because 10 hits in 10 attempts do not prove a rate of 100 %.
   const missShare = 1 - rate.hits / (rate.attempts + 1);
   const entry = {
-    name: `${name}: ${title}`,
+    name,
     database: replaceTexts(target.database, (text, field) =>
       isSecretName(field) ? HIDDEN : hideSecrets(text),
     ),
     expect,
     runs: Math.ceil(Math.log(MISS_SHARE) / Math.log(missShare)),
-    run: { ...(trialsFile === null ? byName : { faults: trialsFile }), ...run },
+    run: { faults: trialsFile, ...run },
   };
   return { suiteFile: target.suiteFile, lines: formatTests(entry, target.suite), trialsFile };
 }
@@ -106,21 +89,15 @@ async function findTarget({ loaded: { origin } }: PlannedTest) {
 }
 
 /**
- * The options that `base` needs, besides those of the plan, to become this test. Each option is
+ * The options that `base` needs, besides the file `faults`, to become this test. Each option is
  * left out in turn, and stays out if the test is planned the same without it. Returns null if no
  * options give this test.
  */
-function findOptions(
-  test: TestSpec,
-  base: LoadedTest,
-  plan: object,
-  hasTrials: (again: PlannedTest) => boolean = () => true,
-) {
+function findOptions(test: TestSpec, base: LoadedTest, faults: string) {
   const givesTest = (choices: readonly Choice[]): boolean => {
-    const options = normalizeOptions({ ...plan, ...toOptions(choices) }, () => undefined);
+    const options = normalizeOptions({ faults, ...toOptions(choices) }, () => undefined);
     const again = planTest(withOptions(base, options), test.seed);
-    if (!again.ok) return false;
-    return isDeepStrictEqual(describe(again.value.test), describe(test)) && hasTrials(again.value);
+    return again.ok && isDeepStrictEqual(describe(again.value.test), describe(test));
   };
 
   let needed = listChoices(test);
@@ -159,9 +136,6 @@ function describe(test: TestSpec) {
   // A test from config.json has no fields that are undefined.
   return JSON.parse(JSON.stringify(description)) as typeof description;
 }
-
-const describeSeverity = ({ nemesis: { partitions, between, params } }: TestSpec): string =>
-  JSON.stringify([partitions, between, params]);
 
 /** Lists the options that could be needed to reproduce the test, each with its value. */
 function listChoices(test: TestSpec): readonly Choice[] {
