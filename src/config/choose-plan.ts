@@ -111,13 +111,13 @@ export function readNemesis(
     faults,
     ...(own && own.length > 0 && { own }),
     partitions,
-    ...(between && { between }),
-    ...(leaseMs !== undefined && { leaseMs }),
+    between,
+    leaseMs,
     ...(params.length > 0 && { params: Object.fromEntries(params) }),
     ...(trials && !random && { trials }),
     ...(random && { random }),
-    ...(intervalMs !== undefined && { intervalMs }),
-    ...(script !== undefined && { script }),
+    intervalMs,
+    script,
   };
 }
 

@@ -150,8 +150,8 @@ export function planOnCluster(
   const cluster = {
     seed,
     nodes,
-    ...(datacenters && { datacenters }),
-    ...(network && { network }),
+    datacenters,
+    network,
     ...(simulated === true && { simulated }),
     timeLimitMs,
     // By default, every node has a client.
@@ -220,13 +220,13 @@ export function planOnCluster(
       options: values,
       description,
       check,
-      ...(operations && { operations }),
+      operations,
     },
-    ...(load.operations !== undefined && { operations: load.operations }),
+    operations: load.operations,
     rate: load.rate,
     timeoutMs:
       options["timeout"] === undefined ? (workload.timeoutMs ?? load.timeout) : load.timeout,
-    ...(load.recoveryTimeout !== undefined && { recoveryTimeoutMs: load.recoveryTimeout }),
+    recoveryTimeoutMs: load.recoveryTimeout,
     nemesis,
     ...claimed,
     ...(loaded.checkers.length > 0 && { checkers: loaded.checkers.map((checker) => checker.name) }),

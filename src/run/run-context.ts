@@ -284,8 +284,8 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
     untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],
     readsBack: workload.readBack !== undefined && workload.final === undefined,
     seesExits: cluster.watchExits !== undefined,
-    ...(workload.operations && { operations: workload.operations }),
-    ...(clients.writing && { writing: clients.writing }),
+    operations: workload.operations,
+    writing: clients.writing,
     load: {
       clients: concurrency,
       threads: run.threads.processes.length,
