@@ -74,17 +74,6 @@ export const worstValidity = (verdicts: Iterable<{ readonly status: Validity }>)
 };
 
 /**
- * The details of a built-in checker; null if it did not run or has thrown. Only for verdicts that
- * this process has created: those from a file need validation.
- */
-export function findDetails(verdicts: readonly Verdict<unknown>[], name: string): object | null {
-  const verdict = verdicts.find(({ checker }) => checker === name);
-  return verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object"
-    ? null
-    : verdict.details;
-}
-
-/**
  * The status of a check. A violation is a proof, so it counts even if something else is undecided.
  */
 export function toValidity(found: {

@@ -433,7 +433,6 @@ const countOverlapping = (history: History, spans: readonly Interval[]): number 
 
 /** Planned faults in their order, then faults that were not planned. */
 export const summarizeFaults = (history: History, planned: readonly string[]): FaultFacts[] => {
-  const spans = faultEventIntervals(history);
   const ids = new Set([...planned, ...listKnownFaults(history).map(({ fault }) => fault)]);
   return [...ids].map((id) => {
     const begin = history.faults.find(({ fault, phase }) => fault === id && phase === "begin");
@@ -448,10 +447,6 @@ export const summarizeFaults = (history: History, planned: readonly string[]): F
       effective: typeof effective === "boolean" ? effective : null,
       evidence: textOf(evidence) ?? null,
       ...(bypassed === true && { bypassed }),
-      overlapped: countOverlapping(
-        history,
-        spans.filter((span) => span.id === id),
-      ),
     };
   });
 };
@@ -475,8 +470,6 @@ interface FaultFacts {
    * did.
    */
   readonly bypassed?: boolean;
-  /** Number of operations that overlap the fault. */
-  readonly overlapped: number;
 }
 
 export interface VacuityDetails {

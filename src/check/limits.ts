@@ -2,7 +2,6 @@
 
 import type { History } from "../../checker/history/operation.js";
 import type { Checker, RunVerdict } from "../../checker/judge.js";
-import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import {
   OPERATION_KINDS,
   type OperationKind,
@@ -10,10 +9,10 @@ import {
 } from "../../checker/run/performance-details.js";
 import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
 import { listUnconfirmedServices } from "../../checker/run/slow-services.js";
-import type { StalenessDetails } from "../../checker/staleness/details.js";
-import { findDetails, toValidity, type Validity, worstValidity } from "../../checker/verdict.js";
+import { toValidity, type Validity, worstValidity } from "../../checker/verdict.js";
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
+import { findDetails } from "../../checker/details.js";
 
 interface LimitResult {
   /** Whether the limit is met, or null if that is undecided. */
@@ -58,7 +57,7 @@ function measureLimit(limit: Limit, history: History, verdict: Judged): LimitRes
     return measureEachKind({ ...limit, metric }, history);
   }
 
-  const fresh = findDetails(verdict.verdicts, "fresh") as StalenessDetails | null;
+  const fresh = findDetails(verdict.verdicts, "fresh");
   if (fresh === null || fresh.reads === 0) return undecided("no read could be judged");
   if (metric === "staleness" && fresh.stale > 0 && fresh.staleForMs?.max === 0) {
     return undecided("reads were stale, but the times of the history do not show for how long");
@@ -95,7 +94,7 @@ function compareLowerBound(limit: Limit, least: number, why: string): LimitResul
  */
 function measureConvergence(limit: Limit, verdict: Judged): LimitResult {
   const { timeToAgreeMs: value = null, differedForMs = 0 } =
-    (findDetails(verdict.verdicts, "converges") as ConvergenceDetails | null) ?? {};
+    findDetails(verdict.verdicts, "converges") ?? {};
   if (value !== null && (isWithin(limit, value) || !isWithin(limit, differedForMs))) {
     return { holds: isWithin(limit, value), value, explanation: describeValue(limit, value) };
   }

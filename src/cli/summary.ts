@@ -4,7 +4,6 @@
  */
 
 import { formatCount } from "../../checker/base/text.js";
-import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import {
   describeLateness,
   describeUnsent,
@@ -12,8 +11,8 @@ import {
 } from "../../checker/run/performance-text.js";
 import { listSituationLines, summarizeSituations } from "../../checker/run/situations.js";
 import { hasAllowedExits } from "../../checker/run/survival.js";
-import { describeEffects, type VacuityDetails } from "../../checker/run/vacuity.js";
-import { findDetails, type Validity } from "../../checker/verdict.js";
+import { describeEffects } from "../../checker/run/vacuity.js";
+import { type Validity } from "../../checker/verdict.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import { formatFindings, formatTrialTable, wrap } from "../diagnosis/diagnosis-text.js";
 import {
@@ -27,6 +26,7 @@ import type { Scorecard } from "../diagnosis/scorecard.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
+import { findDetails } from "../../checker/details.js";
 
 /** The output of a pass should fit in 15 lines. The command adds two lines to the summary. */
 const PASS_LINES_MAX = 13;
@@ -49,14 +49,14 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
   const [situationTotal = ""] = summarizeSituations(reached);
   const situations = listSituationLines(reached).slice(1);
-  const vacuity = findDetails(verdicts, "not-vacuous") as VacuityDetails | null;
+  const vacuity = findDetails(verdicts, "not-vacuous");
   const effects = describeEffects(vacuity?.faults.filter(({ began }) => began) ?? []);
   const faults = [effects, situationTotal].filter((text) => text !== "").join("; ");
   const trials = table === null ? "" : `, in ${formatCount(table.rows.length, "trial")}`;
 
   // A warning that operations were sent late matters only for limits on performance, because a busy
   // machine changes no other answer of the scorecard.
-  const statistics = findDetails(verdicts, "statistics") as PerformanceDetails | null;
+  const statistics = findDetails(verdicts, "statistics");
   const hasLimits = verdicts.some(({ role }) => role === "limit");
   const showsLateness = statistics !== null && (isVerbose || hasLimits);
 

@@ -1,53 +1,33 @@
 /**
  * Reads the checkers' details from a verdict by name and validates them. A verdict.json can come
  * from another version or be edited by hand. Missing or invalid details are null, and their section
- * says so.
+ * says so. Only the fields that a diagnosis or a page shows are read.
  */
 
 // Imported as a namespace, so that bundles leave out unused parts.
 import * as z from "zod";
 import { memoize } from "../../checker/base/memoize.js";
 import type { Json } from "../../checker/history/event.js";
-import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
-import type { IsolationDetails } from "../../checker/isolation/details.js";
-import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
-import type { StalenessDetails } from "../../checker/staleness/details.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { SurvivalDetails } from "../../checker/run/survival.js";
 
-export interface CheckerDetails {
-  readonly isolation: IsolationDetails | null;
-  readonly linearizable: LinearizabilityDetails | null;
-  readonly fresh: Pick<StalenessDetails, keyof z.output<typeof staleness>> | null;
-  readonly converges: ConvergenceDetails | null;
-  readonly survived: Pick<SurvivalDetails, "crashes" | "crashCount"> | null;
-  readonly consistency: z.output<typeof consistency> | null;
-  readonly intact: { readonly shapes: readonly string[] } | null;
-  readonly lostWrites: RunVerdict["lostWrites"];
-}
+export type CheckerDetails = ReturnType<typeof readCheckerDetails>;
 
 export const readCheckerDetails = memoize(
-  (verdict: Pick<RunVerdict, "verdicts" | "lostWrites">): CheckerDetails => {
-    const details = (checker: string): unknown => detailsOf(verdict, checker);
+  ({ verdicts, lostWrites }: Pick<RunVerdict, "verdicts" | "lostWrites">) => {
+    const read = <Details>(name: string, schema: z.ZodType<Details>): Details | null =>
+      schema.safeParse(verdicts.find(({ checker }) => checker === name)?.details).data ?? null;
     return {
-      isolation: readIsolationDetails(verdict),
-      linearizable: linearizability.safeParse(details("linearizable")).data ?? null,
-      fresh: staleness.safeParse(details("fresh")).data ?? null,
-      converges: convergence.safeParse(details("converges")).data ?? null,
-      survived: survival.safeParse(details("survived")).data ?? null,
-      consistency: consistency.safeParse(details("consistency")).data ?? null,
-      intact: z.object({ shapes: z.array(z.string()) }).safeParse(details("intact")).data ?? null,
-      lostWrites: verdict.lostWrites,
+      isolation: read("isolation", isolation),
+      linearizable: read("linearizable", linearizability),
+      fresh: read("fresh", staleness),
+      converges: read("converges", convergence),
+      survived: read("survived", survival),
+      consistency: read("consistency", consistency),
+      intact: read("intact", z.object({ shapes: z.array(z.string()) })),
+      lostWrites,
     };
   },
 );
-
-/** Reads the details of the isolation checker, or returns null if they are missing or invalid. */
-const readIsolationDetails = (verdict: Pick<RunVerdict, "verdicts">): IsolationDetails | null =>
-  isolation.safeParse(detailsOf(verdict, "isolation")).data ?? null;
-
-const detailsOf = (verdict: Pick<RunVerdict, "verdicts">, checker: string): unknown =>
-  verdict.verdicts.find((each) => each.checker === checker)?.details ?? null;
 
 const json: z.ZodType<Json> = z.json();
 const index = z.int().nonnegative();
@@ -67,62 +47,28 @@ const shownOperation = z.object({
 });
 const ordered = z.object({ operation: shownOperation, text: z.string() });
 
-/** The fields that explain a counterexample. Verdicts of earlier versions lack them. */
-const explanation = {
-  deadEnds: z
-    .array(
-      z.object({
-        order: z.array(index),
-        holds: z.string(),
-        steps: z.array(z.object({ operation: index, because: z.string() })),
-      }),
-    )
-    .exactOptional(),
-  deadEndCount: z.number().exactOptional(),
-  longestOrder: z
-    .object({
-      earlier: index,
-      before: z.string(),
-      steps: z.array(ordered.extend({ state: z.string() })),
-      rejected: z.array(ordered),
-    })
-    .exactOptional(),
-};
+const longestOrder = z.object({
+  earlier: index,
+  before: z.string(),
+  steps: z.array(ordered.extend({ state: z.string() })),
+  rejected: z.array(ordered),
+});
 
 const linearizability = z.object({
   model: z.string(),
-  keys: z.number(),
-  operations: z.number(),
-  invalidKeys: z.array(z.string()),
-  unknownKeys: z.array(z.string()),
-  invalidKeyCount: z.number(),
-  unknownKeyCount: z.number(),
   counterexamples: z.array(
     z.object({
       key: z.string().nullable(),
       because: z.string(),
       pattern: z.string(),
       operations: z.array(shownOperation),
-      ...explanation,
+      longestOrder: longestOrder.optional(),
     }),
   ),
-  steps: z.number(),
-  stepsMax: z.number(),
-}) satisfies z.ZodType<LinearizabilityDetails>;
+});
 
-// Validates only fields that the report shows, so that additional ones do no harm.
 const staleness = z.object({
-  reads: z.number(),
   stale: z.number(),
-  // Verdicts of earlier versions lack this field, because they counted inversions as stale.
-  inversions: z.number().default(0),
-  share: z.number().nullable(),
-  interval: z.tuple([z.number(), z.number()]).nullable(),
-  ambiguous: z.number(),
-  staleForMs: z
-    .object({ p50: z.number(), p95: z.number(), p99: z.number(), max: z.number() })
-    .nullable(),
-  versionsBehindMax: z.number(),
   worst: z.array(
     z.object({
       invoked: index,
@@ -165,11 +111,6 @@ const convergence = z.object({
     .exactOptional(),
   at: index.exactOptional(),
   source: z.enum(["dump", "reads"]).exactOptional(),
-  agreed: z.boolean(),
-  timeToAgreeMs: z.number().nullable(),
-  differedForMs: z.number().exactOptional(),
-  rounds: z.number(),
-  keys: z.number(),
   replicas: z.array(z.object({ node: z.string(), dump: index, keys: z.number() })),
   missingReplicas: z.array(z.string()),
   disagreementCount: z.number(),
@@ -178,7 +119,7 @@ const convergence = z.object({
   lostAt: z.array(index).exactOptional(),
   phantoms: z.array(z.object({ key: z.string(), value: json, node: z.string() })),
   finalState: z.array(disagreement),
-}) satisfies z.ZodType<ConvergenceDetails>;
+});
 
 const survival = z.object({
   crashCount: z.number(),
@@ -199,13 +140,10 @@ const counts = z.record(z.string(), z.number());
 const position = index.nullable();
 
 const isolation = z.object({
-  workload: z.enum(["list-append", "rw-register"]),
+  workload: z.string(),
   models: z.array(z.string()),
-  transactions: z.object({ ok: z.number(), info: z.number(), fail: z.number() }),
   decided: z.boolean(),
-  anomalyTypes: z.array(z.string()),
   counts,
-  tolerated: counts,
   anomalies: z.array(
     z.object({
       type: z.string(),
@@ -254,14 +192,4 @@ const isolation = z.object({
   alsoNot: z.array(z.string()),
   strongest: z.array(z.string()),
   undecided: z.array(z.string()),
-  certificate: z
-    .object({
-      level: z.string(),
-      replayed: z.boolean(),
-      transactions: z.number(),
-      commits: z.array(index).nullable(),
-    })
-    .nullable(),
-  problems: z.array(z.object({ line: z.number(), kind: z.string(), message: z.string() })),
-  problemCount: z.number(),
-}) satisfies z.ZodType<IsolationDetails>;
+});

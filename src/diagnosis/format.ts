@@ -149,15 +149,6 @@ export const toShownOperation = (op: Operation): ShownOperation => ({
 export const capitalize = (text: string): string =>
   /^[\w-]+\d/.test(text) ? text : text.charAt(0).toUpperCase() + text.slice(1);
 
-/**
- * Splits a recorded error into its name and message: `timeout: no answer in 1000 ms` -> ["timeout",
- * "no answer in 1000 ms"].
- */
-export const splitError = (error: string): readonly [name: string, words: string] => {
-  const [, name = error, words = ""] = /^([\w.-]{1,40})[:\s]\s*(.*)$/s.exec(error) ?? [];
-  return [name, words];
-};
-
 /** Formats the argument of a read by predicate. A scan is `a..c`, which excludes c. */
 export const formatPredicate = (f: string, argument: Json): string =>
   f === "scan" && Array.isArray(argument)

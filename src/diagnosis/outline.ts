@@ -9,16 +9,17 @@ import {
   listProperties,
   type RunVerdict,
 } from "../../checker/judge.js";
-import type { CompletionDetails, Untested } from "../../checker/run/completion.js";
+import type { Untested } from "../../checker/run/completion.js";
 import { type Reached, sumReached } from "../../checker/run/situations.js";
-import { type VacuityDetails, describeOutcomes } from "../../checker/run/vacuity.js";
-import { findDetails, hasThrown } from "../../checker/verdict.js";
+import { describeOutcomes } from "../../checker/run/vacuity.js";
+import { hasThrown } from "../../checker/verdict.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { capitalize } from "./format.js";
 import { describeSubject, formatSubject } from "./describe.js";
 import { findNextStep, type NextStep } from "./next-step.js";
 import { type Scorecard, scoreVerdict } from "./scorecard.js";
 import type { Diagnosis } from "./violations.js";
+import { findDetails } from "../../checker/details.js";
 
 /** A verdict with its diagnosis. `config` is null if kvtest did not record the history. */
 export interface Diagnosed extends Diagnosis {
@@ -81,18 +82,13 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
 
 /** Sums up the situations of these runs. Returns null if none of them had faults. */
 export const findReached = (runs: readonly Pick<RunVerdict, "verdicts">[]): Reached | null =>
-  sumReached(
-    runs.map(
-      ({ verdicts }) =>
-        (findDetails(verdicts, "completed") as CompletionDetails | null)?.reached ?? null,
-    ),
-  );
+  sumReached(runs.map(({ verdicts }) => findDetails(verdicts, "completed")?.reached ?? null));
 
 /** The outcomes of the operations of these runs together; empty if any run has not counted them. */
 export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): string {
   const total = { ok: 0, rejected: 0, fail: 0, info: 0 };
   for (const { verdicts } of runs) {
-    const counted = (findDetails(verdicts, "not-vacuous") as VacuityDetails | null)?.outcomes;
+    const counted = findDetails(verdicts, "not-vacuous")?.outcomes;
     if (counted === undefined) return "";
 
     for (const kind of ["ok", "rejected", "fail", "info"] as const) total[kind] += counted[kind];
@@ -128,10 +124,10 @@ function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title"
 }
 
 function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
-  const completion = findDetails(verdicts, "completed") as CompletionDetails | null;
+  const completion = findDetails(verdicts, "completed");
   if (completion === null) return [];
 
-  const hasNoFault = (findDetails(verdicts, "not-vacuous") as VacuityDetails | null)?.began === 0;
+  const hasNoFault = findDetails(verdicts, "not-vacuous")?.began === 0;
   const faults = { what: ["faults"], why: "none was injected; see --nemesis" };
   return [...(hasNoFault ? [faults] : []), ...completion.untested];
 }

@@ -11,7 +11,7 @@ import {
   formatPercent,
 } from "../../checker/base/text.js";
 import { isEvidence, listProperties, nameProperty, type RunVerdict } from "../../checker/judge.js";
-import { findDetails, SEVERITY, type Validity, type Verdict } from "../../checker/verdict.js";
+import { SEVERITY, type Validity, type Verdict } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { truncate } from "./format.js";
 import { explainProperty } from "./meanings.js";
@@ -251,7 +251,7 @@ const formatFound = (count: number): string => (count === 0 ? "none" : formatNum
 const readField = ({ verdicts }: RunVerdict, checker: string, ...path: string[]): unknown =>
   path.reduce<unknown>(
     (value, field) => Reflect.get(Object(value), field),
-    findDetails(verdicts, checker),
+    verdicts.find((check) => check.checker === checker)?.details,
   );
 
 function readNumber(verdict: RunVerdict, checker: string, ...path: string[]): number | undefined {

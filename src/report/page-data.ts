@@ -5,12 +5,11 @@ import { formatCount } from "../../checker/base/text.js";
 import type { History } from "../../checker/history/operation.js";
 import { implies, LEVELS as ISOLATION_LEVELS } from "../../checker/isolation/levels.js";
 import { isEvidence } from "../../checker/judge.js";
-import type { CompletionDetails } from "../../checker/run/completion.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { groupSituations } from "../../checker/run/situations.js";
 import { finishSentence, joinSentences, type Sentence } from "../../checker/sentence.js";
-import { findDetails, type Verdict, toValidity } from "../../checker/verdict.js";
+import { type Verdict, toValidity } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -46,6 +45,7 @@ import type { TrialTable } from "../diagnosis/trial-table.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
 import { findReached, outlineVerdict } from "../diagnosis/outline.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
+import { findDetails } from "../../checker/details.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -133,7 +133,7 @@ function describeCoverage(
   { config, history, verdict }: ReportInput,
   faults: readonly FaultOnPage[],
 ): Pick<Payload, "coverage" | "untested"> {
-  const completion = findDetails(verdict.verdicts, "completed") as CompletionDetails | null;
+  const completion = findDetails(verdict.verdicts, "completed");
   const coverage = Object.entries({
     "Served by": completion?.served ?? "",
     "Read back": completion?.readBack ?? "",

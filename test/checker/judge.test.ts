@@ -3,8 +3,8 @@ import { checkHistory } from "../../checker/check-history.js";
 import { judgeHistory, listModelMistakes, nameViolatedProperty } from "../../checker/judge.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { defineModel } from "../../checker/model/user.js";
-import { findDetails } from "../../checker/verdict.js";
 import { inTurn } from "./history/in-turn.js";
+import { findDetails } from "../../checker/details.js";
 
 test("a checker that throws makes the verdict unknown and keeps its stack trace", () => {
   const broken = defineModel<number>({
@@ -49,8 +49,8 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
 
   const undecided = judgeHistory(history, { claims: ["bank"] });
   expect(listModelMistakes(undecided)).toEqual([]);
-  expect(findDetails(undecided.verdicts, "bank")).toBeNull();
-  expect(findDetails(undecided.verdicts, "other")).toBeNull();
+  expect(undecided.verdicts.find(({ checker }) => checker === "bank")!.details).toBeNull();
+  expect(findDetails(undecided.verdicts, "completed")).toBeNull();
 });
 
 test("a violation names only the claims that are violated", () => {

@@ -10,7 +10,6 @@ import {
   truncate,
   formatDuration,
   formatList,
-  splitError,
   formatOperation,
   formatPercent,
 } from "../../src/diagnosis/format.js";
@@ -96,11 +95,6 @@ test("an operation that returns a value is formatted with its result", () => {
 test("truncating a text does not split a character", () => {
   expect(truncate("🙂".repeat(30), 10)).toBe(`${"🙂".repeat(9)}…`);
   expect(truncate("short", 10)).toBe("short");
-});
-
-test("an error is split into its name and its message", () => {
-  expect(splitError("timeout: no answer in 1000 ms")).toEqual(["timeout", "no answer in 1000 ms"]);
-  expect(splitError("refused")).toEqual(["refused", ""]);
 });
 
 test("a list is formatted like a, b and c", () => {

@@ -4,12 +4,10 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { PerformanceDetails } from "../../checker/run/performance-details.js";
-import { findDetails } from "../../checker/verdict.js";
-import { readCheckerDetails } from "../../src/diagnosis/checker-details.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { storeOf } from "../reference/simulate.js";
+import { findDetails } from "../../checker/details.js";
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
@@ -20,8 +18,8 @@ async function simulate(options: string, ...more: readonly string[]) {
   const verdict = JSON.parse(
     readFileSync(join(dir, "runs/latest/verdict.json"), "utf8"),
   ) as RunVerdict;
-  const { fresh } = readCheckerDetails(verdict);
-  const statistics = findDetails(verdict.verdicts, "statistics") as PerformanceDetails;
+  const fresh = findDetails(verdict.verdicts, "fresh");
+  const statistics = findDetails(verdict.verdicts, "statistics")!;
   return { stdout, fresh, ...statistics, read: statistics.read!, write: statistics.write! };
 }
 

@@ -9,7 +9,6 @@ import {
   linearizable,
 } from "../../../checker/judge.js";
 import { defineModel } from "../../../checker/model/user.js";
-import { findDetails } from "../../../checker/verdict.js";
 import { listServiceKinds } from "../../../checker/run/services.js";
 import { checkVacuity } from "../../../checker/run/vacuity.js";
 import {
@@ -24,6 +23,7 @@ import {
   STALE,
   toHistory,
 } from "./complete-run.js";
+import { findDetails } from "../../../checker/details.js";
 
 type Changes = Partial<typeof COMPLETE>;
 

@@ -53,7 +53,6 @@ test("a run with reads, writes and an effective fault is not vacuous", () => {
           ended: true,
           effective: true,
           evidence: "41 bytes were held",
-          overlapped: 1,
         },
       ],
       reasons: [],
