@@ -17,7 +17,7 @@ const PATTERNS = new Map<string, Words>(
     ],
     "harmful data": [
       "a key or value broke a node",
-      "a client can end a node or stop all writes with one request",
+      "a client can end a node or stop its writes with one request",
     ],
     "lost write": ["acknowledged writes were lost", "a write that the database confirmed is gone"],
     "lost append": [

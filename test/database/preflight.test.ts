@@ -835,6 +835,19 @@ test("a store that breaks on a value of the preflight does not pass, and a warni
   ]);
 });
 
+test("a value that blocks one node is noticed, although the other node goes on", async () => {
+  let isBlocked = false;
+  const leader: Follower = (data, request) => {
+    isBlocked ||= request.body.includes("😀");
+    return keepTexts()(data, request);
+  };
+  const follower: Follower = (data, request) =>
+    isBlocked ? [500, "cannot apply"] : leader(data, request);
+
+  const { warnings } = await runStore({ leader, follower, more: { writeNodes: ["n1", "n2"] } });
+  expect(warnings).toMatch(/no write succeeded any more at n2 .*500 cannot apply/);
+});
+
 const refuses =
   (pattern: RegExp): Follower =>
   (data, request) =>

@@ -4,7 +4,7 @@
  *
  * A shape is a kind of unusual key or value, such as a very long key. A shape of keys has pads:
  * texts that are added to the name of a key. A shape harms a store if a node exits after it, or
- * writes stop.
+ * fewer nodes accept writes than before.
  */
 
 import type { Json } from "../../../checker/base/json.js";
@@ -48,7 +48,7 @@ const CLIENTS = 4;
 const WAIT_MS = 20_000;
 /** How long it may take until a value has reached a follower and its exit is seen. */
 const EXIT_MS = 150;
-/** A key or value has blocked a store if it then accepts no write for so long. */
+/** A key or value has blocked a node if it then accepts no write for so long. */
 const WEDGED_MS = 30_000;
 /** The pauses between the repetitions of a write that was refused. */
 const REPEAT_PAUSES_MS = [10, 20, 40, 80];
@@ -92,10 +92,14 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
       : untested(`the store does not keep a plain ${type}: ${failed.why}`);
   };
 
+  const writers = listNodes(survey.kept);
+  const before = await sender.sendAll(names.length === 0 ? [] : listPlainWrites(survey, writers));
+  const working = listNodes(before.filter(hasSucceeded));
+
   const problems = new Map<ShapeName, Problem | null>();
   let harm = null as TriedShapes["harm"];
   const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
-    const damage = await findHarm(sender, survey);
+    const damage = await findHarm(sender, survey, working);
     if (damage === null) return;
     const why =
       shape === null ? damage : `after ${describeSample(SHAPES[shape])} was sent, ${damage}`;
@@ -103,7 +107,6 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
   };
 
   // The clients take turns among the writers, which saves time if each node is slow.
-  const writers = listNodes(survey.kept);
   const work = async (pending: Iterable<ShapeName>, client: number): Promise<void> => {
     const writer = writers[client % writers.length]!;
     for (const name of pending) {
@@ -139,22 +142,36 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
   return { untested: list("untested"), changed: list("changed", isFresh && "missing"), harm };
 }
 
+const listPlainWrites = (survey: Survey, nodes: readonly string[]): readonly Request[] =>
+  nodes.map((node) => ask("write", survey.entryOf(node, "z")));
+
 /**
  * Says how the store has been harmed, or resolves with null if it still works. A value may crash a
- * node, and a value that a store refuses may stay in its log and block all that follows.
+ * node, and a value that a store refuses may stay in its log and block all that follows. `working`
+ * are the nodes that accepted writes before. Others may take their place, as after an election.
  */
-async function findHarm(sender: Sender, survey: Survey): Promise<string | null> {
+async function findHarm(
+  sender: Sender,
+  survey: Survey,
+  working: readonly string[],
+): Promise<string | null> {
   const { exits, clientNodes, options, cluster } = survey;
-  const { writer } = survey.overwritten!;
-  const write = (node: string) => ask("write", survey.entryOf(node, "z"));
-  const first = await sender.send(write(writer));
+  const isEnough = (attempts: readonly Attempt[]): boolean =>
+    attempts.filter(hasSucceeded).length >= Math.max(1, working.length);
 
-  const retry = () =>
-    sender.repeat([...new Set([writer, ...clientNodes])].map(write), {
+  let writes: readonly Attempt[] = await sender.sendAll(listPlainWrites(survey, working));
+  if (!isEnough(writes) && exits.length === 0) {
+    const others = listPlainWrites(
+      survey,
+      clientNodes.filter((node) => !working.includes(node)),
+    );
+    const waitMs = options.isOneByOne ? WEDGED_MS : GRACE_MS;
+    writes = await sender.repeat([...writes, ...others], {
       isDone: hasSucceeded,
-      waitMs: options.isOneByOne ? WEDGED_MS : GRACE_MS,
+      isEnough,
+      waitMs,
     });
-  const works = hasSucceeded(first) || exits.length > 0 || (await retry()).some(hasSucceeded);
+  }
 
   if (options.isOneByOne) await sleep(EXIT_MS, cluster.time);
   const exit = exits.find(({ allowed }) => allowed === null);
@@ -163,7 +180,10 @@ async function findHarm(sender: Sender, survey: Survey): Promise<string | null> 
     const ending = exit.log.length === 0 ? "" : `; its log ends with: ${lastLines}`;
     return `${exit.node} exited (${exit.status})${ending}`;
   }
-  return works ? null : `no write succeeded any more ("${describeFailure(first)}")`;
+  if (isEnough(writes) || exits.length > 0) return null;
+
+  const failed = writes.find((write) => !hasSucceeded(write))!;
+  return `no write succeeded any more at ${failed.node} ("${describeFailure(failed)}")`;
 }
 
 const sampleOf = ({ first, value }: Shape): Json => first ?? value?.(1) ?? 1;
