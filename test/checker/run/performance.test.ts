@@ -245,6 +245,28 @@ describe("an outage", () => {
     ]);
   });
 
+  test("is not called endless if kvtest itself stopped asking", () => {
+    const given = history(
+      [...steady(0, 1000), ...steady(1000, 2500, REFUSED)],
+      partition(999, 2000),
+    );
+    const quiet: RunEvent = {
+      index: 2500,
+      time: 2500e6,
+      process: "nemesis",
+      type: "info",
+      f: "quiet",
+      phase: "run",
+      value: null,
+    };
+
+    expect(measurePerformance(given).faults[0]!.write!.recoveryMs).toBeNull();
+    expect(measurePerformance({ ...given, run: [quiet] }).faults[0]!.write).toMatchObject({
+      recoveryMs: 492,
+      isCut: true,
+    });
+  });
+
   test("gives no time to recover beyond the next fault", () => {
     const lines = [...steady(0, 1000), ...steady(1000, 4000, REFUSED), ...steady(4000, 6000)];
     const faults = [
