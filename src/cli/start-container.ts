@@ -199,11 +199,17 @@ async function askForConsent(): Promise<boolean> {
 
 /**
  * Runs kvtest, and sends it the signals whose names arrive as lines of input. The input closes when
- * kvtest ends outside, even by SIGKILL. That ends the container, and the engine removes it.
+ * kvtest ends outside, even by SIGKILL. That kills kvtest inside too. The container ends when the
+ * guardians have cleaned up, and the engine removes it.
  */
 const SUPERVISE = `exec 3<&0
-(while read -r signal <&3; do kill -s "$signal" $$; done; kill -s KILL $$) &
-exec node /opt/kvtest/dist/src/cli/main.js "$@" </dev/null 3<&-`;
+node /opt/kvtest/dist/src/cli/main.js "$@" </dev/null 3<&- &
+kvtest=$!
+(while read -r signal <&3; do kill -s "$signal" $kvtest; done; kill -s KILL $kvtest) 2>/dev/null &
+wait $kvtest 2>/dev/null
+status=$?
+pidwait --full 'guardian-process[.]js'
+exit $status`;
 
 async function runContainer(
   { name: engine }: Engine,

@@ -3,11 +3,13 @@
  * imports only what it needs, because it starts with every cluster.
  */
 
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { NodeProcesses } from "../../nemesis/host/node-processes.js";
 import { listGroupProcesses } from "../../nemesis/host/processes.js";
 import { killProcesses } from "../../nemesis/host/signal.js";
 import type { GuardianMessage, Watched } from "./guardian.js";
+import { removePrivateKeys } from "./private-keys.js";
 
 const watchedByPid = new Map<number, Watched>();
 for await (const line of createInterface({ input: process.stdin })) {
@@ -19,8 +21,12 @@ for await (const line of createInterface({ input: process.stdin })) {
 
 // The input has closed, so kvtest has ended or is done with its nodes.
 await Promise.allSettled([...watchedByPid.values()].map(killWatched));
-const hostDir = process.argv[4];
-if (hostDir !== undefined) {
+const [place, hostDir = ""] = process.argv.slice(4);
+if (place === "local") {
+  removePrivateKeys(join(hostDir, "data"));
+  removePrivateKeys(join(hostDir, ".clients"));
+  removePrivateKeys(join(hostDir, "logs"), Number.POSITIVE_INFINITY);
+} else if (place === "remote") {
   const { cleanUpHostDirectory } = await import("./host-directory.js");
   await cleanUpHostDirectory(hostDir);
 }

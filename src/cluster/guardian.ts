@@ -27,12 +27,12 @@ export class Guardian {
   readonly #process: ResultPromise;
 
   /**
-   * `label` appears in the process list, to identify the run. `hostDir` is a directory of
-   * `host-directory.ts`, which the guardian cleans up after the end of this process.
+   * `label` appears in the process list, to identify the run. `host.dir` has the files of the nodes.
+   * In the end the guardian removes their private keys, or on a remote host the whole directory.
    */
-  constructor(label: string, hostDir?: string) {
+  constructor(label: string, host?: { readonly dir: string; readonly isRemote: boolean }) {
     const args = [packageFile("dist/src/cluster/guardian-process.js"), "kvtest-guardian", label];
-    if (hostDir !== undefined) args.push(hostDir);
+    if (host !== undefined) args.push(host.isRemote ? "remote" : "local", host.dir);
 
     this.#process = startDetached(process.execPath, args, { stdio: ["pipe", "ignore", "ignore"] });
     this.#process.unref();

@@ -131,7 +131,7 @@ export function openLocalHost(
   dir: string,
   { journal = NO_UNDO_JOURNAL, isRemote = false }: LocalHostOptions = {},
 ): Host {
-  const guardian = new Guardian(dir, isRemote ? dir : undefined);
+  const guardian = new Guardian(dir, { dir, isRemote });
   mkdirSync(join(dir, "logs"), { recursive: true });
   return {
     replica: {

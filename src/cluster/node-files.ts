@@ -20,13 +20,11 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
-  readFileSync,
   realpathSync,
   rmdirSync,
   rmSync,
   statSync,
   symlinkSync,
-  writeFileSync,
 } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
@@ -44,8 +42,8 @@ import {
 } from "../../nemesis/host/file-boundary.js";
 import { findAll } from "../../nemesis/host/files.js";
 import { openSharedBoundary, type SharedBoundary } from "../../nemesis/host/shared-boundary.js";
-import { hidePrivateKeys } from "../core/secrets.js";
 import type { ClusterDefinition, LaunchCommand } from "./launch.js";
+import { removePrivateKeys } from "./private-keys.js";
 
 export interface NodeFilesOptions extends Pick<ClusterDefinition, "writable" | "shared"> {
   /** The run directory. */
@@ -160,25 +158,20 @@ export class NodeFiles {
     attempt(() => rmdirSync(join(dir, "data")), undefined);
   }
 
-  /**
-   * Leaves the data of the nodes in the run directory, without the private keys that they have made
-   * or copied, because people share that directory. Call it when their disks are unmounted.
-   */
+  /** Moves the data of the nodes from `VOLUME` to the run directory, once they have ended. */
   keepData(): void {
     const data = join(this.#options.dir, "data");
     const source = resolveLinks(data);
-    if (VOLUME !== undefined && isWithin(source, VOLUME) && source !== data) {
-      rmSync(data);
-      const filter = (path: string): boolean =>
-        isOpen(path) && (lstatSync(path).isFile() || lstatSync(path).isDirectory());
-      // The verdict does not depend on these files, and the host may not allow all their names.
-      attempt(() => cpSync(source, data, { recursive: true, filter }), undefined);
-      attempt(() => rmSync(source, { recursive: true }), undefined);
-    }
+    if (VOLUME === undefined || !isWithin(source, VOLUME) || source === data) return;
 
-    for (const file of listFiles(data, () => true)) {
-      attempt(() => removePrivateKeys(file), undefined);
-    }
+    // The guardian has not followed the link to these files.
+    removePrivateKeys(source);
+    rmSync(data);
+    const filter = (path: string): boolean =>
+      isOpen(path) && (lstatSync(path).isFile() || lstatSync(path).isDirectory());
+    // The verdict does not depend on these files, and the host may not allow all their names.
+    attempt(() => cpSync(source, data, { recursive: true, filter }), undefined);
+    attempt(() => rmSync(source, { recursive: true }), undefined);
   }
 
   /** Creates the data directory of a node. With a boundary it is one part of the node's folder. */
@@ -414,20 +407,6 @@ function copyShared({ path, from }: Required<Mount>, runDir: string): void {
       cpSync(inner.path, inner.from, { recursive: true, verbatimSymlinks: true, filter });
     } else if (!isWithin(inner.path, dirname(runDir))) copyShared(inner, runDir);
   }
-}
-
-/** Files with keys or settings are smaller than this. Larger ones would take long to search. */
-const KEY_FILE_BYTES_MAX = 2 ** 20;
-
-function removePrivateKeys(file: string): void {
-  if (statSync(file).size > KEY_FILE_BYTES_MAX) return;
-  const text = readFileSync(file, "latin1");
-  const hidden = hidePrivateKeys(text);
-  if (hidden === text) return;
-
-  // The file may be read-only, or a hard link to the user's own key.
-  rmSync(file);
-  writeFileSync(file, hidden, { encoding: "latin1", flag: "wx" });
 }
 
 /** The most files that a finding lists. */

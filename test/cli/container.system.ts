@@ -12,7 +12,7 @@ import { isDecided, listProcesses, repeatUntil, repoRoot, until } from "./kvtest
 import { createLaptop, INIT } from "./laptop.js";
 
 const PROGRAMS =
-  "node sh bash env cat chmod mkdir rm sleep timeout hostname ps mount umount unshare nsenter setpriv ip ss tc nft tini";
+  "node sh bash env cat chmod mkdir rm sleep timeout hostname ps pidwait mount umount unshare nsenter setpriv ip ss tc nft tini";
 const PACKAGES =
   "shlex dockerfile-ast vscode-languageserver-types vscode-languageserver-textdocument @balena fzstd jiti fast-check pure-rand vega-interpreter vega-util";
 
@@ -104,12 +104,16 @@ test.each(["SIGINT", "SIGKILL"] as const)(
       Boolean,
     );
 
+    const log = join(store, signal, "latest/logs/n1.log");
+    fs.appendFileSync(log, "-----BEGIN PRIVATE KEY-----\nMIGHAgEA\n-----END PRIVATE KEY-----\n");
+
     running.kill(signal);
     const { exitCode, stdout } = await running;
     const expected =
       signal === "SIGINT" ? [2, expect.stringContaining("interrupted")] : [undefined, ""];
     expect([exitCode, stdout]).toEqual(expected);
     await until("no container", listContainers, (ids) => ids === "");
+    expect(fs.readFileSync(log, "utf8")).not.toContain("MIGHAgEA");
     await until(
       "no process",
       () => listProcesses(home),
