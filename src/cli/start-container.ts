@@ -2,7 +2,7 @@
 
 import { randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from "node:fs";
-import { dirname, isAbsolute, join, resolve } from "node:path";
+import { delimiter, dirname, isAbsolute, join, resolve } from "node:path";
 import type { Command } from "commander";
 import { execa } from "execa";
 import { isObject } from "../../checker/base/json.js";
@@ -211,6 +211,11 @@ status=$?
 pidwait --full 'guardian-process[.]js'
 exit $status`;
 
+/** Whether a variable names files of this machine. Another path may be a setting of the store. */
+const isAboutMachine = (variable: string, value: string): boolean =>
+  /^(?:PATH|HOME|TMPDIR|NODE_OPTIONS|XDG_\w+)$/i.test(variable) ||
+  (isAbsolute(value) && value.split(delimiter).some(existsSync));
+
 async function runContainer(
   { name: engine }: Engine,
   image: string,
@@ -228,12 +233,9 @@ async function runContainer(
     ...exportImages(),
     [OUTSIDE_VARIABLE]: JSON.stringify(outside),
   };
-  // Only names are arguments, because values may be secret. Paths of this machine are left out.
+  // Only names are arguments, because values may be secret.
   const variables = Object.entries<string | undefined>({ ...process.env, ...env })
-    .filter(
-      ([variable, value = ""]) =>
-        /^(?!PATH$|NODE_OPTIONS$)\w+$/i.test(variable) && !isAbsolute(value),
-    )
+    .filter(([variable, value = ""]) => /^\w+$/.test(variable) && !isAboutMachine(variable, value))
     .map(([variable]) => `--env=${variable}`);
 
   const words = process.argv

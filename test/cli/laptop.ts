@@ -13,7 +13,7 @@ const COMPOSE = `services:
     build: .
     command: node store.mjs 0.0.0.0 8000 /tmp n2 n1:8000
     expose: [8000]
-    environment: { READS: "\${READS:-primary}" }`;
+    environment: { READS: "\${READS:-primary}", PREFIX: "\${PREFIX:?}" }`;
 
 export const INIT = `init --container --failover never --programs image --write "curl -X PUT localhost/kv/a -d b" --read "curl localhost/kv/a"`;
 
@@ -54,6 +54,8 @@ export function createLaptop(base: string) {
     `HOME=${home}`,
     `XDG_RUNTIME_DIR=${home}/run`,
     `PATH=${path}`,
+    // The Compose file requires this variable, which only looks like a path.
+    "PREFIX=/api/v1",
     // Otherwise builds would need /dev/net/tun, which not every user may open.
     "BUILDAH_ISOLATION=chroot",
   ];
