@@ -84,8 +84,8 @@ export const CANNOT_RUN = "this machine cannot run the test:";
 export class NeedsLinux extends UsageError {
   readonly tests: readonly PlannedTest[];
 
-  constructor(database: string, tests: readonly PlannedTest[]) {
-    super(CANNOT_RUN, [`this test of ${database} requires Linux`]);
+  constructor(problem: string, tests: readonly PlannedTest[]) {
+    super(CANNOT_RUN, [problem]);
     this.name = "NeedsLinux";
     this.tests = tests;
   }
@@ -95,13 +95,20 @@ export class NeedsLinux extends UsageError {
 export function requireLinux(tests: readonly PlannedTest[]): void {
   if (process.platform === "linux") return;
 
-  // Windows also lacks the signals with which kvtest pauses and kills nodes.
-  const needy = tests.find(
-    ({ test: { simulated, network, database } }) =>
-      simulated !== true &&
-      (network === "namespaces" || database.image !== undefined || process.platform === "win32"),
-  );
-  if (needy !== undefined) throw new NeedsLinux(needy.test.database.name, tests);
+  for (const { test } of tests) {
+    const { simulated, network, database } = test;
+    if (simulated === true) continue;
+    if (network === "namespaces" || database.image !== undefined) {
+      throw new NeedsLinux(`this test of ${database.name} requires Linux`, tests);
+    }
+    if (process.platform === "win32") {
+      const hint = database.name === REFERENCE ? " (with --simulate it needs none)" : "";
+      throw new NeedsLinux(
+        `Windows lacks the signals with which this test controls its nodes${hint}`,
+        tests,
+      );
+    }
+  }
 }
 
 /**
