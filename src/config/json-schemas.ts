@@ -4,7 +4,7 @@ import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
 import { databaseDefinition, launchTemplate } from "../database/definition-schema.js";
 import { DATABASES } from "../database/known/catalogue.js";
-import { storedVerdict } from "../directory/run-directory.js";
+import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
 import { readMeta } from "../option.js";
 import { TEST_OPTIONS } from "./options.js";
 import { MISPLACED, SHARED_FIELDS, suiteSchema } from "./suite.js";
@@ -31,6 +31,56 @@ const SECOND_STEPS = new Map<unknown, z.ZodType>([
   [databaseDefinition.shape.start, launchTemplate],
 ]);
 
+const { shape: read } = storedVerdict;
+
+const subject = z.object({
+  database: z.string(),
+  version: z.string().nullable(),
+  nodes: z.int(),
+  simulated: z.literal(true).optional(),
+  settings: z.array(z.string()),
+  expected: z.array(z.string()),
+});
+
+const score = z.object({
+  name: z.string(),
+  status: read.status,
+  answer: z.string(),
+  detail: z.string(),
+  isExpected: z.boolean(),
+  count: z.int().optional(),
+  total: z.int().optional(),
+});
+
+const violation = z.object({
+  checker: z.string(),
+  pattern: z.string(),
+  title: z.string(),
+  key: z.string().nullable(),
+  operations: z.array(z.int()),
+});
+
+const cell = z.object({ text: z.string(), status: read.status });
+const table = z.object({
+  columns: z.array(z.object({ name: z.string(), isRequired: z.boolean() })),
+  rows: z.array(z.object({ name: z.string(), cells: z.array(cell), available: z.string() })),
+});
+
+/** kvtest writes more fields than it reads back. The objects within them may have further fields. */
+const writtenVerdict = z.object({
+  format: read.format.describe("The version of this format."),
+  status: read.status.describe("The worst result of the checkers in `claims`."),
+  because: read.because.describe("The reason for the status, for people."),
+  claims: read.claims.describe("The checkers that count. The others are informational."),
+  verdicts: read.verdicts.describe("The result of each checker."),
+  lostWrites: read.lostWrites.describe("The acknowledged writes that are missing, if counted."),
+  history: read.history.describe("The length and the hash of the history that was checked."),
+  subject: subject.describe("What was tested."),
+  scorecard: z.array(score).describe("The rows of the scorecard."),
+  violations: z.array(violation).describe("The distinct defects, the most harmful first."),
+  table: table.nullable().describe("The result of each trial, with a cell for each property."),
+} satisfies Record<keyof StoredVerdict, z.ZodType>);
+
 function convert(schema: z.ZodType): object {
   const { $schema: _, ...converted } = z.toJSONSchema(schema, {
     target: "draft-7",
@@ -55,5 +105,5 @@ const $schema = "http://json-schema.org/draft-07/schema#";
 /** The schemas, by the names of their files in `dist`. */
 export const JSON_SCHEMAS = {
   "config.schema.json": { $schema, title: "kvtest.config.yaml", ...convert(suiteSchema) },
-  "verdict.schema.json": { $schema, title: "verdict.json", ...convert(storedVerdict) },
+  "verdict.schema.json": { $schema, title: "verdict.json", ...convert(writtenVerdict) },
 };

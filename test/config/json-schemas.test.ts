@@ -46,11 +46,22 @@ test.each([
   expect(config.safeParse(parse(text)).success).toBe(false);
 });
 
-test("the verdict of a run fits its schema, and another status does not", async () => {
+test.each([
+  ["valid", "--operations 20"],
+  [
+    "invalid",
+    "--mode quorum --read-quorum 1 --write-quorum 1 --expect linearizable --nemesis partition --time-limit 5",
+  ],
+])("the schema describes every field of a verdict that is %s", async (status, flags) => {
   const dir = freshDir();
-  await kvtestHere("run --simulate --operations 20 --seed 1".split(" "), dir);
+  const { stdout, stderr } = await kvtestHere(`run --simulate --seed 1 ${flags}`.split(" "), dir);
+  expect(stdout.toLowerCase(), stderr).toMatch(new RegExp(`^${status} `));
+
   const verdict = JSON.parse(readFileSync(join(dir, "runs/latest/verdict.json"), "utf8")) as object;
   const schema = readSchema(join(repoRoot, "dist/verdict.schema.json"));
   expect(schema.safeParse(verdict).error).toBeUndefined();
   expect(schema.safeParse({ ...verdict, status: "fine" }).success).toBe(false);
+
+  const takesNonsense = (field: string) => schema.safeParse({ ...verdict, [field]: [7] }).success;
+  expect(Object.keys(verdict).filter(takesNonsense)).toEqual([]);
 });
