@@ -103,7 +103,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
             "grpc.max_receive_message_length": bytesMax,
             "grpc.ssl_target_name_override": secure?.servername,
           });
-          await awaitReady(client);
+          await awaitReady(client, signal);
         }
 
         const [service = "", name = ""] = request.method.split("/");
@@ -121,7 +121,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
 };
 
 /** Waits until the node has accepted the channel. No request was sent if this throws. */
-async function awaitReady(client: Client): Promise<void> {
+async function awaitReady(client: Client, signal: AbortSignal): Promise<void> {
   const { IDLE, CONNECTING, READY, SHUTDOWN } = (await import("@grpc/grpc-js")).connectivityState;
   const channel = client.getChannel();
   for (;;) {
@@ -131,10 +131,14 @@ async function awaitReady(client: Client): Promise<void> {
     if (state === SHUTDOWN) throw new DefiniteError("unreachable", "no gRPC connection");
     if (state !== IDLE && state !== CONNECTING) {
       // The library gives the reason, such as a bad certificate, only in the error of a call.
-      const error = await new Promise<ServiceError | null>((done) => {
-        client.makeUnaryRequest("/grpc.health.v1.Health/Check", keep, keep, Buffer.alloc(0), done);
-      });
-      const reason = error?.details.replace(/^.*Last error: /, "") ?? "it was lost";
+      const probe = {
+        method: "grpc.health.v1.Health/Check",
+        headers: {},
+        message: Buffer.alloc(0),
+      };
+      const answer = await sendUnary(client, probe, signal);
+      const reason =
+        answer instanceof Error ? answer.details.replace(/^.*Last error: /, "") : "it was lost";
       throw new DefiniteError("unreachable", `no gRPC connection: ${reason}`);
     }
     await new Promise((changed) =>
@@ -143,25 +147,25 @@ async function awaitReady(client: Client): Promise<void> {
   }
 }
 
-async function call(
+/** Sends one message. The call is cancelled when the operation times out. */
+async function sendUnary(
   client: Client,
-  method: Method,
-  request: Exchange["request"],
+  {
+    method,
+    headers,
+    message,
+  }: Pick<Exchange["request"], "method" | "headers"> & { message: Buffer },
   signal: AbortSignal,
-): Promise<Reply> {
-  const { Metadata, status } = await import("@grpc/grpc-js");
-  const input = method.resolvedRequestType!;
-  const output = method.resolvedResponseType!;
-  // The preflight has checked that the body is JSON.
-  const message = encode(input, toMessage(input, JSON.parse(request.body) as Json));
+): Promise<Buffer | ServiceError> {
+  const { Metadata } = await import("@grpc/grpc-js");
   const metadata = new Metadata();
-  for (const [name, value] of Object.entries(request.headers)) metadata.set(name, value);
+  for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
 
   signal.throwIfAborted();
-  const answer = await new Promise<Buffer | ServiceError>((done) => {
+  return new Promise((done) => {
     const cancel = (): void => sent.cancel();
     const sent = client.makeUnaryRequest(
-      `/${request.method}`,
+      `/${method}`,
       keep,
       keep,
       message,
@@ -173,6 +177,20 @@ async function call(
     );
     signal.addEventListener("abort", cancel);
   });
+}
+
+async function call(
+  client: Client,
+  method: Method,
+  request: Exchange["request"],
+  signal: AbortSignal,
+): Promise<Reply> {
+  const { status } = await import("@grpc/grpc-js");
+  const input = method.resolvedRequestType!;
+  const output = method.resolvedResponseType!;
+  // The preflight has checked that the body is JSON.
+  const message = encode(input, toMessage(input, JSON.parse(request.body) as Json));
+  const answer = await sendUnary(client, { ...request, message }, signal);
 
   signal.throwIfAborted();
   if (answer instanceof Error) {
