@@ -4,6 +4,7 @@
  */
 
 import type { JsonObject } from "../../checker/base/json.js";
+import { levelNamed } from "../../checker/isolation/levels.js";
 import type { ClaimName } from "../../checker/judge.js";
 import type { Remark } from "../../checker/run/run-record.js";
 import type { Validity } from "../../checker/verdict.js";
@@ -149,6 +150,17 @@ export interface WorkloadInfo {
 /** Whether the operations are read, write and cas of single keys. */
 export const isRegister = ({ check }: { readonly check?: CheckableWorkload | null }): boolean =>
   check?.name === "register" || check?.name === "unique-register";
+
+/** Whether the checks rely on each client having one connection for all its operations. */
+export function needsSessions({ workload: { isBuiltIn, check }, claims }: TestSpec): boolean {
+  const levels = (check?.consistency ?? []).map((name) => levelNamed(name));
+  return (
+    !isBuiltIn ||
+    ["lock", "jobs", "watch", "log"].includes(check?.name ?? "") ||
+    claims.includes("consistency") ||
+    levels.some((named) => named.kind === "level" && named.level.order === "process")
+  );
+}
 
 /** The content of `config.json`. */
 export interface RunConfig extends TestSpec {

@@ -10,7 +10,6 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { DUMP } from "../../checker/history/operation.js";
-import { levelNamed } from "../../checker/isolation/levels.js";
 import type { DataCoverage, NodeExit, Remark } from "../../checker/run/run-record.js";
 import { SHAPE_NAMES, type ShapeName } from "../../checker/shapes.js";
 import { describePlacement } from "../cluster/cluster.js";
@@ -25,7 +24,7 @@ import type {
   ConfiguredDatabase,
 } from "../core/database.js";
 import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
-import { isRegister, type TestSpec } from "../core/test-spec.js";
+import { isRegister, needsSessions } from "../core/test-spec.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { UsageError } from "../core/usage-error.js";
 import { recordInput } from "../core/inputs.js";
@@ -462,17 +461,6 @@ function listPromises({
   const reason = `${name} promises it`;
   if (!underFaults) return {};
   return registers === "linearizable" ? guaranteeAll(reason) : { durable: reason };
-}
-
-/** Whether the checks rely on each client having one connection for all its operations. */
-function needsSessions({ workload: { isBuiltIn, check }, claims }: TestSpec): boolean {
-  const levels = (check?.consistency ?? []).map((name) => levelNamed(name));
-  return (
-    !isBuiltIn ||
-    ["lock", "jobs", "watch", "log"].includes(check?.name ?? "") ||
-    claims.includes("consistency") ||
-    levels.some((named) => named.kind === "level" && named.level.order === "process")
-  );
 }
 
 /** Says how to open a client of each node. Requests are not routed to a leader here. */
