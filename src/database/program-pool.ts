@@ -65,6 +65,10 @@ class ProgramPool {
   #waiting: Borrower[] = [];
   /** Since when each program has been silent, or has had only unknown outcomes. */
   readonly #failingSinceMs = new WeakMap<RunningProgram, number>();
+  /** When a stuck program was last killed, or null if the node has served a request since. */
+  #replacedAtMs: number | null = null;
+  /** Whether that program has no successor yet. The others may be as stuck as it was. */
+  #needsNewProgram = false;
   #isConnecting = false;
   #isClosed = false;
 
@@ -94,8 +98,12 @@ class ProgramPool {
     if (program === undefined) return borrower.reject(new Error("the client was closed"));
 
     const update = (): void => {
-      if (program.state === "ready") this.#failingSinceMs.delete(program);
-      else this.#noteFailure(program);
+      if (program.state === "ready") {
+        this.#failingSinceMs.delete(program);
+        this.#replacedAtMs = null;
+      } else {
+        this.#noteFailure(program);
+      }
       this.#serve();
     };
     this.#free.push(program);
@@ -120,12 +128,16 @@ class ProgramPool {
   #provide(): void {
     if (this.#isConnecting) return;
 
-    this.#free.find((program) => program.state === "busy" && this.#isStuck(program))?.kill();
+    for (const program of this.#free) if (program.state === "busy") this.#replaceIfStuck(program);
     this.#free = this.#free.filter(({ state }) => state !== "ended");
 
     const unconnected = this.#free.findLast(({ state }) => state === "unconnected");
     const returning = [...this.#lent.keys()].filter(({ hasSession }) => !hasSession).length;
-    if (unconnected !== undefined || this.#free.length + returning < this.#size) {
+    const hasRoom = this.#free.length + returning < this.#size;
+    if (hasRoom && (unconnected === undefined || this.#needsNewProgram)) {
+      this.#needsNewProgram = false;
+      void this.#connect();
+    } else if (unconnected !== undefined) {
       void this.#connect(unconnected);
     } else if (returning === 0) {
       this.#refuse(new Error("all client programs of this node still wait for an earlier reply"));
@@ -157,13 +169,22 @@ class ProgramPool {
 
   #noteFailure(program: RunningProgram): void {
     if (!this.#failingSinceMs.has(program)) this.#failingSinceMs.set(program, this.#time.nowMs());
-    if (this.#isStuck(program)) program.kill();
+    this.#replaceIfStuck(program);
   }
 
-  /** A program may hang, or never connect again. That must not look like an endless outage. */
-  #isStuck(program: RunningProgram): boolean {
-    const sinceMs = this.#failingSinceMs.get(program);
-    return sinceMs !== undefined && this.#time.nowMs() - sinceMs >= CONNECT_TIMEOUT_MS;
+  /**
+   * A program may hang, or never connect again. That must not look like an endless outage. In a true
+   * outage all programs fail, so one new program at a time finds out which it is.
+   */
+  #replaceIfStuck(program: RunningProgram): void {
+    const nowMs = this.#time.nowMs();
+    const failingSinceMs = this.#failingSinceMs.get(program) ?? nowMs;
+    const sinceMs = Math.max(failingSinceMs, this.#replacedAtMs ?? failingSinceMs);
+    if (nowMs - sinceMs < CONNECT_TIMEOUT_MS) return;
+
+    program.kill();
+    this.#replacedAtMs = nowMs;
+    this.#needsNewProgram = true;
   }
 
   #refuse(error: unknown): void {

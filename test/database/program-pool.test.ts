@@ -79,6 +79,27 @@ test.each(["slow", "lost"])("a program that stays %s for ten seconds is replaced
   expect((await read()).pid).not.toBe(pid);
 });
 
+test("a long outage replaces one program, and the new one is tried first", async () => {
+  const { open, read, clock } = createPool(3);
+  const openAll = () => Promise.all([open(), open(), open()]);
+  const readAll = async (key: string) => {
+    const clients = await openAll();
+    const answers = await Promise.all(
+      clients.map((client) => client.read!(key, options).catch(() => null)),
+    );
+    for (const client of clients) client.close!();
+    return answers.map((facts) => (facts as { pid: number } | null)?.pid);
+  };
+
+  const before = await readAll("k");
+  await readAll("lost");
+  clock.ms += 10_000;
+  await readAll("lost");
+
+  const { pid } = await read();
+  expect((await readAll("k")).filter((one) => !before.includes(one))).toEqual([pid]);
+});
+
 test("a program that has printed something else than a result is not used again", async () => {
   const { read } = createPool(1);
   const { pid } = await read();
