@@ -23,6 +23,7 @@ for await (const line of createInterface({ input: process.stdin })) {
 await Promise.allSettled([...watchedByPid.values()].map(killWatched));
 const [place, hostDir = ""] = process.argv.slice(4);
 if (place === "local") {
+  // These folders have all that nodes and clients write (see `node-files.ts`).
   removePrivateKeys(join(hostDir, "data"));
   removePrivateKeys(join(hostDir, ".clients"));
   removePrivateKeys(join(hostDir, "logs"), Number.POSITIVE_INFINITY);
