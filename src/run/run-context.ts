@@ -5,7 +5,6 @@
  */
 
 import { errorMessage } from "../../checker/base/text.js";
-import { levelNamed } from "../../checker/isolation/levels.js";
 import type { Baseline, RunPlan, Failover } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/vacuity.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
@@ -19,7 +18,7 @@ import {
 import { datacenterOf, homeOfThread } from "../core/datacenters.js";
 import type { Log } from "../core/log.js";
 import type { RunObserver } from "../core/observer.js";
-import { isRegister, hasStandardTrials } from "../core/test-spec.js";
+import { isRegister, needsSessions, hasStandardTrials } from "../core/test-spec.js";
 import { type Plan, type Trial, type PickTrial, listWaits } from "../core/trial.js";
 import { createLoad } from "../core/load.js";
 import { findProbe, type WorkloadParameters } from "../workload/workload.js";
@@ -142,18 +141,10 @@ const OPEN_PER_CLIENT = 8;
 
 /** How many requests of one client may wait for their replies. */
 function chooseOpenPerClient({ test, workload, plan }: RunInput): number {
-  const { rate, claims, concurrency } = test;
-  const hasSessionLevel = test.workload.check?.consistency?.some((name) => {
-    const named = levelNamed(name);
-    return named.kind === "level" && named.level.order === "process";
-  });
-  const needsSessions =
-    !test.workload.isBuiltIn ||
-    workload.isSessionless !== true ||
-    claims.includes("consistency") ||
-    hasSessionLevel === true ||
-    plan.needs.clients.length > 0;
-  if (rate === null || concurrency === 1 || needsSessions) return 1;
+  const { rate, concurrency } = test;
+  const waitsForReplies =
+    needsSessions(test) || workload.isSessionless !== true || plan.needs.clients.length > 0;
+  if (rate === null || concurrency === 1 || waitsForReplies) return 1;
   return Math.max(1, Math.min(OPEN_PER_CLIENT, Math.floor(CONNECTIONS_MAX / concurrency)));
 }
 
