@@ -116,7 +116,7 @@ if (process.argv.includes("--modules")) {
 // Bundling these modules is many times faster than loading them with jiti.
 const schemaModule = fromRoot("dist/json-schemas.mjs");
 await build({
-  entryPoints: [fromRoot("src/config/json-schemas.ts")],
+  entryPoints: [fromRoot("src/setup/json-schemas.ts")],
   outfile: schemaModule,
   bundle: true,
   packages: "external",

@@ -6,8 +6,8 @@ import { databaseDefinition, launchTemplate } from "../database/definition-schem
 import { DATABASES } from "../database/known/catalogue.js";
 import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
 import { readMeta } from "../option.js";
-import { TEST_OPTIONS } from "./options.js";
-import { MISPLACED, SHARED_FIELDS, suiteSchema } from "./suite.js";
+import { TEST_OPTIONS } from "../config/options.js";
+import { MISPLACED, SHARED_FIELDS, suiteSchema } from "../config/suite.js";
 
 /** The options under `run`, in every spelling. They are read as text, so any value may be right. */
 function describeOptions(): z.ZodType {
