@@ -8,7 +8,10 @@ import type { TestCluster } from "./test-cluster.js";
 export interface Learned {
   /** Whether and how soon the database replaces its leader. */
   readonly failover?: Failover;
-  /** The shapes of keys and values that the database was reported to change, or to be harmed by. */
+  /**
+   * The shapes of keys and values that the database was reported to change, or to be harmed by.
+   * While a run looks for the shape that did harm, all shapes are listed.
+   */
   readonly failedShapes?: readonly string[];
 }
 

@@ -245,6 +245,7 @@ async function startUnharmed(
   context: StartContext,
   running?: ReachableCluster,
 ): Promise<StartedDatabase> {
+  const { observer, failedShapes = [] } = context;
   const canRestart = chosen.definition.attach === undefined && context.hosts === undefined;
   let earlier: EarlierHarm = { harmful: [], exits: null };
   for (;;) {
@@ -261,18 +262,25 @@ async function startUnharmed(
       },
     );
     const exits = [...(earlier.exits ?? []), ...(started.exits ?? [])];
-    if (harm === null) return { ...started, exits, reconnect };
 
     // Harm that no shape explains, or that recurs with shape after shape, has another cause. The
     // run then judges what is left of the cluster.
     const hasOtherCause =
-      (harm.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
+      (harm?.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
     const isFinal =
+      harm === null ||
       !canRestart ||
       hasOtherCause ||
       isDiskFull(context.dir, [harm.why]) ||
       READ_ONLY.test(harm.why);
-    if (isFinal) return { ...started, exits, reconnect };
+    if (isFinal) {
+      if (earlier.exits !== null) observer.learned({ failedShapes });
+      return { ...started, exits, reconnect };
+    }
+
+    // The search for the shape may take minutes. Other runs go on meanwhile, with plain data.
+    observer.learned({ failedShapes: SHAPE_NAMES });
+    observer.waiting();
 
     await cluster.stop();
     rmSync(join(context.dir, "data"), { recursive: true, force: true });
