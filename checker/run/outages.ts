@@ -118,16 +118,17 @@ export const hasFailedOver = ({ keys }: Outage): boolean =>
 export const findTakeover = ({ keys }: Outage): number =>
   Math.min(...keys.takenOver.map(({ index }) => index));
 
-/** Such as `10 keys served at once, 6 keys taken over within 2.7 s (n2 answered)`, or "". */
+/** Such as `10 keys served within 20 ms, 6 keys taken over within 2.7 s (n2 answered)`, or "". */
 export function describeKeys({ atOnce, takenOver, blocked }: ProbedKeys): string {
+  const describe = (keys: readonly ServedKey[], verb: string): string =>
+    `${formatCount(keys.length, "key")} ${verb} within ${formatDuration(Math.max(...keys.map(({ ms }) => ms)))}`;
+
   const parts: string[] = [];
-  if (atOnce.length > 0) parts.push(`${formatCount(atOnce.length, "key")} served at once`);
+  // On a slow database or a busy machine, "at once" may hide a takeover. The time shows that.
+  if (atOnce.length > 0) parts.push(describe(atOnce, "served"));
   if (takenOver.length > 0) {
-    const within = formatDuration(Math.max(...takenOver.map(({ ms }) => ms)));
     const nodes = formatList([...new Set(takenOver.map(({ node }) => node))].sort());
-    parts.push(
-      `${formatCount(takenOver.length, "key")} taken over within ${within} (${nodes} answered)`,
-    );
+    parts.push(`${describe(takenOver, "taken over")} (${nodes} answered)`);
   }
   if (blocked.length > 0) parts.push(`${formatCount(blocked.length, "key")} blocked`);
   return parts.join(", ");

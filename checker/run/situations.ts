@@ -49,7 +49,7 @@ const needsOwners: Obstacle = ({ record, outages }) => {
   return (
     !outages.some(hasFailedOver) &&
     record.nodes.every((node) => harmless.some(({ nodes }) => nodes.includes(node))) &&
-    "every probe key was served at once, whichever node was away"
+    "every probe key was served as fast as usual, whichever node was away"
   );
 };
 

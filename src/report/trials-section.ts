@@ -20,7 +20,12 @@ import { explainTable, listTableCells, type TrialTable } from "../diagnosis/tria
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import type { FaultOnPage } from "./payload.js";
 import { drawFault, formatRecovery } from "./sections.js";
-import { describeKeys, listOutages } from "../../checker/run/outages.js";
+import {
+  describeKeys,
+  listOutages,
+  findFailoverMs,
+  type Outage,
+} from "../../checker/run/outages.js";
 
 /**
  * The table shows only a few faults, because a trial may have hundreds. The timeline has them all.
@@ -93,10 +98,14 @@ export function renderTrials(
 const renderRow = (name: string, faults: Content, cells: Content): Html =>
   html`<tr><th scope="row">${truncate(name, 120)}</th><td>${faults}</td>${cells}</tr>`;
 
-/** Says what became of the probe keys in the first outages of these faults. */
+/** How long the last probe key had to wait. A key that stayed blocked counts as the slowest. */
+const measureWait = ({ keys }: Outage): number => findFailoverMs(keys) ?? Number.MAX_VALUE;
+
+/** Says what became of the probe keys in the worst outages of these faults. */
 const renderKeys = (faults: readonly FaultOnPage[], history: History): Content =>
   listOutages(history)
     .filter(({ fault, keys }) => faults.some(({ id }) => id === fault) && describeKeys(keys) !== "")
+    .toSorted((a, b) => measureWait(b) - measureWait(a))
     .slice(0, PICTURES_MAX)
     .map(({ nodes, keys }) => `without ${nodes.join(", ")}: ${describeKeys(keys)}`)
     .map((text) => html`<small class="keys">${truncate(text, 200)}</small>`);

@@ -288,7 +288,7 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
     `${STORIES.failover[0]}, kill n1, cut n3, back n3, probe atOnce, back n1`,
   ],
   ["second-loss", null, "kill n1, cut n3, back n3, probe atOnce, back n1"],
-  ["failover", "served at once", withoutEach(NODES)],
+  ["failover", "as fast as usual", withoutEach(NODES)],
   ["failover", null, withoutEach(["n1", "n2"])],
   ["isolated-read", "register workloads", STALLED, { start: { hasRegisters: false } }],
   ["isolated-read", "do not stay with each node", STALLED, { start: { serving: ["n1"] } }],
