@@ -64,6 +64,7 @@ import { routeClients, forgetUnaddressedNodes } from "./routing.js";
 import { findTemplates } from "./templates/protocols.js";
 import { lacksAddress } from "./templates/shell.js";
 import { addSubscribers } from "./subscribers.js";
+import { hideSecrets } from "../core/secrets.js";
 
 export function createDatabase(source: DefinitionSource, name: string): Database {
   const options = typeof source.definition === "function" ? source.definition.options : {};
@@ -184,7 +185,10 @@ async function openCluster(
 ): Promise<ReachableCluster> {
   const cluster = await openNodes(chosen, context);
   // One node may get the requests of all clients, and a probe.
-  const pools = new ProgramPools({ size: context.test.concurrency + 1 });
+  const pools = new ProgramPools({
+    size: context.test.concurrency + 1,
+    onCrash: (why) => context.observer.warning(hideSecrets(why)),
+  });
   const stopNodes = cluster.stop.bind(cluster);
   const stop = (): Promise<void> => {
     pools.close();

@@ -19,6 +19,8 @@ import { DefiniteError, type DefiniteErrorName } from "./database-client.js";
 interface PoolOptions {
   /** The most programs for one node, besides those that clients keep for their sessions. */
   readonly size: number;
+  /** Called for the first program of each node that exits with an error. */
+  readonly onCrash?: (why: string) => void;
   /** Default: the real time. */
   readonly time?: Time;
 }
@@ -58,6 +60,7 @@ interface Borrower {
 class ProgramPool {
   readonly #start: () => Promise<RunningProgram>;
   readonly #size: number;
+  #onCrash: PoolOptions["onCrash"];
   readonly #time: Time;
   readonly #lent = new Map<Borrower, RunningProgram>();
   /** The programs that no client has, the latest last. Some may still owe an answer. */
@@ -72,9 +75,13 @@ class ProgramPool {
   #isConnecting = false;
   #isClosed = false;
 
-  constructor(start: () => Promise<RunningProgram>, { size, time = REAL_TIME }: PoolOptions) {
+  constructor(
+    start: () => Promise<RunningProgram>,
+    { size, onCrash, time = REAL_TIME }: PoolOptions,
+  ) {
     this.#start = start;
     this.#size = size;
+    this.#onCrash = onCrash;
     this.#time = time;
   }
 
@@ -150,6 +157,10 @@ class ProgramPool {
     let program = existing;
     try {
       program ??= await this.#start();
+      program.onCrash = (why) => {
+        this.#onCrash?.(why);
+        this.#onCrash = undefined;
+      };
       if (existing === undefined) this.#free.push(program);
       if (this.#isClosed) program.kill();
       await awaitConnected(
@@ -207,6 +218,8 @@ export class RunningProgram {
   state: "unconnected" | "ready" | "busy" | "ended" = "unconnected";
   /** Called once, when the open request is answered. */
   onLateAnswer: (() => void) | null = null;
+  /** Called if the program exits by itself, with an error. */
+  onCrash: PoolOptions["onCrash"];
   #pending: {
     readonly f: string;
     readonly resolve: (value: Json) => void;
@@ -232,9 +245,11 @@ export class RunningProgram {
     child.stderr.on("data", (chunk: Buffer) => {
       errorOutput = (errorOutput + chunk.toString()).slice(-ERROR_OUTPUT_MAX);
     });
-    void child.then((result) =>
-      this.kill(`the client program ended (${describeEnd(result)}) ${errorOutput.trim()}`.trim()),
-    );
+    void child.then((result) => {
+      const why = `the client program ended (${describeEnd(result)}) ${errorOutput.trim()}`.trim();
+      if (this.state !== "ended" && Number(result.exitCode) > 0) this.onCrash?.(why);
+      return this.kill(why);
+    });
     createInterface({ input: child.stdout }).on("line", (line) => this.#receive(line));
   }
 

@@ -31,7 +31,7 @@ export interface TlsSettings {
 export const TLS_MISTAKE = /certificate|unknown ca|wrong version number|packet length too long/i;
 
 export const TLS_ADVICE =
-  'expected "ca: FILE" for a private authority or "insecure: true" for any certificate, "cert" and "key" if the store wants a client certificate, and no "tls" if it has none';
+  'expected "ca: FILE" with the authority that signed the certificate, or "insecure: true" for any certificate, "cert" and "key" if the store wants a client certificate, and no "tls" if it has none';
 
 /** Makes the paths absolute, and checks that the files can be used together. */
 export function loadTls(written: TlsSettings, cwd: string): ParseResult<TlsSettings> {

@@ -4,13 +4,14 @@ import { createProgramClient } from "../../src/database/program-client.js";
 import { ProgramPools } from "../../src/database/program-pool.js";
 import { until } from "../cli/kvtest.js";
 
-/** Answers a read with facts about itself. The keys "slow", "lost" and "noise" make trouble. */
+/** Answers a read with facts about itself. The keys "slow", "lost", "noise" and "exit" make trouble. */
 const SCRIPT = `
   let connects = 0;
   process.on("SIGUSR2", () => console.log('{"type":"ok","value":"late"}'));
   require("node:readline").createInterface({ input: process.stdin }).on("line", (line) => {
     const { f, key } = JSON.parse(line);
     if (f === "connect") connects++;
+    if (key === "exit") process.exit(3);
     if (key === "noise") console.log("debugging");
     const result = { type: key === "lost" ? "info" : "ok", value: { pid: process.pid, connects } };
     if (key !== "slow") console.log(JSON.stringify(result));
@@ -18,9 +19,9 @@ const SCRIPT = `
 
 const options = { signal: new AbortController().signal };
 
-function createPool(size: number) {
+function createPool(size: number, onCrash?: (why: string) => void) {
   const clock = { ms: 0 };
-  const pools = new ProgramPools({ size, time: { ...REAL_TIME, nowMs: () => clock.ms } });
+  const pools = new ProgramPools({ size, onCrash, time: { ...REAL_TIME, nowMs: () => clock.ms } });
   onTestFinished(() => pools.close());
 
   async function open(hasSession = false) {
@@ -113,4 +114,13 @@ test("a client with a session keeps its program, and holds up no other client", 
   const own = await session.read!("k", options);
   expect(await read()).not.toEqual(own);
   expect(await session.read!("k", options)).toEqual(own);
+});
+
+test("the first crash of a program is reported, and a program that kvtest ends is not", async () => {
+  const crashes: string[] = [];
+  const { read } = createPool(1, (why) => crashes.push(why));
+  for (const key of ["noise", "exit", "exit"])
+    await expect(read(key)).rejects.toThrow("client program");
+
+  expect(crashes).toEqual(["the client program ended (exit code 3)"]);
 });
