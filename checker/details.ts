@@ -26,8 +26,9 @@ export function findDetails<Name extends keyof DetailsByChecker>(
   name: Name,
 ): DetailsByChecker[Name] | null {
   const verdict = verdicts.find(({ checker }) => checker === name);
-  if (verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object")
+  if (verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object") {
     return null;
+  }
 
   // Each checker returns the type that is listed under its name.
   return verdict.details as DetailsByChecker[Name] | null;

@@ -65,8 +65,9 @@ export function describeLanes(history: History, nodes: readonly string[], end: n
 /** The states into which a fault puts nodes. Cut links are shown only if no node is cut off. */
 function listStates(fault: RecordedFault): readonly (readonly [string, NodeState])[] {
   const { away, done } = fault;
-  if (away !== null)
+  if (away !== null) {
     return fault.isEffective === false ? [] : away.nodes.map((node) => [node, away.how]);
+  }
 
   const ends = readCutLinks(done).map(({ from, to }) => [from, to]);
   const betweenNodes = ends.filter((names) => !names.some((name) => areClients(name)));

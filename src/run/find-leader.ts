@@ -40,8 +40,9 @@ export const reportsLeader = ({ system, database }: Run): boolean =>
 
 /** Records a new leader, if the database has reported it. A guess would pass for evidence. */
 export function noteLeader(run: Run, leader: string | null): void {
-  if (reportsLeader(run) && leader !== run.tracker.recordedLeader)
+  if (reportsLeader(run) && leader !== run.tracker.recordedLeader) {
     run.history.record("leader", leader);
+  }
 }
 
 /**

@@ -119,8 +119,9 @@ test("a client with a session keeps its program, and holds up no other client", 
 test("the first crash of a program is reported, and a program that kvtest ends is not", async () => {
   const crashes: string[] = [];
   const { read } = createPool(1, (why) => crashes.push(why));
-  for (const key of ["noise", "exit", "exit"])
+  for (const key of ["noise", "exit", "exit"]) {
     await expect(read(key)).rejects.toThrow("client program");
+  }
 
   expect(crashes).toEqual(["the client program ended (exit code 3)"]);
 });
