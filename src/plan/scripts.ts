@@ -349,10 +349,11 @@ export const SCRIPTS: Scripts = {
         ],
       ),
       // A node passes on many writes, which are committed but time out. The clients of the other
-      // nodes see what these writes did. Churn draws this situation too seldom.
+      // nodes see what these writes did. Churn draws this situation too seldom. The fault lasts as
+      // long as its latency, so that the requests have timed out before it ends.
       ...forEach(listElected(cast), "late replies from NODE to one other", (leader) => [
         { load: { timeout: { ms: IMPATIENT_MS, at: "follower" } } },
-        ...hold(delayPastTimeouts(cast, leader, "follower"), holdMs),
+        ...hold(delayPastTimeouts(cast, leader, "follower"), 2 * holdMs),
       ]),
     ];
   },
