@@ -62,7 +62,9 @@ test.runIf(HAS_NAMESPACES)(
       expect.stringMatching(/^no fault +[\d,]+ /m),
     ]);
     // The store does not report its leader, so the nodes are named.
-    expect(run.stdout.replaceAll("\n", " ")).toMatch(/Only (n2|n3|n2 and n3) returned old values/);
+    expect(run.stdout.replaceAll("\n", " ")).toMatch(
+      /Only copy\d( and copy2)? returned old values/,
+    );
     expect(run.stdout).toContain("WRITE_QUORUM=1");
     expect(run.stdout).not.toContain("never written");
     expect(listProcesses(dir)).toEqual([]);

@@ -36,7 +36,7 @@ test("a wipe excuses the data that it destroys, but no earlier violation", async
 
   const broken = await kvtest(WIPE, createQuirkyProject("ignores-updates"));
   expect(broken.exitCode, broken.stdout).toBe(1);
-  expect(broken.stdout).toMatch(/needs\s+no\s+fault/);
+  expect(broken.stdout).toMatch(/before\s+any\s+fault/);
 });
 
 test("a run whose process dies after a violation fails its test, and is not retried", async () => {
