@@ -73,10 +73,7 @@ export interface Violation {
   readonly title: string;
   /** The name with its definition, and the property that it violates. It may be empty. */
   readonly meaning: string;
-  /**
-   * How often it occurred, when it was seen, and what followed from it. It
-   * may be empty.
-   */
+  /** How often it occurred, when it was seen, and what followed from it. It may be empty. */
   readonly circumstances: string;
   /** What holds in spite of the defect. It may be empty. */
   readonly holds: string;
