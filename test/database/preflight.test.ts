@@ -811,6 +811,19 @@ test("a refusal that differs only in its id says what the store cannot do", asyn
   expect(readCoverage(history).untested).toHaveProperty("Unicode values");
 });
 
+test.each([
+  ["the same reply", ["no"], true],
+  ["changing replies", ["locked", "busy"], false],
+])("a read that fails with %s (%j) switches its shape off: %s", async (_, errors, isOff) => {
+  let count = 0;
+  const node: Follower = (data, request) => {
+    const reply = keepTexts()(data, request);
+    return JSON.stringify(reply).includes("😀") ? [503, errors[count++ % errors.length]!] : reply;
+  };
+  const { history } = await runStore(onBoth(node));
+  expect("Unicode values" in readCoverage(history).untested).toBe(isOff);
+});
+
 test("a value that only a follower changes is a violation, also of the weakest model", async () => {
   const cuts: Follower = (data, request) =>
     keepTexts()(new Map([...data].map(([key, text]) => [key, text.slice(0, 255)])), request);

@@ -264,6 +264,13 @@ async function repeatAlone(
   return explainFailure(last, isServing && hasSameReply(omitIds(last), earlier.map(omitIds)));
 }
 
+/** Whether a read that has failed gets the same reply when it is asked again, or again none. */
+async function failsAlike(sender: Sender, failed: Attempt): Promise<boolean> {
+  const again = await sender.send(failed);
+  if (failed.reply === null) return again.reply === null;
+  return hasSameReply(omitIds(again), [omitIds(failed)]);
+}
+
 /** Removes the words with digits from a reply, because ids and times differ in every reply. */
 function omitIds(attempt: Attempt): Attempt {
   const { reply } = attempt;
@@ -300,7 +307,7 @@ async function tryShape(
       read.reply.code === undefined &&
       isOk(survey.rules("read"), read.reply, entry.key);
     if (!hasSucceeded(read) && (!isAnswer || read.error instanceof AbsentOrFailed)) {
-      return explainFailure(read, isAlone);
+      return explainFailure(read, isAlone && (await failsAlike(sender, read)));
     }
     if (!showsAsText(read)) return explainRead(shape, read, templates);
   }
@@ -317,7 +324,9 @@ async function tryShape(
     const dumps = await sender.repeat(requests, { isDone: showsAsText, waitMs: GRACE_MS });
     if (!dumps.some(showsAsText)) {
       const failed = dumps.find((dump) => !hasSucceeded(dump));
-      if (failed !== undefined) return explainFailure(failed, isAlone);
+      if (failed !== undefined) {
+        return explainFailure(failed, isAlone && (await failsAlike(sender, failed)));
+      }
       return untested("the dump does not show them as they were written");
     }
   }
