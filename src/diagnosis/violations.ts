@@ -298,7 +298,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const { history, verdict, config } = context;
   const { symptom } = defect;
   const { condition, simplest } = findCondition(symptom, context);
-  const { key, miss, causes, delivery, show, to } = chooseExample(simplest, context);
+  const { key, miss, causes, delivery, show } = chooseExample(simplest, context);
   const { what, why = [], operations, time, picture } = show();
 
   // Name the defect.
@@ -313,7 +313,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const circumstances = [
     describeCount(symptom),
     condition,
-    describeTakeover(to, history),
+    describeTakeover(operations, history),
     nodes,
     describeSharedShape(symptom, history),
     describeEffects(defect),
@@ -420,9 +420,11 @@ function describeCount(symptom: Symptom): string {
   return `It ${verb} at least ${amount}.`;
 }
 
-/** Names the latest takeover that was seen before the event `index`, if there was one. */
-function describeTakeover(index: number, history: History): string {
-  const outage = listOutages(history).findLast((one) => findTakeover(one) < index);
+/** Names the latest takeover that was seen before the last of these invocations, if any was. */
+function describeTakeover(operations: readonly number[], history: History): string {
+  const outage = listOutages(history).findLast((one) =>
+    operations.some((invoked) => findTakeover(one) < invoked),
+  );
   if (outage === undefined) return "";
 
   const { nodes, how, fromMs } = outage;
