@@ -33,6 +33,9 @@ export async function measureFailoverOf(
     measured.abort();
   };
 
+  // A second signal ends the process at once.
+  const removeFiles = (): void => rmSync(out, { recursive: true, force: true });
+  process.once("exit", removeFiles);
   try {
     await runTest(planned, {
       out,
@@ -41,6 +44,7 @@ export async function measureFailoverOf(
     });
     return ms;
   } finally {
-    rmSync(out, { recursive: true, force: true });
+    process.off("exit", removeFiles);
+    removeFiles();
   }
 }
