@@ -435,7 +435,10 @@ function describeData(
       why: "the field shapes of the definition leaves them out",
     })),
     ...refused,
-    ...failedShapes.map((what) => ({ what, why: "an earlier cluster has failed with them" })),
+    ...failedShapes.map((what) => ({
+      what,
+      why: "another cluster has failed with some shape; see its report",
+    })),
   ];
 
   // A shape that came back changed is not sent: it would repeat that defect, and hide others.
