@@ -162,8 +162,6 @@ export type Measured = Pick<Baseline, "leader" | "failover">;
 
 /** What a plan can ask its run. */
 export interface PlanRun extends Measured {
-  /** Lists the aims of the trials so far that have not been reached. */
-  readonly listMissedAims?: () => readonly string[];
   /** Present if several clusters share the plan. */
   readonly pickTrial?: PickTrial;
 }
@@ -178,7 +176,7 @@ export interface Plan {
   readonly needs: FaultNeeds;
   /**
    * All trials for a cluster with these measurements, without ids for their faults. Only the
-   * standard plan has this function. It alone can be shared among clusters, and must reach its aims.
+   * standard plan has this function. It alone can be shared among clusters.
    */
   readonly arrange?: (measured: Measured) => {
     readonly trials: readonly Trial[];

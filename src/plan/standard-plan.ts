@@ -143,13 +143,6 @@ class PlanProgress {
       const drawn = drawSingleFault(input, kind, { forMs, turn });
       yield* this.#runTrial(addMargins(input, drawn, this.#done.length));
     }
-
-    // A situation may be missed by chance, so its trials get a second turn.
-    const aimed = this.#done.filter(({ aims }) => aims !== undefined && !nemesis.mayMissAims);
-    const missed = aimed.length === 0 ? [] : (this.#run.listMissedAims?.() ?? []);
-    for (const trial of aimed) {
-      if (trial.aims!.some((aim) => missed.includes(aim))) yield* this.#runTrial(trial);
-    }
   }
 
   /** Each measurement may change the plan, so the trials that are done are known by their names. */

@@ -258,10 +258,16 @@ function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): numbe
   return rate;
 }
 
+/**
+ * Whether this run can pass only if its trials reach their aims. Where clusters share a plan, their
+ * runs are judged together, and trials that are drawn without end promise no situation.
+ */
+export const mustReachAims = ({ test: { nemesis }, pickTrial }: RunInput): boolean =>
+  pickTrial === undefined && !nemesis.mayMissAims && !nemesis.random;
+
 function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
   const { test, cluster, clients, workload, data, serving } = run;
   const { concurrency, timeLimitMs, datacenters, nemesis } = test;
-  const judgesAims = run.plan.arrange !== undefined && run.pickTrial === undefined;
   const locate = (thread: number) =>
     datacenters && (datacenterOf(datacenters, homeOfThread(clients.homes, thread)) ?? "");
   return {
@@ -270,7 +276,7 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
     writesUntilSnapshot: run.database.campaign.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     serving,
     optional: cluster.allowsIdleFaults === true ? nemesis.faults : (nemesis.optional ?? []),
-    requires: nemesis.mayMissAims ? [] : ["takeovers", ...(judgesAims ? ["aims"] : [])],
+    requires: nemesis.mayMissAims ? [] : ["takeovers", ...(mustReachAims(run) ? ["aims"] : [])],
     ...data,
     untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],
     readsBack: workload.readBack !== undefined && workload.final === undefined,

@@ -10,10 +10,17 @@
 import { setMaxListeners } from "node:events";
 import { listSilentNodes } from "../../checker/run/services.js";
 import { findStatedFailover } from "../core/database.js";
-import { listFaults, type Trial } from "../core/trial.js";
+import { listFaults, type Trial, type Plan } from "../core/trial.js";
 import { measureBaseline } from "./baseline.js";
 import { readBack, readBackAll } from "./read-back.js";
-import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
+import {
+  beginRun,
+  connectClients,
+  prepareRun,
+  type Run,
+  type RunInput,
+  mustReachAims,
+} from "./run-context.js";
 import { runTrial, type TrialOutcome } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
@@ -68,12 +75,8 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
  */
 async function runTrials(run: Run): Promise<void> {
   const { plan, baseline, history, tracker, time, pickTrial } = run;
-  const listMissedAims = (): readonly string[] => {
-    const soFar = run.readHistory?.() ?? null;
-    return listMissed(soFar && countSituations(soFar)).map(({ id }) => id);
-  };
-  const trials = plan.trials({ ...baseline, pickTrial, listMissedAims });
   const done: Trial[] = [];
+  const trials = repeatMissed(run, plan.trials({ ...baseline, pickTrial }), done);
   const untested: Remark[] = [];
   const startMs = time.nowMs();
 
@@ -113,6 +116,24 @@ async function runTrials(run: Run): Promise<void> {
     untested: [{ what: "the remaining trials", why: "the run ended early" }],
     faults,
   });
+}
+
+/** A situation may be missed by chance, so its trials get a second turn after all others. */
+async function* repeatMissed(
+  run: Run,
+  trials: ReturnType<Plan["trials"]>,
+  done: readonly Trial[],
+): ReturnType<Plan["trials"]> {
+  const untested = yield* trials;
+
+  const aimed = mustReachAims(run) ? done.filter(({ aims }) => aims !== undefined) : [];
+  const soFar = aimed.length > 0 && run.readHistory?.();
+  const missed = listMissed(soFar ? countSituations(soFar) : null);
+  const renumber = createNumbering(`r${done.length}f`);
+  for (const trial of aimed) {
+    if (missed.some(({ id }) => trial.aims!.some((aim) => aim === id))) yield renumber(trial);
+  }
+  return untested;
 }
 
 /** Finds an outage in which keys stayed blocked, although the trial needs them to be served. */

@@ -81,17 +81,6 @@ test("trials that did not begin are listed, and time that is left gets drawn fau
   expect([long.untested, long.trials.at(-1)!.name]).toEqual([[], "partition"]);
 });
 
-test("a trial that has missed its aim runs once more, even after the time limit", async () => {
-  const planned = planReference({ mode: "raft", nemesis: "partition,kill", timeLimit: 1 });
-  const { trials } = await unfoldPlan(planned, { listMissedAims: () => ["deposed-read"] });
-
-  expect(trials.map(({ name }) => name)).toEqual([
-    "leader isolated",
-    "leader down",
-    "leader isolated",
-  ]);
-});
-
 test("more nodes do not mean more trials, which aim at the nodes on which keys depend", async () => {
   const unfoldWith = async (nodes: number) =>
     (

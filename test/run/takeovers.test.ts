@@ -11,6 +11,7 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
+import { runTest } from "../../src/config/run-test.js";
 
 const NODES = ["n1", "n2", "n3"];
 const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;
@@ -177,3 +178,16 @@ test.each([1, 2, 5])(
     ).toBe("invalid");
   },
 );
+
+test("a trial from a file that misses its aim runs once more, and is then no pass", async () => {
+  const planned = planReference({ mode: "raft", nodes: 3, simulate: true, rate: 100 });
+  const pause = { inject: { f: "pause", who: ["n1"] }, as: "f1" } as const;
+  const actions = [{ until: "writes", count: 20 }, pause, { until: "time", limitMs: 50 }] as const;
+  const written = [{ name: "short pause", aims: ["failover"], actions }] as const;
+
+  const { history, verdict } = await runTest({ ...planned, written }, { out: null });
+
+  expect(listTrials(history).map(({ name }) => name)).toEqual(["short pause", "short pause"]);
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toContain("It never happened that other nodes took over");
+});

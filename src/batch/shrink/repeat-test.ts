@@ -128,11 +128,11 @@ export function removeFolders(runs: readonly Pick<Attempt, "dir">[]): void {
   for (const { dir } of runs) if (dir !== null) rmSync(dir, { recursive: true, force: true });
 }
 
-/** Makes all faults optional, because `judgeAttempt` handles those that have no effect. */
+/** Makes all faults and aims optional, because `judgeAttempt` handles those that are missed. */
 function planAttempt(planned: PlannedTest, seed: number): PlannedTest {
   const { test } = planned;
   const faults = listFaultNames(createPlan(planned).known);
-  const nemesis = { ...test.nemesis, faults, optional: faults };
+  const nemesis = { ...test.nemesis, faults, optional: faults, mayMissAims: true } as const;
   return { ...planned, test: { ...test, seed, nemesis } };
 }
 
