@@ -4,6 +4,7 @@
  */
 
 import type { LinkCounters } from "../../nemesis/system.js";
+import { homeOfThread } from "../core/datacenters.js";
 import type { Prober } from "./prober.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 
@@ -78,10 +79,11 @@ async function findByTraffic(
   const before = test.nodes.length < 3 ? [] : await readCounters(run);
   if (before.length === 0) return null;
 
-  for (let sent = 0; sent < TRAFFIC_WRITES; sent += clients.homes.length) {
-    const answers = await prober.sendToEach("write", clients.homes, "routed");
-    if (answers.some(({ type }) => type !== "ok")) return undefined;
+  for (let n = 0; n < TRAFFIC_WRITES; n++) {
+    const { type } = await prober.send("write", homeOfThread(clients.homes, n), "routed");
+    if (type !== "ok") return undefined;
   }
+
   const after = await readCounters(run);
   return findCentre(test.nodes, (...pair) => sumBytes(after, pair) - sumBytes(before, pair));
 }
