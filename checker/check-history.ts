@@ -461,7 +461,7 @@ function confirmValid(
 /** Returns the same verdict with its claims undecided. */
 function leaveOpen(judged: Judged, because: string): Judged {
   const { claims } = judged.verdict;
-  const verdicts = judged.verdict.verdicts.flatMap((verdict): Verdict<unknown>[] => {
+  const verdicts = judged.verdict.verdicts.flatMap((verdict): RunVerdict["verdicts"] => {
     if (verdict.checker === claims[0]) {
       return [{ status: "unknown", checker: verdict.checker, because, witness: [], details: null }];
     }

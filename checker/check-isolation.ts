@@ -110,7 +110,14 @@ export const checkIsolation = (
   ];
   const baseDetails = emptyDetails(history, listNames(claimed));
   const unknown = (because: string, details: IsolationDetails): Verdict<IsolationDetails> => {
-    return { status: "unknown", checker: "isolation", because, witness: [], details };
+    return {
+      status: "unknown",
+      checker: "isolation",
+      properties: details.models,
+      because,
+      witness: [],
+      details,
+    };
   };
   if (history.problemCount > 0) return unknown(describeProblems(history), baseDetails);
 
@@ -293,15 +300,23 @@ const judgeLevels = (
     unknown: `${listNames(undecidedClaims).join(" and ")} could not be decided within ${stepsMax} steps`,
     valid: `${listNames(claimed).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
   }[status];
-  const { judged = 0, lost = 0, proven = 0 } = baseDetails.lostAppends ?? {};
+  const { judged = 0, lost = 0, proven = [] } = baseDetails.lostAppends ?? {};
   const missing = `${lost} of ${judged} acknowledged appends ${lost === 1 ? "is" : "are"} missing in the last reads`;
 
   return {
     status,
     checker: "isolation",
+    properties: baseDetails.models,
     because: lost === 0 ? because : `${because}; ${missing}`,
     witness: status === "invalid" ? eventsOf(history, txns) : [],
-    ...(judged > 0 && { lostWrites: { count: proven, possibly: lost - proven } }),
+    ...(judged > 0 && {
+      lostWrites: {
+        count: proven.length,
+        possibly: lost - proven.length,
+        total: judged,
+        invoked: proven,
+      },
+    }),
     details: {
       ...baseDetails,
       decided: true,

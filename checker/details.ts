@@ -5,10 +5,20 @@ import type { ConvergenceDetails } from "./run/convergence-details.js";
 import type { PerformanceDetails } from "./run/performance-details.js";
 import type { VacuityDetails } from "./run/vacuity.js";
 import type { StalenessDetails } from "./staleness/details.js";
-import { hasThrown, type Verdict } from "./verdict.js";
+import type { Verdict, Result } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
+import type { EventualSetDetails } from "./workload/eventual-set.js";
+import type { checkIntact } from "./shapes.js";
+import type { IsolationDetails } from "./isolation/details.js";
+import type { SurvivalDetails } from "./run/survival.js";
+import type { StrongestDetails } from "./consistency/strongest-details.js";
 
 interface DetailsByChecker {
+  readonly consistency: StrongestDetails;
+  readonly "eventual-set": EventualSetDetails;
+  readonly intact: NonNullable<ReturnType<typeof checkIntact>>["details"];
+  readonly isolation: IsolationDetails;
+  readonly survived: SurvivalDetails;
   readonly completed: CompletionDetails;
   readonly converges: ConvergenceDetails;
   readonly fresh: StalenessDetails;
@@ -17,19 +27,16 @@ interface DetailsByChecker {
   readonly statistics: PerformanceDetails;
 }
 
-/**
- * The details of a built-in checker; null if it did not run or has thrown. Only for verdicts that
- * this process has created: those from a file need validation.
- */
+/** The details of a built-in checker; null if it did not run, has thrown or was replaced. */
 export function findDetails<Name extends keyof DetailsByChecker>(
-  verdicts: readonly Verdict<unknown>[],
+  results: readonly (Result | null)[],
   name: Name,
 ): DetailsByChecker[Name] | null {
-  const verdict = verdicts.find(({ checker }) => checker === name);
-  if (verdict === undefined || hasThrown(verdict) || typeof verdict.details !== "object") {
-    return null;
-  }
-
+  const result = results.find((one) => one?.checker === name && !one.isCustom);
   // Each checker returns the type that is listed under its name.
-  return verdict.details as DetailsByChecker[Name] | null;
+  return (result as Verdict<DetailsByChecker[Name]> | undefined)?.details ?? null;
 }
+
+/** Whether this is the result of `checkSurvival`, and names exits that were no failure. */
+export const hasAllowedExits = (result: Result): boolean =>
+  result.status === "valid" && Boolean(findDetails([result], "survived")?.allowedCount);

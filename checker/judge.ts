@@ -18,7 +18,6 @@ import type { FaultEvent } from "./history/event.js";
 import { cutHistory, type History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
-import { correctRefusals } from "./linearizability/refusals.js";
 import { isModelError } from "./model/model.js";
 import { createModel } from "./model/models.js";
 import { checkAvailability } from "./run/availability.js";
@@ -33,6 +32,8 @@ import {
   type Validity,
   type Verdict,
   worstValidity,
+  type Result,
+  formatAnswer,
 } from "./verdict.js";
 import {
   checkWorkload,
@@ -42,12 +43,13 @@ import {
   WORKLOAD_CHECKERS,
 } from "./workload/workload.js";
 import { errorMessage, formatCount } from "./base/text.js";
-import { checkCompletion, checkRecovery, type CompletionDetails } from "./run/completion.js";
+import { checkCompletion, checkRecovery } from "./run/completion.js";
 import { checkLogs } from "./run/logs.js";
 import { nameFaults } from "./run/fault-names.js";
-import { countLostWrites, describeLostWrites } from "./run/lost-writes.js";
+import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
 import { isReadAtRest, readRunRecord } from "./run/run-record.js";
-import { checkRobustness, checkSurvival, hasAllowedExits } from "./run/survival.js";
+import { checkRobustness, checkSurvival } from "./run/survival.js";
+import { findDetails, hasAllowedExits } from "./details.js";
 
 export { checkerForWorkload };
 
@@ -80,7 +82,7 @@ export interface Checker {
 
 /** A `Verdict` whose other fields are optional. */
 export type CheckerResult = Pick<Verdict, "status" | "because"> &
-  Partial<Pick<Verdict<unknown>, "witness" | "details" | "role">>;
+  Partial<Pick<Verdict<unknown>, "checker" | "witness" | "details" | "role">>;
 
 /** What is expected of a history, and how much work the checkers may do. */
 export interface JudgeOptions {
@@ -132,7 +134,7 @@ export interface JudgeOptions {
   /** Whether to measure latency, throughput and availability, too. Default: true. */
   readonly statistics?: boolean;
   /** Verdicts already computed elsewhere, by checker name. */
-  readonly knownVerdicts?: { readonly [checker: string]: Verdict<unknown> };
+  readonly knownVerdicts?: { readonly [checker: string]: Result };
 }
 
 /**
@@ -146,24 +148,19 @@ export interface RunVerdict {
   readonly because: string;
   /** Names of the checkers whose verdict counts. */
   readonly claims: readonly string[];
-  readonly verdicts: readonly Verdict<unknown>[];
+  readonly verdicts: readonly (Result & { readonly details?: unknown })[];
   /** The acknowledged writes that are missing at the end, or null if they were not counted. */
   readonly lostWrites: LostWrites | null;
 }
 
 /** Whether the verdict is about how well the database was tested, not about what it guarantees. */
-export const isEvidence = ({ role }: Pick<Verdict<unknown>, "role">): boolean =>
-  role === "evidence";
+export const isEvidence = ({ role }: Pick<Result, "role">): boolean => role === "evidence";
 
 /** Returns the verdict of the named checker, or null if that does not apply to the history. */
-type GetVerdict = (checker: string) => Verdict<unknown> | null;
+type GetVerdict = (checker: string) => Result | null;
 
 /** A built-in checker. It may use the verdicts of others, and returns null if it does not apply. */
-type Check = (
-  history: History,
-  options: JudgeOptions,
-  verdictOf: GetVerdict,
-) => Verdict<unknown> | null;
+type Check = (history: History, options: JudgeOptions, verdictOf: GetVerdict) => Result | null;
 
 /**
  * The step budget for finding the strongest consistency model if none is claimed. It grows with the
@@ -171,22 +168,6 @@ type Check = (
  * decided early or not at all, and its search would take most of the time of a check.
  */
 const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
-
-/**
- * Returns the history in which stale reads and lost writes are looked for. A database may refuse a
- * write and carry it out anyway. If the claim of linearizability has already failed, such refusals
- * are turned into successes, so that one defect is not reported twice. Otherwise the history stays
- * as it is, because a stale read may be the only sign of the defect.
- */
-function chooseHistory(
-  history: History,
-  claims: readonly ClaimName[],
-  verdictOf: GetVerdict,
-): History {
-  const hasFailed =
-    claims.includes("linearizable") && verdictOf("linearizable")?.status === "invalid";
-  return (hasFailed ? correctRefusals(history) : null) ?? history;
-}
 
 /** Checkers that understand only register operations. */
 const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
@@ -201,8 +182,7 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
       linearizable: verdictOf("linearizable") ?? undefined,
     });
   },
-  fresh: (history, { claims }, verdictOf) =>
-    checkStaleness(chooseHistory(history, claims, verdictOf)),
+  fresh: checkStaleness,
 };
 
 /** Checkers that decide whether the database was tested. */
@@ -239,10 +219,10 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
 /** Checkers that apply to every history. */
 const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   // The protocol of Maelstrom has no request for the state of a replica.
-  converges: (history, { claims, latestWriteWins = false }, verdictOf) =>
+  converges: (history, { claims, latestWriteWins = false }) =>
     claims.includes("protocol")
       ? null
-      : checkConvergence(chooseHistory(history, claims, verdictOf), {
+      : checkConvergence(history, {
           isWeak: !latestWriteWins && !claims.includes("linearizable"),
         }),
   durable: (history, { claims, workload }, verdictOf) =>
@@ -365,9 +345,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
 /** Returns a function that runs each built-in checker at most once. */
 function rememberVerdicts(history: History, options: JudgeOptions): GetVerdict {
   const checkers = checkersFor(options.workload);
-  const answers = new Map<string, Verdict<unknown> | null>(
-    Object.entries(options.knownVerdicts ?? {}),
-  );
+  const answers = new Map<string, Result | null>(Object.entries(options.knownVerdicts ?? {}));
 
   const verdictOf: GetVerdict = (name) => {
     if (!answers.has(name)) {
@@ -397,10 +375,10 @@ function listRequired(
   );
 
   // A run that ended early cannot pass anyway, so its lack of operations is not reported as well.
-  const completion = (verdictOf("completed")?.details ?? {}) as Partial<CompletionDetails>;
+  const completion = findDetails([verdictOf("completed")], "completed");
   // Every property holds for an empty history, so `allowVacuous` does not apply to one.
   const mayBeVacuous =
-    completion.endedEarly === true || (allowVacuous && columnsOf(history).count > 0);
+    completion?.endedEarly === true || (allowVacuous && columnsOf(history).count > 0);
 
   return [
     ...new Set([...claims, ...(addsConvergence ? ["converges"] : [])]),
@@ -425,7 +403,7 @@ const undecided = (checker: string, because: string): Verdict<null> => ({
 function excuseDestruction(
   history: History,
   destroyed: FaultEvent | undefined,
-  required: readonly Verdict<unknown>[],
+  required: readonly Result[],
 ) {
   const excused = required.filter(
     ({ status, provenBefore }) => status === "invalid" && provenBefore === undefined,
@@ -435,7 +413,7 @@ function excuseDestruction(
   const because =
     `${nameFaults(history).get(destroyed.fault)} changed files, which the database does not promise to survive; ` +
     `require that with --expect. Observed: ${excused.map(describeVerdict).join(", ")}.`;
-  const excuse: Verdict<unknown> = { ...undecided("expected", because), role: "evidence" };
+  const excuse: Result = { ...undecided("expected", because), role: "evidence" };
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
 }
 
@@ -443,13 +421,13 @@ const runOwnChecker = (
   checker: Checker,
   history: History,
   found: Parameters<Checker["check"]>[1],
-): Verdict<unknown> =>
-  runChecker(checker.name, () => ({
-    witness: [],
-    details: null,
-    ...requireResult(checker.check(history, found)),
-    checker: checker.name,
-  }))!;
+): Result =>
+  runChecker(checker.name, () => {
+    const result = requireResult(checker.check(history, found));
+    // A checker may pass on the result of a built-in one, which then has that name.
+    const isCustom = result.checker !== checker.name || undefined;
+    return { witness: [], details: null, ...result, checker: checker.name, isCustom };
+  })!;
 
 /** The step budgets for checking a part of a history. Each takes about a second. */
 const PART_STEPS_MAX = { linearizable: 1e6, isolation: 1e8 };
@@ -477,11 +455,7 @@ function narrowOptions(options: JudgeOptions, claims: readonly ClaimName[]): Jud
  * the history was still valid. It is found by checking beginnings of the history, which is possible
  * only if the run reads the data back after each trial.
  */
-function locateViolation(
-  verdict: Verdict<unknown>,
-  history: History,
-  options: JudgeOptions,
-): Verdict<unknown> {
+function locateViolation(verdict: Result, history: History, options: JudgeOptions): Result {
   const claim = WORKLOAD_CHECKERS.find((name) => name === verdict.checker);
   const { trials = [], readsBack = false } = readRunRecord(history) ?? {};
   if (verdict.status !== "invalid" || claim === undefined || !readsBack || trials.length === 0) {
@@ -510,9 +484,9 @@ const needsFinalReads = (checker: string): boolean =>
  */
 export function findProofBefore(
   end: number,
-  verdict: Verdict<unknown>,
+  verdict: Result,
   { history, options }: { readonly history: History; readonly options: JudgeOptions },
-): Verdict<unknown> | null {
+): Result | null {
   const { checker, status, witness } = verdict;
 
   // A failed recovery ends the run, so no fault can come after it.
@@ -527,7 +501,7 @@ export function findProofBefore(
   // Availability is a share of all operations, so a part of the history cannot refute it.
   if (checker === "available") return null;
 
-  const checkBefore = (event: number, budget: JudgeOptions): Verdict<unknown> | null => {
+  const checkBefore = (event: number, budget: JudgeOptions): Result | null => {
     const found = rememberVerdicts(cutHistory(history, event), budget)(checker);
     return found && { ...found, provenBefore: event };
   };
@@ -567,14 +541,14 @@ export function findEarlyViolation(
   history: History,
   options: JudgeOptions,
   isSettled: boolean,
-): Verdict<unknown> | null {
+): Result | null {
   const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
   const claims = options.claims.filter(
     (claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)),
   );
   const judged = judgeHistory(history, narrowOptions(options, claims));
 
-  const isFinding = ({ checker, status }: Verdict<unknown>): boolean =>
+  const isFinding = ({ checker, status }: Result): boolean =>
     status === "invalid" &&
     judged.claims.includes(checker) &&
     (checker === "logs" || claims.some((claim) => claim === checker));
@@ -642,7 +616,7 @@ function reportObservations({
   );
   const names = (summarized.length > 0 ? summarized : otherViolations).map(describeVerdict);
 
-  const observed = `${names.join(", ") || "no violation"}; lost writes: ${describeLostWrites(lostWrites)}`;
+  const observed = `${names.join(", ") || "no violation"}; lost writes: ${formatAnswer(scoreLostWrites(lostWrites))}`;
   const because = `the database promises nothing in this test, so say what you expect with --expect. Observed: ${observed}.`;
   return { ...undecided("expected", because), role: "evidence" };
 }
@@ -651,7 +625,7 @@ function reportObservations({
  * Joins the reasons of the deciding verdicts, the worst first. If all verdicts are valid, the text
  * says what they have confirmed.
  */
-function summarizeReasons(deciding: readonly Verdict<unknown>[]): string {
+function summarizeReasons(deciding: readonly Result[]): string {
   const status = worstValidity(deciding);
   if (status === "valid") {
     const held = deciding.filter(
@@ -692,26 +666,19 @@ const SUMMARIES: {
 };
 
 /** What a verdict is about. Claimed models are more specific than "consistency" or "isolation". */
-export function listProperties({ checker, details }: Verdict<unknown>): readonly string[] {
-  const { models, claimed } = (details ?? {}) as {
-    readonly models?: readonly string[];
-    readonly claimed?: readonly string[];
-  };
-  if (checker === "isolation") return models ?? [checker];
-  if (checker === "consistency") return claimed ?? [checker];
-  return [checker];
-}
+export const listProperties = ({ checker, properties = [checker] }: Result): readonly string[] =>
+  properties;
 
-export const nameProperty = (verdict: Verdict<unknown>): string =>
-  listProperties(verdict).join(", ");
+export const nameProperty = (verdict: Result): string => listProperties(verdict).join(", ");
 
 /** Like `nameProperty`, without the claimed models that hold. */
-export const nameViolatedProperty = (verdict: Verdict<unknown>): string =>
-  (verdict.details as { readonly broken?: readonly string[] } | null)?.broken?.join(", ") ||
-  nameProperty(verdict);
+export const nameViolatedProperty = (verdict: Result): string =>
+  (findDetails([verdict], "isolation") ?? findDetails([verdict], "consistency"))?.broken?.join(
+    ", ",
+  ) || nameProperty(verdict);
 
 /** A few words, such as "not linearizable". */
-export function describeVerdict(verdict: Verdict<unknown>): string {
+export function describeVerdict(verdict: Result): string {
   const { checker, status, role } = verdict;
   if (checker === "recovered" && status === "invalid") return "did not recover";
   if (role === "evidence") return status === "invalid" ? "a node failed" : "inconclusive";
@@ -725,22 +692,17 @@ export function describeVerdict(verdict: Verdict<unknown>): string {
  * A checker that throws has a bug. Its verdict is then unknown, never valid, and the other checkers
  * still run.
  */
-function runChecker(name: string, check: () => Verdict<unknown> | null): Verdict<unknown> | null {
+function runChecker(name: string, check: () => Result | null): Result | null {
   try {
     return check();
   } catch (error) {
     const because = `the checker failed: ${errorMessage(error)}`;
-    const mistake = isModelError(error) && { mistakeOfModel: error.message };
-    const details = { stack: (error instanceof Error && error.stack) || null, ...mistake };
-    return { status: "unknown", checker: name, because, witness: [], details };
+    const mistakeOfModel = isModelError(error) ? error.message : undefined;
+    const stack = (error instanceof Error && error.stack) || null;
+    return { ...undecided(name, because), thrown: { stack, mistakeOfModel } };
   }
 }
 
 /** What is wrong with the user's model, if that left the verdict unknown. */
 export const listModelMistakes = ({ status, verdicts }: RunVerdict): readonly string[] =>
-  status !== "unknown"
-    ? []
-    : verdicts.flatMap(
-        ({ details }) =>
-          (details as { readonly mistakeOfModel?: string } | null)?.mistakeOfModel ?? [],
-      );
+  status !== "unknown" ? [] : verdicts.flatMap(({ thrown }) => thrown?.mistakeOfModel ?? []);

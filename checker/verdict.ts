@@ -1,6 +1,7 @@
 /** The result of a checker: valid, unknown or invalid, with the events that prove it. */
 
 import type { Json } from "./history/event.js";
+import { formatNumber } from "./base/text.js";
 
 /**
  * Combined verdicts take the highest severity: unknown never hides invalid and never counts as
@@ -10,8 +11,14 @@ export const SEVERITY = { valid: 0, unknown: 1, invalid: 2 } as const;
 /** valid, invalid (with a proof) or unknown. All are truthy, so compare with "valid". */
 export type Validity = keyof typeof SEVERITY;
 
-/** The result of one checker. */
-export interface Verdict<Details = Json> {
+/** The result of one checker, with the details that only this checker has. */
+export interface Verdict<Details = Json> extends Result {
+  /** Its findings as JSON of bounded size: counts, counterexamples, samples. */
+  readonly details: Details;
+}
+
+/** What every checker returns. `findDetails` gives the details of a result with their type. */
+export interface Result {
   readonly status: Validity;
   /** Name of the checker, such as "linearizable" or "converges". */
   readonly checker: string;
@@ -23,8 +30,16 @@ export interface Verdict<Details = Json> {
   readonly witness: readonly number[];
   /** The invocations that `because` is about, if the witness has more. */
   readonly example?: readonly number[];
-  /** Findings of the checker as JSON of bounded size: counts, counterexamples, samples. */
-  readonly details: Details;
+  /** What the result is about, such as `serializable`. Default: the name of the checker. */
+  readonly properties?: readonly string[];
+  /** Its row of the scorecard. Default: yes, no or "?", followed by `because`. */
+  readonly row?: Row;
+  /** The kind of defect that it has found, if its name does not say that. */
+  readonly pattern?: string;
+  /** Set if the checker has thrown, which is a bug in it or in the user's model. */
+  readonly thrown?: { readonly stack: string | null; readonly mistakeOfModel?: string };
+  /** Set if a user wrote the checker, so that its details may have any shape. */
+  readonly isCustom?: true;
   /**
    * What the verdict is about. Without a role, it decides a property of the database.
    * - evidence: the verdict decides whether the database was tested, and not what it guarantees.
@@ -46,23 +61,30 @@ export interface Verdict<Details = Json> {
    * them, or could not.
    */
   readonly lostWrites?: LostWrites;
-  /**
-   * For data that cannot be read between the trials: for each lost write, the last operation that
-   * showed it.
-   */
-  readonly lastSeen?: readonly number[];
+}
+
+/** The figures and words of a row of the scorecard. */
+export interface Row {
+  /** Continues the answer, such as `of 5,754 reads`. After "?", it is the reason. */
+  readonly detail: string;
+  /** The number of stale reads or lost writes. It takes the place of yes or no. */
+  readonly count?: number;
+  /** The number of operations of which a share is given. */
+  readonly total?: number;
+  /** How many of `count` are among those operations. */
+  readonly among?: number;
 }
 
 export interface LostWrites {
   /** Acknowledged writes that are proven to be missing at the end. */
   readonly count: number;
-  /** Further writes that later reads did not show. They are lost, or hidden by stale reads. */
+  /** Further writes that the last reads lack, although those reads may only have been stale. */
   readonly possibly: number;
+  /** The number of writes that were either found or lost, if the checker knows it. */
+  readonly total?: number;
+  /** The invocation of each lost write. A sum does not show which of its additions are lost. */
+  readonly invoked?: readonly number[];
 }
-
-/** Whether the checker has thrown, which is a bug in it. */
-export const hasThrown = ({ details }: Verdict<unknown>): boolean =>
-  typeof details === "object" && details !== null && "stack" in details;
 
 /** The most severe status of these verdicts, or "valid" if there are none. */
 export const worstValidity = (verdicts: Iterable<{ readonly status: Validity }>): Validity => {
@@ -82,4 +104,11 @@ export function toValidity(found: {
 }): Validity {
   if (found.isViolated) return "invalid";
   return found.isUndecided ? "unknown" : "valid";
+}
+
+/** Every cell of a scorecard or of a table is yes, no, none, a number, or "?". */
+export function formatAnswer({ status, count }: { status: Validity; count?: number }): string {
+  if (status === "unknown") return "?";
+  if (count === undefined) return status === "valid" ? "yes" : "no";
+  return count === 0 ? "none" : formatNumber(count);
 }

@@ -4,7 +4,6 @@ import type { History } from "../history/operation.js";
 import { checkLinearizable } from "../check-linearizable.js";
 import { checkSession } from "./session.js";
 import { checkWeakRegister } from "../staleness/regular.js";
-import type { Verdict } from "../verdict.js";
 import { type ConsistencyName, parseConsistencyName } from "./models.js";
 import { checkSequential } from "./sequential.js";
 
@@ -25,17 +24,13 @@ export const checkConsistency = (
   history: History,
   model: string,
   options: ConsistencyOptions = {},
-): Verdict<unknown> => {
+): ReturnType<typeof checkModel> => {
   const named = parseConsistencyName(model);
   if (named.kind === "problem") throw new TypeError(named.problem);
   return { ...checkModel(history, named.model, options), checker: named.model };
 };
 
-const checkModel = (
-  history: History,
-  model: ConsistencyName,
-  options: ConsistencyOptions,
-): Verdict<unknown> => {
+const checkModel = (history: History, model: ConsistencyName, options: ConsistencyOptions) => {
   if (model === "linearizable") return checkLinearizable(history, options);
   if (model === "sequential") return checkSequential(history, options);
   if (model === "regular" || model === "safe") return checkWeakRegister(history, model);

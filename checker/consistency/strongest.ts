@@ -8,7 +8,7 @@
 
 import type { History } from "../history/operation.js";
 import { columnsOf, FAIL, OK } from "../history/operation-columns.js";
-import { type Validity, type Verdict, toValidity } from "../verdict.js";
+import { type Verdict, toValidity, type Result } from "../verdict.js";
 import { checkConsistency } from "./check.js";
 import {
   CONSISTENCY_NAMES,
@@ -17,29 +17,7 @@ import {
   strongerThan,
   weakerThan,
 } from "./models.js";
-
-interface ModelFinding {
-  readonly model: ConsistencyName;
-  readonly status: Validity;
-  /** The checker's reason for this model, or for the model from which the result follows. */
-  readonly because: string;
-  readonly witness: readonly number[];
-  /** The model from which the result follows; null if this model was checked itself. */
-  readonly by: ConsistencyName | null;
-}
-
-export interface StrongestConsistency {
-  /** The strongest models that are proven to hold. None of them implies another. */
-  readonly holds: readonly ConsistencyName[];
-  /** The strongest models that are not ruled out. Those that are not in `holds` are undecided. */
-  readonly possible: readonly ConsistencyName[];
-  /** The weakest models that are violated. None of them implies another. */
-  readonly violated: readonly ConsistencyName[];
-  /** All models that could not be decided. */
-  readonly unknown: readonly ConsistencyName[];
-  /** All models, strongest first. */
-  readonly models: readonly ModelFinding[];
-}
+import type { ModelFinding, StrongestConsistency, StrongestDetails } from "./strongest-details.js";
 
 export interface StrongestOptions {
   /** Step budget of all checks together. The default takes at most about two seconds. */
@@ -50,7 +28,7 @@ export interface StrongestOptions {
    */
   readonly isInformational?: boolean;
   /** The verdict on linearizability, if already known. */
-  readonly linearizable?: Verdict<unknown>;
+  readonly linearizable?: Result;
 }
 
 const STEPS_MAX = 2e8;
@@ -160,9 +138,7 @@ export interface StrongestVerdictOptions extends StrongestOptions {
 export const checkStrongest = (
   history: History,
   { claimed = ["linearizable"], ...options }: StrongestVerdictOptions = {},
-): Verdict<
-  StrongestConsistency & { readonly claimed: readonly string[]; readonly broken: readonly string[] }
-> => {
+): Verdict<StrongestDetails> => {
   const found = strongestConsistency(history, options);
   const claims = claimed.map((name): ModelFinding => {
     const model = parseConsistencyName(name);
@@ -175,6 +151,7 @@ export const checkStrongest = (
   const [explained] = sortViolated(found, broken?.model);
   return {
     checker: "consistency",
+    properties: claimed,
     status: toValidity({ isViolated: broken !== undefined, isUndecided: open !== undefined }),
     because: describeStrongest(found, broken?.model),
     // The witness must match the model whose violation the sentence explains.

@@ -14,7 +14,7 @@ import { prepareStrictCheck, STEPS_MAX } from "../check-isolation.js";
 import { isPut } from "../model/kv.js";
 import { parseMicroOperations } from "../model/multi-register.js";
 import { nameKey } from "../model/predicate.js";
-import type { Verdict } from "../verdict.js";
+import type { Result } from "../verdict.js";
 import type { Json } from "./event.js";
 import { endOf, type History } from "./operation.js";
 import { canonical } from "./canonical.js";
@@ -304,7 +304,7 @@ function findEvident(candidates: readonly FirstValue[]): ReadonlyMap<string, Jso
  */
 function searchInitial(
   history: History,
-  judge: (reading: History) => readonly Verdict<unknown>[],
+  judge: (reading: History) => readonly Result[],
   isObserved: boolean,
 ): Reading | null {
   const transactions = findTransactions(history)!;
@@ -320,7 +320,7 @@ function searchInitial(
 
   // The counterexample of a multi-register leaves out transactions that only force an order, so the
   // isolation checker gives the proofs.
-  const prove = memoize((reading: History): readonly Verdict<unknown>[] => {
+  const prove = memoize((reading: History): readonly Result[] => {
     const isMultiRegister = !judge(history).some(({ checker }) => checker === "isolation");
     if (!isMultiRegister || transactions.problemCount > 0) return judge(reading);
     const values = Object.fromEntries([...evident, ...columnsOf(reading).initial]);

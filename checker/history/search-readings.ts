@@ -4,9 +4,10 @@
  */
 
 import type { IsolationDetails } from "../isolation/details.js";
-import type { Verdict } from "../verdict.js";
+import type { Result } from "../verdict.js";
 import type { History } from "./operation.js";
 import { columnsOf } from "./operation-columns.js";
+import { findDetails } from "../details.js";
 
 /** The history under an assumption, and the question that asks the user whether it holds. */
 export interface Reading {
@@ -24,7 +25,7 @@ export interface Reading {
  */
 export type FindReading = (
   history: History,
-  judge: (reading: History) => readonly Verdict<unknown>[],
+  judge: (reading: History) => readonly Result[],
 ) => Reading | null;
 
 /** Limit for all repeated checks together, in operations. */
@@ -36,7 +37,7 @@ interface Search<Assumption> {
   /** Builds the reading for a set of assumptions. */
   readonly read: (assumed: readonly Assumption[]) => History;
   /** Checks a reading. Only the verdict of the isolation checker is used. */
-  readonly judge: (reading: History) => readonly Verdict<unknown>[];
+  readonly judge: (reading: History) => readonly Result[];
   /** The further assumptions that might remove the anomaly with these events. */
   readonly listSuspects: (
     events: ReadonlySet<number | null>,
@@ -76,8 +77,7 @@ export function searchReadings<Assumption extends string | number>({
     const verdict = judge(history).find(({ checker }) => checker === "isolation");
     if (verdict?.status !== "invalid") return { assumed, history, isOpen: false };
 
-    // Created by this process, so the details need no validation.
-    const details = verdict.details as IsolationDetails;
+    const details = findDetails([verdict], "isolation")!;
     // If an anomaly omits some of its transactions, the witness is used instead, which has the
     // events of all anomalies.
     const proofs = details.anomalies.map(({ transactions, omitted }) =>

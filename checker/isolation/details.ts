@@ -103,8 +103,8 @@ export interface LostAppends {
   /** Number of acknowledged appends whose list was read afterwards. */
   readonly judged: number;
   readonly lost: number;
-  /** Number of lost appends that a stale read cannot explain. */
-  readonly proven: number;
+  /** For each lost append that a stale read cannot explain, the invocation of its transaction. */
+  readonly proven: readonly number[];
 }
 
 /** The `details` of `checkIsolation`. */

@@ -21,7 +21,7 @@ import type { Writers } from "./writers.js";
  * write needs no time to catch up. The other nodes have had that time if the read is a final read,
  * or if the run saw the replicas come to rest between the write and the read.
  */
-export function rulesOutLag(history: History, write: Operation, read: Operation): boolean {
+function rulesOutLag(history: History, write: Operation, read: Operation): boolean {
   if (read.node !== null && read.node === write.node) return true;
 
   const record = readRunRecord(history);
@@ -69,7 +69,8 @@ export function countLostAppends(
     return write !== null && read !== null && rulesOutLag(source, write, read);
   };
 
-  const counts = { judged: 0, lost: 0, proven: 0 };
+  const counts = { judged: 0, lost: 0 };
+  const proven: number[] = [];
   for (let element = 0; element < history.elements; element++) {
     const txn = writer[element]!;
     const key = elementKey[element]!;
@@ -77,7 +78,9 @@ export function countLostAppends(
     counts.judged++;
     if (isInLastRead[element] === 1) continue;
     counts.lost++;
-    if (lastReaders.get(key)!.some((reader) => provesLoss(txn, reader))) counts.proven++;
+    if (lastReaders.get(key)!.some((reader) => provesLoss(txn, reader))) {
+      proven.push(history.txnInvoked[txn]!);
+    }
   }
-  return counts;
+  return { ...counts, proven };
 }

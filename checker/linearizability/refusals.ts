@@ -4,10 +4,7 @@
  */
 
 import { formatShort, shownOperation } from "../counterexample/counterexample.js";
-import { type Json, sameJson } from "../base/json.js";
 import { addTo } from "../base/lists.js";
-import { memoize } from "../base/memoize.js";
-import { isRefused } from "../model/answer.js";
 import {
   clientOf,
   copyOperation,
@@ -15,16 +12,15 @@ import {
   type History,
   type Operation,
 } from "../history/operation.js";
-import { columnsOf, withChanges } from "../history/operation-columns.js";
+import { columnsOf } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
 import { FALSE } from "../history/values.js";
-import { INCONSISTENT, type Model } from "../model/model.js";
-import { casRegister, valueRead, valueWritten } from "../model/register.js";
+import type { Model } from "../model/model.js";
+import { valueRead } from "../model/register.js";
 import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
 import { ObjectKey } from "./object-key.js";
-import { type RegisterHistory, registersIn } from "./register-history.js";
-import { RegisterKey } from "./register-key.js";
+import type { RegisterHistory } from "./register-history.js";
 
 /**
  * The refusals of each key, as successful operations with the result false. An error counts only in
@@ -63,58 +59,6 @@ function addRefusals(register: RegisterHistory, refusals: readonly Operation[]):
   );
 }
 
-/** A register that performs a request whose condition holds, even if it answers with a refusal. */
-const PERFORMS_REFUSED: Model = {
-  name: "register that performs refused requests",
-  init: null,
-  operations: null,
-  step(state, op) {
-    if (op.f === "delete") return null;
-    if (op.f !== "cas" || !isRefused(op)) return casRegister.step(state, op);
-    return sameJson(state, valueRead(op)) ? valueWritten(op) : state;
-  },
-  effect: (op) => (op.f === "read" || op.f === "write" ? casRegister.effect(op) : "update"),
-  problem: () => null,
-};
-
-/** The budget of a search that only improves an explanation. */
-const KEY_STEPS_MAX = 200_000;
-
-/**
- * A request that takes effect although it was refused makes later reads look stale, and earlier
- * writes look lost. If such requests explain every key of a run that is not linearizable, this
- * returns the history in which they succeed. Otherwise it returns null.
- */
-export const correctRefusals = memoize((history: History): History | null => {
-  const refusals = findRefusals(history);
-  if (history.run === undefined || refusals.size === 0) return null;
-
-  const performed = new Set<number>();
-  for (const register of registersIn(columnsOf(history))) {
-    const check = new RegisterKey(register);
-    if (check.isOpen) check.search(KEY_STEPS_MAX);
-    if (check.answer === "valid") continue;
-
-    const all = addRefusals(register, refusals.get(register.key) ?? []);
-    const order = new ObjectKey(PERFORMS_REFUSED, register.key, all).findOrder(KEY_STEPS_MAX);
-    if (order === null) return null;
-
-    // Replay the order. The requests that a correct register rejects there were performed.
-    const byInvocation = new Map(all.map((op) => [op.invoked, op]));
-    let state: Json = null;
-    for (const op of order.map((invoked) => byInvocation.get(invoked)!)) {
-      if (casRegister.step(state, op) === INCONSISTENT) performed.add(op.invoked);
-      // Every step of a legal order is possible.
-      state = PERFORMS_REFUSED.step(state, op) as Json;
-    }
-  }
-
-  if (performed.size === 0) return null;
-  return withChanges(history, ({ invoked, value }) =>
-    performed.has(invoked) ? { type: "ok", result: value, error: null } : {},
-  );
-});
-
 /**
  * The register is first checked without its refusals, which has faster algorithms and plainer
  * counterexamples. If it is valid that way, any violation is due to a refusal.
@@ -122,7 +66,6 @@ export const correctRefusals = memoize((history: History): History | null => {
 export class RefusingKey extends ObjectKey {
   readonly #withoutRefusals: KeyCheck;
   readonly #refusals: ReadonlyMap<number, Operation>;
-  readonly #createFullCheck: () => ObjectKey;
 
   constructor(
     model: Model<unknown>,
@@ -133,7 +76,6 @@ export class RefusingKey extends ObjectKey {
     super(model, register.key, all);
     this.#withoutRefusals = check;
     this.#refusals = new Map(refusals.map((op) => [op.invoked, op]));
-    this.#createFullCheck = () => new ObjectKey(model, register.key, all);
     this.#adoptViolation();
   }
 
@@ -158,12 +100,7 @@ export class RefusingKey extends ObjectKey {
     const plain = this.#withoutRefusals;
     if (plain.answer !== "invalid") return this.#accuse(super.explain(budget, history));
 
-    // If refused requests took effect, the reads after them only seem to be wrong.
-    const full = correctRefusals(history) === null ? null : this.#createFullCheck();
-    full?.search(KEY_STEPS_MAX);
-    return full?.answer === "invalid"
-      ? this.#accuse(full.explain(budget, history))
-      : plain.explain(budget, history);
+    return plain.explain(budget, history);
   }
 
   /** Rewords a counterexample that contains refusals, so that it blames the refusals. */

@@ -172,7 +172,10 @@ export function checkRecovery(history: History, record: RunRecord): Verdict<null
   if (doubt !== null) return { ...verdict, status: "unknown", because: `${what}, but ${doubt}.` };
 
   const failed = history.operations.findLast((op) => op.invoked < index && op.type !== "ok");
-  const because = `${what}. It did before. To allow more time, set --recovery-timeout.`;
+  const whose = isUserLimit
+    ? "That is the limit of"
+    : "That is the default limit. To allow more time, set";
+  const because = `${what}. It did before. ${whose} --recovery-timeout.`;
   return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
 }
 

@@ -2,6 +2,7 @@
 
 import type { Json } from "../history/event.js";
 import type { Validity } from "../verdict.js";
+import type { PhantomValue } from "./written.js";
 
 /** One dump of one replica. */
 interface ReplicaState {
@@ -74,21 +75,13 @@ export interface ConvergenceDetails {
    * Number of all lost writes; null: not measured. Reports and limits use `RunVerdict.lostWrites`.
    */
   readonly lostCount?: number | null;
-  /**
-   * Number of other acknowledged writes that disappeared: a later read returned an older value, and
-   * nobody read them again. Their keys were overwritten since, so it is unknown whether these
-   * writes were lost or only hidden by stale reads. If there are any, `lostCount` is a lower bound.
-   */
-  readonly disappearedCount?: number;
+  /** The number of keys that hold an acknowledged write and lack none; null: not measured. */
+  readonly keptCount: number | null;
   /**
    * Phantom values: held by a replica, but never written, or only by writes that failed. The first
    * fifty.
    */
-  readonly phantoms: readonly {
-    readonly key: string;
-    readonly value: Json;
-    readonly node: string;
-  }[];
+  readonly phantoms: readonly Omit<PhantomValue, "dump">[];
   readonly phantomCount?: number;
   /** The final state of every replica for the first hundred keys. */
   readonly finalState: readonly Disagreement[];

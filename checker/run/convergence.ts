@@ -10,7 +10,7 @@
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
-import { type Verdict, toValidity } from "../verdict.js";
+import { type Verdict, toValidity, type Result } from "../verdict.js";
 import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
 import { type Dump, type DumpRounds, collectDumpRounds } from "./rounds.js";
 import {
@@ -19,14 +19,14 @@ import {
   type PhantomValue,
   findPhantomValues,
   collectWrittenValues,
-  type WrittenValues,
+  countKeptWrites,
 } from "./written.js";
-import { findDisappearedWrites } from "../staleness/lost.js";
-import { formatCount, formatList } from "../base/text.js";
+import { formatCount, formatList, formatDuration } from "../base/text.js";
 import { addTo } from "../base/lists.js";
 import { nameFaults } from "./fault-names.js";
 import { blameMachine } from "./machine.js";
 import { readRunRecord, type RecordedWait, type ReplicaWait } from "./run-record.js";
+import { findDetails } from "../details.js";
 
 /** A history of kvtest records how the run waited for the replicas, so it needs only `isWeak`. */
 export interface ConvergenceOptions {
@@ -44,6 +44,9 @@ export interface ConvergenceOptions {
   /** Number of replicas that hold each key. Default: every node holds every key. */
   readonly replicas?: number;
 }
+
+/** What a run can say instead of "converges" if it has only compared the answers to reads. */
+export const READS_AGREE = "reads agree";
 
 /** The details are limited, so that `verdict.json` stays small however much went wrong. */
 const FINDINGS_MAX = 50;
@@ -126,11 +129,15 @@ export function checkConvergence(
     lost: [...lost.values()].slice(0, FINDINGS_MAX),
     lostAt: [...lostAt].slice(0, LOST_LISTED_MAX),
     lostCount: isMeasured ? lostCount : null,
-    disappearedCount:
-      (last.details.disappearedCount ?? 0) + comparisons.reduce((sum, { older }) => sum + older, 0),
     ...(waits.length > 0 && { comparisons }),
   };
-  const lostWrites = { count: lostCount, possibly: details.disappearedCount };
+  const { keptCount } = last.details;
+  const lostWrites = {
+    count: lostCount,
+    possibly: comparisons.reduce((sum, { older }) => sum + older, 0),
+    total: keptCount === null ? undefined : keptCount + lostCount,
+    invoked: details.lostAt,
+  };
   return { ...shown, details, ...(isMeasured && { lostWrites }) };
 }
 
@@ -187,7 +194,7 @@ const compareStates = (
     ),
     lost,
     isLossMeasured: canProveLoss && hasRegisters,
-    disappeared: written === null ? 0 : countDisappeared(written, lost),
+    kept: written === null ? 0 : countKeptWrites(final.states, written, lost),
     phantoms:
       written === null
         ? []
@@ -207,9 +214,17 @@ const compareStates = (
     invalid: describeViolation,
     unknown: describeUnknown,
   };
+  // A node may pass a read on, so equal answers do not show that the nodes store the same.
+  const hasDumps = wait?.source !== "reads";
+  const time = formatDuration(comparison.agreement.afterMs ?? 0);
+  const agreed = hasDumps
+    ? `replicas agreed within ${time} of the last fault and write`
+    : `within ${time} of the last fault and write; the replicas were not read`;
   return {
     checker: "converges",
     status,
+    properties: [hasDumps ? "converges" : READS_AGREE],
+    row: status === "valid" ? { detail: agreed } : undefined,
     because: describe[status](comparison),
     witness: status === "invalid" ? collectWitness(comparison) : [],
     details: detailsOf(comparison),
@@ -221,13 +236,12 @@ const compareStates = (
  *
  * @param convergence the verdict of `checkConvergence`, which has looked for such writes
  */
-export function checkDurability(convergence: Verdict<unknown> | null): Verdict<null> {
-  // If `checkConvergence` has thrown, the details of its verdict have none of these fields.
+export function checkDurability(convergence: Result | null): Verdict<null> {
   const {
     lost = [],
     lostCount = null,
     replicas = [],
-  } = (convergence?.details ?? {}) as Partial<ConvergenceDetails>;
+  } = findDetails([convergence], "converges") ?? {};
   const verdict = { checker: "durable", witness: [], details: null };
   const [first] = lost;
 
@@ -279,8 +293,7 @@ interface Comparison {
   readonly openFaults: readonly string[];
   readonly isLossMeasured: boolean;
   readonly lost: readonly LostWriteOperation[];
-  /** Acknowledged writes that a later read no longer showed, without those in `lost`. */
-  readonly disappeared: number;
+  readonly kept: number;
   readonly phantoms: readonly PhantomValue[];
   readonly agreement: {
     readonly agreed: boolean;
@@ -382,17 +395,6 @@ const findAgreement = (
       };
 };
 
-const countDisappeared = (
-  { registers, isKnown }: WrittenValues,
-  lost: readonly LostWriteOperation[],
-): number => {
-  const counted = new Set(lost.map(({ op }) => op));
-  return registers
-    .filter(({ key }) => key !== null && isKnown(key))
-    .flatMap(findDisappearedWrites)
-    .filter((op) => !counted.has(op)).length;
-};
-
 /** Time between the last disturbance and the latest dump. */
 const quietTimeMs = (states: readonly Dump[], { disturbance }: DumpRounds): number =>
   Math.max(0, ...states.map(({ op }) => (op.invokedTime - disturbance.time) / 1e6));
@@ -402,7 +404,7 @@ const detailsOf = ({
   final,
   lost,
   isLossMeasured,
-  disappeared,
+  kept,
   phantoms,
   agreement,
   wait,
@@ -424,8 +426,8 @@ const detailsOf = ({
   lost: lost.slice(0, FINDINGS_MAX).map(({ key, value, invoked }) => ({ key, value, invoked })),
   lostAt: lost.map(({ invoked }) => invoked),
   lostCount: isLossMeasured ? lost.length : null,
-  disappearedCount: disappeared,
-  phantoms: phantoms.slice(0, FINDINGS_MAX).map(({ key, value, node }) => ({ key, value, node })),
+  keptCount: isLossMeasured ? kept : null,
+  phantoms: phantoms.slice(0, FINDINGS_MAX).map(({ dump: _, ...phantom }) => phantom),
   phantomCount: phantoms.length,
   finalState: final.keys.slice(0, FINAL_KEYS_MAX).map((key) => tableRow(key, final.states)),
 });
@@ -460,7 +462,7 @@ const describeUnknown = (comparison: Comparison): string => {
   if (differ !== "" && openFaults.length > 0) {
     return `${differ}${formatList(openFaults)} never ended.`;
   }
-  const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}`;
+  const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}.`;
   if (differ !== "" && excuse !== null) return `${differ}${excuse}.`;
   if (wait?.outcome === "changing") return `The replicas were still changing. ${waited}`;
   if (differ !== "" && wait?.outcome === "abandoned") {
@@ -480,7 +482,7 @@ const describeUnknown = (comparison: Comparison): string => {
   return `The state of ${wait.skipped.join(", ")} was not read, because clients do not address them and there is no dump request.`;
 };
 
-const ALLOW_MORE = 'to wait longer, expect "converges within 2m".';
+const ALLOW_MORE = 'to wait longer, expect "converges within 2m"';
 const formatSeconds = (ms: number): string => `${(ms / 1000).toFixed(1)} s`;
 
 const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Comparison): string => {
@@ -496,14 +498,19 @@ const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Compari
   if (phantom !== undefined) {
     const more = phantoms.length > 1 ? ` (and ${phantoms.length - 1} more)` : "";
     sentences.push(
-      `Node ${phantom.node} held ${formatValue(phantom.key)} = ${formatValue(phantom.value)} (#${phantom.dump.invoked}), which was never written${more}.`,
+      `Node ${phantom.node} held ${formatValue(phantom.key)} = ${formatValue(phantom.value)} (#${phantom.dump.invoked}), which ${describePhantom(phantom)}${more}.`,
     );
   }
   return sentences.join(" ");
 };
 
 /** Why replicas that differ count as diverged. */
-export function describeStall({ behind, waitedMs, replicas }: ReplicaWait): string {
+export function describeStall({
+  behind,
+  waitedMs,
+  replicas,
+  limit = "default",
+}: ReplicaWait): string {
   let what =
     behind.length === 0
       ? "New writes reached every replica"
@@ -515,7 +522,12 @@ export function describeStall({ behind, waitedMs, replicas }: ReplicaWait): stri
         ? "Some new writes got all their copies"
         : "New writes also lacked copies";
   }
-  return `${what}. The difference was still there after ${formatSeconds(waitedMs)}; ${ALLOW_MORE}`;
+  const whose = {
+    default: `the default; ${ALLOW_MORE}`,
+    expected: 'the limit of "converges within"',
+    shortened: "kvtest waited no longer, because the verdict did not depend on it",
+  }[limit];
+  return `They did not agree within ${formatSeconds(waitedMs)} (${whose}). ${what}.`;
 }
 
 const describeDisagreement = ({ disagreements, missing, replicas }: Final): string => {
@@ -550,3 +562,6 @@ const formatValues = (values: readonly Json[] | null): string => {
   if (values === null) return "absent";
   return values.length === 1 ? formatValue(values[0] ?? null) : `siblings ${formatValue(values)}`;
 };
+
+export const describePhantom = ({ wasRefused }: Pick<PhantomValue, "wasRefused">): string =>
+  wasRefused ? "only a refused write had sent" : "was never written";

@@ -27,9 +27,6 @@ export const listLeaderships = memoize((history: History): readonly Leadership[]
   });
 });
 
-/** The nodes that led at some time between two events. */
-export const findLeaders = (history: History, from: number, to: number): readonly string[] => [
-  ...new Set(
-    listLeaderships(history).flatMap((one) => (one.from <= to && one.to >= from ? one.node : [])),
-  ),
-];
+/** The periods that began when the database reported another leader than before. */
+export const listLeaderChanges = (history: History): readonly Leadership[] =>
+  listLeaderships(history).filter(({ node }, i, all) => i > 0 && node !== all[i - 1]!.node);

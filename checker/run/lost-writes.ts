@@ -1,7 +1,7 @@
 /** Determines the number of lost writes of a run, from whichever checker can measure it. */
 
-import { formatCount, formatNumber } from "../base/text.js";
-import type { LostWrites, Verdict } from "../verdict.js";
+import { formatCount } from "../base/text.js";
+import type { LostWrites, Result, Row } from "../verdict.js";
 
 /**
  * Takes the count from a single checker. The checker of the workload is preferred, because it knows
@@ -10,10 +10,10 @@ import type { LostWrites, Verdict } from "../verdict.js";
  * null if neither has measured it.
  */
 export function countLostWrites(
-  verdicts: readonly Verdict<unknown>[],
+  verdicts: readonly Result[],
   hasFinalReads: boolean,
 ): LostWrites | null {
-  const isComparison = ({ checker }: Verdict<unknown>): boolean => checker === "converges";
+  const isComparison = ({ checker }: Result): boolean => checker === "converges";
   const ofWorkload = verdicts.find((one) => !isComparison(one) && one.lostWrites)?.lostWrites;
   const ofReplicas = verdicts.find(isComparison)?.lostWrites;
 
@@ -22,18 +22,19 @@ export function countLostWrites(
   return isMeasured ? ofWorkload : (ofReplicas ?? null);
 }
 
-/** Such as `3 acknowledged writes, and perhaps 2 more`, `none` or `not measured`. */
-export function describeLostWrites(lost: LostWrites | null): string {
-  if (lost === null) return "not measured";
+/** The row of the scorecard. An overwritten write cannot be read back, so it is not counted. */
+export function scoreLostWrites(lost: LostWrites | null): Row & Pick<Result, "status"> {
+  if (lost === null) return { status: "unknown", detail: "the final state was not read" };
 
-  const { count, possibly } = lost;
-  if (count > 0) {
-    return (
-      formatCount(count, "acknowledged write") +
-      (possibly === 0 ? "" : `, and perhaps ${formatNumber(possibly)} more`)
-    );
-  }
-  return possibly === 0
-    ? "none"
-    : `none proven, but reads missed ${formatCount(possibly, "write")} that may have been lost`;
+  const { count, possibly, total } = lost;
+  const open = `the last reads lack ${formatCount(possibly, count === 0 ? "write" : "more write")}, but may have been stale`;
+  if (count === 0 && possibly > 0) return { status: "unknown", detail: open };
+  if (total === 0) return { status: "unknown", detail: "no acknowledged write was read back" };
+
+  const checked =
+    total === undefined
+      ? "of the acknowledged writes"
+      : `of ${formatCount(total, "write")} that nothing overwrote`;
+  const detail = possibly === 0 ? checked : `${checked}; ${open}`;
+  return { status: count === 0 ? "valid" : "invalid", detail, count, among: count, total };
 }

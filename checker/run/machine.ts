@@ -33,3 +33,6 @@ export const measureLateness = (late: RunRecord["late"], { fromMs, toMs }: TimeR
     const firedMs = time / 1e6;
     return sum + Math.max(0, Math.min(firedMs, toMs) - Math.max(firedMs - ms, fromMs));
   }, 0);
+
+/** The interval of the timer that notices stalls. Their ends are known only to within this time. */
+export const TICK_MS = 100;

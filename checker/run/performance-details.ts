@@ -41,6 +41,11 @@ export interface Service {
   readonly availability: number | null;
   /** The length of the longest outage, or 0 if there was none. */
   readonly longestOutageMs: number | null;
+  /**
+   * Present if kvtest itself was stalled, and so did not see whether the database served. These are
+   * the figures if it did not. The truth lies between them and those above.
+   */
+  readonly stall?: { readonly availability: number; readonly longestOutageMs: number };
 }
 
 /** The figures of one kind of operation, in all trials or in some periods of them. */
@@ -76,8 +81,8 @@ export interface PlaceFigures extends Service {
  */
 export interface TrialFigures extends Service {
   readonly name: string;
-  /** Whether service stayed away for as long as a fault lasted. */
-  readonly hasStopped: boolean;
+  /** Whether service stayed away for as long as a fault lasted. Null if a stall hides that. */
+  readonly hasStopped: boolean | null;
   readonly nodes: readonly PlaceFigures[];
 }
 
@@ -110,6 +115,8 @@ export interface FaultImpact {
    * of the next fault do not count.
    */
   readonly outageMs: number;
+  /** Set if a stall of kvtest may hide a longer outage. */
+  readonly isStalled?: true;
   /**
    * From the end of the fault until every client was served again; null if some client never was.
    */

@@ -10,9 +10,18 @@ import {
   OPERATION_KINDS,
   type PerformanceDetails,
   type TrialFigures,
+  type Service,
 } from "./performance-details.js";
 
 export const NOT_MEASURED = "not measured";
+export const STALLED = "kvtest itself was stalled";
+
+/** Whether a stall of kvtest may hide a longer outage than the longest that these figures have. */
+export function hidesOutage(services: readonly Omit<Service, "availability">[]): boolean {
+  const seenMs = Math.max(0, ...services.flatMap(({ longestOutageMs }) => longestOutageMs ?? []));
+  return services.some(({ stall }) => stall !== undefined && stall.longestOutageMs > seenMs);
+}
+
 /** Explains the mark of `formatLatency`. */
 export const FEW_SAMPLES_NOTE = "* too few samples";
 
@@ -57,6 +66,7 @@ export const describeAvailability = (details: PerformanceDetails): string =>
 export function summarizeAvailability(details: PerformanceDetails): string {
   const outages = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
+    if (figures && hidesOutage([figures])) return `${kind}s ? (${STALLED})`;
     if (!figures?.longestOutageMs) return [];
     return `${kind}s ${formatDuration(figures.longestOutageMs)}${locateOutage(figures, details.faults)}`;
   });
@@ -78,20 +88,21 @@ function describeSlowest({ slowest, faults, read, write }: PerformanceDetails): 
 }
 
 function describeOutages(details: PerformanceDetails): string {
-  if (details.read?.longestOutageMs === 0 && details.write?.longestOutageMs === 0) {
+  if ([details.read, details.write].every((one) => one?.longestOutageMs === 0 && !one.stall)) {
     return "Reads and writes were always available.";
   }
 
   const sentences = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures === null || figures.availability === null) return [];
-    const { totalOutageMs, longestOutageMs } = figures;
+    const { totalOutageMs, longestOutageMs, stall } = figures;
+    if (hidesOutage([figures])) return `Longest outage of ${kind}s: ? (${STALLED}).`;
     if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
 
     const all = formatDuration(totalOutageMs);
     const longest = formatDuration(longestOutageMs!);
     const time = all === longest ? all : `${all} in all, at most ${longest} at a time`;
-    return `${NAMES[kind]} were unavailable for ${time}${locateOutage(figures, details.faults)}.`;
+    return `${NAMES[kind]} were unavailable for ${stall ? "at least " : ""}${time}${locateOutage(figures, details.faults)}.`;
   });
   return sentences.join(" ");
 }
@@ -119,7 +130,10 @@ export function describeLateness({ read, write, lateMs }: PerformanceDetails): s
 }
 
 /** What the runs of one trial show of reads or of writes. */
-export type TrialServices = readonly Pick<TrialFigures, "longestOutageMs" | "hasStopped">[];
+export type TrialServices = readonly Pick<
+  TrialFigures,
+  "longestOutageMs" | "hasStopped" | "stall"
+>[];
 
 /**
  * Answers "was it available?" with the worst of the runs: `yes`, `after 350 ms`, `writes stop`.
@@ -134,6 +148,9 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
       : { name, hasStopped, ms: outages.reduce((a, b) => Math.max(a, b)) };
   });
   if (kinds.length === 0) return "";
+  const isOpen = (runs: TrialServices): boolean =>
+    hidesOutage(runs) && !runs.some(({ hasStopped }) => hasStopped);
+  if (isOpen(reads) || isOpen(writes)) return `? (${STALLED})`;
 
   const stopped = kinds.filter(({ hasStopped }) => hasStopped).map(({ name }) => name);
   const paused = kinds.filter(({ hasStopped, ms }) => !hasStopped && ms > 0);

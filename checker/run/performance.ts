@@ -14,7 +14,7 @@ import { faultIntervals, mergeIntervals } from "./fault-times.js";
 import { findGaps, findOutages, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
 import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
 import { listLeaderships } from "./leaders.js";
-import { measureLateness } from "./machine.js";
+import { measureLateness, TICK_MS } from "./machine.js";
 import type {
   FaultFigures,
   FaultImpact,
@@ -105,8 +105,7 @@ function findPeriods(history: History, during: string): readonly TimeRange[] {
   if (span === null) return [];
 
   const chosen = listFaults(history).filter(({ f }) => [f, "faults", "calm"].includes(during));
-  const merged = mergeIntervals(chosen.map(({ fromMs, toMs }) => ({ from: fromMs, to: toMs })));
-  const faults = merged.map(({ from, to }) => ({ fromMs: from, toMs: to }));
+  const faults = mergeRanges(chosen);
   const between = [...faults, null].map((next, i) => ({
     fromMs: faults[i - 1]?.toMs ?? span.fromMs,
     toMs: next?.fromMs ?? span.toMs,
@@ -262,13 +261,14 @@ class Selection {
     const visibleMs = span === null ? Infinity : VISIBLE_SHARE * lengthOf(span);
     const places = readRunRecord(this.#history)?.load?.datacenters ?? [];
     const byTrial = this.#trials.map(({ rows }) => rows);
+    const { seen } = this.#bound(this.#outages, []);
 
     return {
       ...this.measure(null)!,
       duringFaults,
       outsideFaults: duringFaults && this.measure("calm"),
-      totalOutageMs: sumLengths(this.#outages),
-      outages: this.#outages.flatMap(({ fromMs, toMs }) =>
+      totalOutageMs: sumLengths(seen),
+      outages: seen.flatMap(({ fromMs, toMs }) =>
         toMs - fromMs >= visibleMs ? { fromMs, toMs } : [],
       ),
       trials: this.#trials.flatMap(({ trial, rows }) =>
@@ -297,11 +297,14 @@ class Selection {
     const nextFaultMs =
       faults.find(({ fromMs }) => fromMs >= fault.toMs && fromMs > fault.fromMs)?.fromMs ??
       Infinity;
-    const outageMs = findLongest(
+    const { seen, possible } = this.#bound(
       intersectRanges(this.#outages.filter(isOverlapping), [
         { fromMs: fault.fromMs, toMs: nextFaultMs },
       ]),
+      [fault],
     );
+    const outageMs = findLongest(seen);
+    const isStalled = findLongest(possible) > outageMs || undefined;
 
     this.#clientGaps ??= this.#trials.flatMap(({ rows }) =>
       [...groupRows(rows, (row) => client[row]).values()].flatMap((clientRows) =>
@@ -326,7 +329,7 @@ class Selection {
       faults.find(({ toMs }) => toMs > fault.toMs)?.fromMs ?? Infinity,
     );
     if (servedMs > calmUntilMs) {
-      return { outageMs, recoveryMs: calmUntilMs - fault.toMs, isCut: true };
+      return { outageMs, isStalled, recoveryMs: calmUntilMs - fault.toMs, isCut: true };
     }
 
     // The clients stop as soon as a probe is served, so it may be the only sign of the recovery.
@@ -340,9 +343,9 @@ class Selection {
       gap.isOpen &&
       this.#history.run?.some(({ f, time }) => f === "quiet" && time / 1e6 >= gap.fromMs) === true;
     if (isOpen && gaps.some(wasCutByQuiet)) {
-      return { outageMs, recoveryMs: servedMs - fault.toMs, isCut: true };
+      return { outageMs, isStalled, recoveryMs: servedMs - fault.toMs, isCut: true };
     }
-    return { outageMs, recoveryMs: isOpen ? null : servedMs - fault.toMs };
+    return { outageMs, isStalled, recoveryMs: isOpen ? null : servedMs - fault.toMs };
   }
 
   #measureTrial(trial: RecordedTrial, rows: readonly number[]): TrialFigures {
@@ -359,12 +362,15 @@ class Selection {
       const almostEndMs = Math.max(fault.toMs - TIMEOUT_MIN_MS, middleMs);
       return outage.fromMs < middleMs && outage.toMs > almostEndMs;
     };
+    const stops = (ranges: readonly TimeRange[]): boolean =>
+      !takeovers.some(({ from }) => trial.from < from && from < trial.to) &&
+      faults.some((fault) => ranges.some((outage) => lastsThrough(outage, fault)));
+    const { seen, possible } = this.#bound(outages, periods);
+
     return {
       name: trial.name,
       ...this.#measureService(rows.filter(counts), outages, periods),
-      hasStopped:
-        !takeovers.some(({ from }) => trial.from < from && from < trial.to) &&
-        faults.some((fault) => outages.some((outage) => lastsThrough(outage, fault))),
+      hasStopped: stops(seen) === stops(possible) ? stops(seen) : null,
       nodes: this.#measurePlaces([rows], this.#nameNode, { counts, periods }),
     };
   }
@@ -405,8 +411,12 @@ class Selection {
       return { availability: null, longestOutageMs: null };
     }
 
-    const availability = 1 - sumLengths(intersectRanges(outages, periods)) / sumLengths(periods);
-    return { availability, longestOutageMs: findLongest(outages) };
+    const measure = (ranges: readonly TimeRange[]) => ({
+      availability: 1 - sumLengths(intersectRanges(ranges, periods)) / sumLengths(periods),
+      longestOutageMs: findLongest(ranges),
+    });
+    const { seen, possible } = this.#bound(outages, periods);
+    return { ...measure(seen), stall: possible === seen ? undefined : measure(possible) };
   }
 
   #findGaps(rows: readonly number[]): readonly Gap[] {
@@ -415,17 +425,28 @@ class Selection {
     );
   }
 
-  /** Leaves out the outages that a busy machine explains, by the rule of `blameMachine`. */
   #findOutages(rows: readonly number[]): readonly Gap[] {
-    const { late = [], baseline } = readRunRecord(this.#history) ?? {};
+    const { baseline } = readRunRecord(this.#history) ?? {};
     const hasFixedNodes = baseline?.leader === null && listLeaderships(this.#history).length === 0;
     const options = { hasFixedNodes, node: columnsOf(this.#history).node, stallMs: this.#stallMs };
 
     const parts = this.#splitAtQuiet(rows.filter(this.#isOwn));
-    const outages = this.#dropStartUp(
-      parts.flatMap((part) => findOutages(this.#samples, part, options)),
-    );
-    return outages.filter((outage) => 2 * measureLateness(late, outage) <= lengthOf(outage));
+    return this.#dropStartUp(parts.flatMap((part) => findOutages(this.#samples, part, options)));
+  }
+
+  /**
+   * A stall of kvtest can look like an outage, and it can hide one. So this returns the outages that
+   * were seen, by the rule of `blameMachine`, and those that are possible in these periods.
+   */
+  #bound(outages: readonly TimeRange[], periods: readonly TimeRange[]) {
+    const { late = [] } = readRunRecord(this.#history) ?? {};
+    const stalls = late
+      .filter(({ ms }) => ms >= this.#stallMs)
+      .map(({ time, ms }) => ({ fromMs: time / 1e6 - ms - TICK_MS, toMs: time / 1e6 + TICK_MS }));
+    const unseen = intersectRanges(mergeRanges(stalls), periods);
+    const seen = outages.filter((outage) => 2 * measureLateness(late, outage) <= lengthOf(outage));
+    const isCertain = unseen.length === 0 && seen.length === outages.length;
+    return { seen, possible: isCertain ? seen : mergeRanges([...outages, ...unseen]) };
   }
 
   /** Splits the rows where kvtest sent nothing on purpose, so that no gap includes such a time. */
@@ -449,6 +470,11 @@ class Selection {
     return overlapsAny(periods, this.#samples.startMs[row]!, this.#samples.endMs[row]!);
   }
 }
+
+const mergeRanges = (ranges: readonly TimeRange[]): readonly TimeRange[] =>
+  mergeIntervals(ranges.map(({ fromMs, toMs }) => ({ from: fromMs, to: toMs }))).map(
+    ({ from, to }) => ({ fromMs: from, toMs: to }),
+  );
 
 const sumLengths = (ranges: readonly TimeRange[]): number =>
   ranges.reduce((ms, one) => ms + lengthOf(one), 0);

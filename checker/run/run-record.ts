@@ -311,6 +311,8 @@ const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing", "aban
 export type ReplicaWait = {
   readonly outcome: (typeof WAIT_OUTCOMES)[number];
   readonly waitedMs: number;
+  /** Whose limit ended the wait. */
+  readonly limit?: "default" | "expected" | "shortened";
   /** The nodes that were asked for their state. */
   readonly nodes: readonly string[];
   /** The nodes that cannot be asked. */
@@ -509,6 +511,7 @@ function parseWaits(run: readonly RunEvent[]): readonly RecordedWait[] {
       from: before,
       outcome,
       waitedMs: toNumber(wait["waitedMs"]),
+      limit: (["expected", "shortened"] as const).find((one) => one === wait["limit"]),
       nodes: textsOf(wait["nodes"]),
       skipped: textsOf(wait["skipped"]),
       behind: textsOf(wait["behind"]),

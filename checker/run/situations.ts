@@ -4,7 +4,7 @@
  * They are like the "sometimes" assertions of Antithesis, but seen from the outside.
  *
  * Each situation is a predicate over an outage and the requests around it (`outages.ts`).
- * An *obstacle* is a reason why a database cannot get into a situation.
+ * An *obstacle* is a reason why a situation was not tested.
  */
 
 import { addTo } from "../base/lists.js";
@@ -26,57 +26,69 @@ import { readRunRecord } from "./run-record.js";
 /** Leases and timers of several seconds expire within this time. */
 export const LONG_MS = 10_000;
 
-/** Returns why the database cannot get into a situation, or false if nothing is in the way. */
+/** Returns why a situation was not tested and what to do, or false if nothing is in the way. */
 type Obstacle = (observed: ObservedRun) => string | false;
 
 interface Situation {
+  /** A few words for a list of what was not tested. */
+  readonly label: string;
   readonly name: string;
   readonly obstacles: readonly Obstacle[];
   /** Whether the situation came about during this outage, or just after it. */
   readonly occursIn: (outage: ObservedOutage, observed: ObservedRun) => boolean;
 }
 
-const needsPeers: Obstacle = ({ record }) => record.nodes.length < 2 && "there is only one node";
+const needsPeers: Obstacle = ({ record }) =>
+  record.nodes.length < 2 && "there is only one node; raise --nodes";
 
 const needsFailover: Obstacle = ({ record: { baseline, failover }, outages }) => {
-  if (!baseline?.canProbeKeys) return "kvtest cannot send writes of its own to single nodes";
-  if (failover?.ms !== null || outages.some(hasFailedOver)) return false;
-  return failover.blocked ?? "the database states that it has no failover";
+  if (!baseline?.canProbeKeys) {
+    return "kvtest cannot send writes of its own to single nodes; try --workload register";
+  }
+  const isStated = failover?.ms === null && failover.blocked === undefined;
+  return isStated && !outages.some(hasFailedOver) && "the database states that it has no failover";
 };
+
+const needsServedKeys: Obstacle = ({ record, outages }) =>
+  !outages.some(hasFailedOver) && (record.failover?.blocked ?? false);
 
 const needsOwners: Obstacle = ({ record, outages }) => {
   const harmless = outages.filter(({ keys }) => findFailoverMs(keys) !== null);
   return (
     !outages.some(hasFailedOver) &&
     record.nodes.every((node) => harmless.some(({ nodes }) => nodes.includes(node))) &&
-    "every probe key was served as fast as usual, whichever node was away"
+    "no key had to wait, whichever node was away; a longer election timeout may show a takeover"
   );
 };
 
 const needsKeys: Obstacle = ({ record }) =>
-  !record.hasRegisters && "only the register workloads arrange it";
+  !record.hasRegisters && "the workload has no registers; try --workload register";
 
 const needsClientsEverywhere: Obstacle = ({ record: { serving, nodes } }) =>
-  serving.length < nodes.length && "the clients do not stay with each node";
+  serving.length < nodes.length &&
+  "the clients do not stay with each node; see clientNodes and --concurrency";
 
 const needsWritesWithoutNode: Obstacle = ({ record, outages }) =>
   record.failover?.ms === null &&
   outages.some(({ nodes }) => nodes.length === 1) &&
   outages.every(({ missed }) => missed.length === 0) &&
-  "no write succeeded while a node was away";
+  "no write succeeded while a node was away; try a longer outage with --faults";
 
 const needsWritesOnBothSides: Obstacle = ({ outages }) => {
   const cuts = outages.filter(({ how }) => how === "cut off");
   const isOneSided = cuts.every(({ own, missed }) => own.length === 0 || missed.length === 0);
-  return cuts.length > 0 && isOneSided && "only one side of a partition accepts writes";
+  return cuts.length > 0 && isOneSided && "only one side of each partition accepted writes";
 };
 
 const needsDeletes: Obstacle = ({ record }) =>
   record.baseline?.services.some(({ kind }) => kind === "delete") !== true &&
-  "the test has no deletes";
+  "the test has no deletes; add a request for them";
+
+/** What the definition or the test says. The other obstacles are only what some run has seen. */
+const DECLARED = [needsPeers, needsFailover, needsKeys, needsClientsEverywhere, needsDeletes];
 
 /** The obstacles that all situations about elections share. */
-const OF_ELECTIONS = [needsPeers, needsFailover, needsOwners];
+const OF_ELECTIONS = [needsPeers, needsFailover, needsServedKeys, needsOwners];
 /** The obstacles that all situations about the reads of single keys share. */
 const OF_READS = [needsPeers, needsKeys, needsClientsEverywhere];
 
@@ -107,27 +119,32 @@ const isReadAfter = (index: number, { key }: Request, { lastReads }: ObservedRun
 
 const SITUATIONS = {
   "all-served": {
+    label: "service without a node",
     name: "the other nodes served every probe key while a node was away",
-    obstacles: [needsPeers, needsFailover],
+    obstacles: [needsPeers, needsFailover, needsServedKeys],
     occursIn: ({ keys }) => findFailoverMs(keys) !== null,
   },
   failover: {
+    label: "takeovers",
     name: "other nodes took over the keys of a node that was away",
     obstacles: OF_ELECTIONS,
     occursIn: hasFailedOver,
   },
   "deposed-read": {
+    label: "reads at a deposed leader",
     name: "a deposed leader, still cut off, was asked for a key that its successor had written",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn: (outage) => hasFailedOver(outage) && isAskedWhileCutOff(outage),
   },
   "resumed-read": {
+    label: "reads at a resumed leader",
     name: "a deposed leader, just resumed, was asked for a key that its successor had written",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn: (outage) =>
       hasFailedOver(outage) && outage.how === "paused" && asksForMissed(outage, outage.atReturn),
   },
   "open-write": {
+    label: "writes during a takeover",
     name: "a write was open at a leader when it lost office, and its key was read afterwards",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn: (outage, observed) =>
@@ -142,6 +159,7 @@ const SITUATIONS = {
       ),
   },
   "early-read": {
+    label: "reads during a takeover",
     name: "a read was answered that had arrived before a new leader's first acknowledged write",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn(outage) {
@@ -155,6 +173,7 @@ const SITUATIONS = {
     },
   },
   "behind-votes": {
+    label: "elections with a lagging node",
     name: "a node that had missed writes was back for the next election",
     obstacles: OF_ELECTIONS,
     occursIn: (outage, { outages }) =>
@@ -167,6 +186,7 @@ const SITUATIONS = {
       ),
   },
   "second-loss": {
+    label: "outages during a takeover",
     name: "a second node was lost before the leader had been replaced",
     obstacles: OF_ELECTIONS,
     occursIn: (outage, { outages }) =>
@@ -174,17 +194,20 @@ const SITUATIONS = {
       outages.some((second) => follows(second, outage, Math.min(outage.to, findTakeover(outage)))),
   },
   conflict: {
+    label: "conflicting writes",
     name: "both sides of a partition acknowledged a write of the same key",
     obstacles: [...OF_READS, needsWritesOnBothSides],
     occursIn: ({ own, missed }) => own.some((a) => missed.some((b) => shareKey(a, b))),
   },
   "delete-conflict": {
+    label: "conflicting deletes",
     name: "one side of a partition deleted a key that the other side wrote",
     obstacles: [...OF_READS, needsWritesOnBothSides, needsDeletes],
     occursIn: ({ own, missed }) =>
       own.some((a) => missed.some((b) => a.isDelete !== b.isDelete && shareKey(a, b))),
   },
   "isolated-write": {
+    label: "writes at an isolated node",
     name: "a write was sent to a node that was cut off from the majority",
     obstacles: [needsPeers],
     occursIn: (outage) =>
@@ -192,11 +215,13 @@ const SITUATIONS = {
       outage.during.some((one) => one.isWrite && one.sent >= outage.from && isAt(outage, one)),
   },
   "isolated-read": {
+    label: "reads at an isolated node",
     name: "a node that was cut off was asked for a key that the others had written",
     obstacles: [...OF_READS, needsWritesWithoutNode],
     occursIn: isAskedWhileCutOff,
   },
   "long-isolated-read": {
+    label: "reads in a long partition",
     name: `a node was asked for a write that it had missed, in a partition of ${LONG_MS / 1000} s or more`,
     obstacles: [...OF_READS, needsWritesWithoutNode],
     occursIn: (outage) =>
@@ -204,16 +229,19 @@ const SITUATIONS = {
       isAskedWhileCutOff(outage),
   },
   "returning-read": {
+    label: "reads at a returning node",
     name: "a node that had missed writes was asked for them as it came back",
     obstacles: [...OF_READS, needsWritesWithoutNode],
     occursIn: (outage) => asksForMissed(outage, outage.atReturn),
   },
   "far-behind": {
+    label: "a node that is far behind",
     name: "a node missed many writes (campaign.writesUntilSnapshot)",
     obstacles: [needsPeers, needsWritesWithoutNode],
     occursIn: ({ missed }, { record }) => missed.length >= record.writesUntilSnapshot,
   },
   "no-majority": {
+    label: "writes without a majority",
     name: "a write was sent while most nodes, but not all, were down",
     obstacles: [needsPeers],
     occursIn: (outage, { record: { nodes: all, serving } }) =>
@@ -226,6 +254,7 @@ const SITUATIONS = {
       ),
   },
   "all-down": {
+    label: "a crash of all nodes",
     name: "all nodes died just after an acknowledgement",
     obstacles: [],
     occursIn: ({ how, nodes, isAfterWrite }, { record }) =>
@@ -243,8 +272,10 @@ export interface SituationCount {
   readonly id: string;
   readonly name: string;
   readonly count: number;
-  /** Why the database cannot get into the situation; null if it can, as far as the runs show. */
+  /** What stood in the way of the situation; null if nothing is known to. */
   readonly obstacle: string | null;
+  /** Set if the definition or the test rules the situation out. */
+  readonly isRuledOut?: true;
   /** The names of the trials that ran in order to bring the situation about. */
   readonly trials: readonly string[];
 }
@@ -286,6 +317,8 @@ export function countSituations(history: History): Reached | null {
         name,
         count: dropOverlaps(found).length,
         obstacle,
+        isRuledOut:
+          obstacles.some((find) => DECLARED.includes(find) && find(observed)) || undefined,
         trials: [...new Set(trials)],
       };
     },
@@ -319,6 +352,7 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
       name,
       count: counts.reduce((sum, { count }) => sum + count, 0),
       obstacle: decisive?.obstacle ?? null,
+      isRuledOut: decisive?.isRuledOut,
       trials: [...new Set(tried.flatMap(({ trials }) => trials))],
     };
   });
@@ -345,12 +379,12 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
   if (count > 0) return "";
   if (obstacle !== null) return obstacle;
   return trials.length === 0
-    ? "no trial of this test waits for it"
+    ? "no trial of this test waits for it; try --trials all"
     : `it did not come about in ${trials.map((name) => `"${name}"`).join(", ")}`;
 }
 
 /** Such as `12 situations seen, with 26 takeovers`. */
-function describeReached({ situations }: Reached): string {
+export function describeReached({ situations }: Reached): string {
   const seen = situations.filter(({ count }) => count > 0);
   const takeovers = seen.find(({ id }) => id === "failover");
   const rest = takeovers ? `, with ${formatCount(takeovers.count, "takeover")}` : "";
@@ -383,8 +417,34 @@ export const listSituationLines = (reached: Reached | null): readonly string[] =
     ...situations.map(({ count, name }) => `${formatNumber(count).padStart(4)}  ${name}`),
   ]);
 
-/** The total, and a line for each reason why situations were not tested. */
-export const summarizeSituations = (reached: Reached | null): readonly string[] =>
-  groupSituations(reached).map(({ title, situations }, i) =>
-    i === 0 ? title : `${situations.length} ${title}`,
-  );
+/** The situations that did not happen, by their reason. */
+export function listUnreached(reached: Reached | null) {
+  const byReason = new Map<string, string[]>();
+  for (const [id, { label }] of Object.entries(SITUATIONS)) {
+    const found = reached?.situations.find((one) => one.id === id);
+    if (found?.count === 0) addTo(byReason, explainZero(found), label);
+  }
+  return [...byReason].map(([why, what]) => ({ what, why }));
+}
+
+/** The situations that happened in each trial of a run. */
+export function listSituationsByTrial(history: History): readonly (readonly SituationId[])[] {
+  const record = readRunRecord(history)!;
+  const observed = observeOutages(history, record);
+  return record.trials.map(({ from, to }) => {
+    const outages = observed.outages.filter((outage) => from < outage.from && outage.from < to);
+    return SITUATION_IDS.filter((id) =>
+      outages.some((one) => SITUATIONS[id].occursIn(one, observed)),
+    );
+  });
+}
+
+/** The ids of the partitions in which both sides themselves acknowledged writes of one key. */
+export function listSplits(history: History): readonly string[] {
+  const record = readRunRecord(history);
+  if (!record?.baseline?.canProbeKeys) return [];
+
+  return observeOutages(history, record)
+    .outages.filter((outage) => outage.how === "cut off" && SITUATIONS.conflict.occursIn(outage))
+    .map(({ fault }) => fault);
+}

@@ -68,12 +68,6 @@ export function checkSurvival(history: History, record: RunRecord): Verdict<Surv
   };
 }
 
-/** Whether this is the verdict of `checkSurvival`, and names exits that were no failure. */
-export const hasAllowedExits = ({ checker, status, details }: Verdict<unknown>): boolean =>
-  checker === "survived" &&
-  status === "valid" &&
-  ((details as Partial<SurvivalDetails> | null)?.allowedCount ?? 0) > 0;
-
 /** Such as `n2 exited by itself (exit code 2) at 1.3 s`. */
 export function describeExit({ node, state, status, time }: Omit<RecordedExit, "index">): string {
   const what = state === "running" ? "exited by itself" : "did not start again";

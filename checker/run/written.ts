@@ -9,6 +9,7 @@ import { endOf } from "../history/operation.js";
 import { type Register, registersOf } from "../history/registers.js";
 import type { LostWrite } from "./convergence-details.js";
 import type { Dump } from "./rounds.js";
+import { valueWritten } from "../model/register.js";
 
 /** Values are identified by their canonical text. This is that of the initial value. */
 const INITIAL = "null";
@@ -32,6 +33,8 @@ export interface WrittenValues {
   /** By key, then by canonical value. */
   readonly byKey: ReadonlyMap<string, ReadonlyMap<string, Writers>>;
   readonly registers: readonly Register[];
+  /** The key and the value of each write that failed, as canonical text. */
+  readonly refused: ReadonlySet<string>;
   /**
    * False for keys changed by operations other than read, write and cas, whose values are not
    * known.
@@ -47,7 +50,9 @@ export const collectWrittenValues = (history: History): WrittenValues => {
     if (register.isForeign) foreign.add(register.key);
     if (register.key !== null) byKey.set(register.key, writersOf(register));
   }
-  return { byKey, registers, isKnown: (key) => !foreign.has(key) && !foreign.has(null) };
+  const failed = history.operations.filter((op) => op.type === "fail" && op.f !== "read");
+  const refused = new Set(failed.map((op) => canonical([op.key, valueWritten(op)])));
+  return { byKey, registers, refused, isKnown: (key) => !foreign.has(key) && !foreign.has(null) };
 };
 
 const writersOf = ({ values, writes, written }: Register): ReadonlyMap<string, Writers> => {
@@ -69,6 +74,8 @@ export interface PhantomValue {
   readonly value: Json;
   readonly node: string;
   readonly dump: Operation;
+  /** Set if a write that failed has sent this value. */
+  readonly wasRefused?: true;
 }
 
 /**
@@ -89,7 +96,9 @@ export const findPhantomValues = (
 
         const name = JSON.stringify([node, key, id]);
         if (!phantoms.has(name)) {
-          phantoms.set(name, { key, value: values[i] ?? null, node, dump: op });
+          const value = values[i] ?? null;
+          const wasRefused = written.refused.has(canonical([key, value])) || undefined;
+          phantoms.set(name, { key, value, node, dump: op, wasRefused });
         }
       }
     }
@@ -171,3 +180,17 @@ const replicasOf = (key: string, states: readonly Dump[], replicas: number): rea
   const holders = states.filter(({ state }) => state.has(key));
   return holders.length < replicas ? states : holders;
 };
+
+/** Counts the keys that have lost no write, and hold the value of an acknowledged one. */
+export function countKeptWrites(
+  states: readonly Dump[],
+  { registers }: WrittenValues,
+  lost: readonly LostWrite[],
+): number {
+  const damaged = new Set(lost.map(({ key }) => key));
+  return registers.filter(({ key, writes }) => {
+    if (key === null || damaged.has(key)) return false;
+    const held = states.flatMap(({ state }) => state.get(key)?.ids ?? INITIAL);
+    return writes.some((op) => op.type === "ok" && held.includes(canonical(valueWritten(op))));
+  }).length;
+}

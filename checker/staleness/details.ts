@@ -17,17 +17,16 @@ export interface StaleRead {
 
 /** The `details` of `checkStaleness`. */
 export interface StalenessDetails {
-  /**
-   * The number of successful reads that were checked. Those outside the trials of a run count only
-   * if they were not fresh.
-   */
+  /** The number of successful reads that were checked, without those outside the trials of a run. */
   readonly reads: number;
-  /** How many of them missed a write that had been acknowledged. */
+  /** How many reads missed a write that had been acknowledged, also outside the trials. */
   readonly stale: number;
   /** How many of `reads` are successful compare-and-sets. */
-  readonly compares?: number;
-  /** How many of `reads` were sent outside the trials. */
-  readonly readBacks?: number;
+  readonly compares: number;
+  /** How many of `stale` were sent outside the trials. */
+  readonly readBacks: number;
+  /** The reads of each trial and of its read-back, and how many of them were stale. */
+  readonly trials: readonly { readonly reads: number; readonly stale: number }[];
   /**
    * Reads that missed no acknowledged write, but one that another read had already returned. They
    * are not stale.

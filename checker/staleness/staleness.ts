@@ -12,13 +12,20 @@ import {
 import { columnsOf } from "../history/operation-columns.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import { valueRead, valueWritten } from "../model/register.js";
-import { type Verdict, toValidity } from "../verdict.js";
+import { type Verdict, toValidity, type Row } from "../verdict.js";
 import type { StaleRead, StalenessDetails } from "./details.js";
 import { computeReadBounds, FRESH, NOBODY, type ReadBounds, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
 import { wilsonInterval } from "./wilson.js";
-import { capital, formatCount } from "../base/text.js";
-import { markLoad } from "../run/run-record.js";
+import {
+  capital,
+  formatCount,
+  formatDuration,
+  formatNumber,
+  formatPercent as formatShare,
+} from "../base/text.js";
+import { markLoad, listTrials } from "../run/run-record.js";
+import { countBelow } from "../base/lists.js";
 
 /** Maximum number of stale reads in the details. */
 const WORST_MAX = 1000;
@@ -54,6 +61,7 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
     inversions: 0,
     unwritten: null,
     found: [],
+    trials: listTrials(history).map(() => ({ reads: 0, stale: 0 })),
   };
   for (const register of registers) {
     if (register.isForeign) tally.ambiguous += register.reads.length;
@@ -76,6 +84,7 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
     }),
     because: finding + describeInversions(tally),
     witness: eventsOf(proof.filter((op) => op !== null)),
+    row: scoreStaleReads(tally),
     details: detailsOf(tally),
   };
 };
@@ -99,12 +108,14 @@ interface Tally {
   inversions: number;
   unwritten: { readonly count: number; readonly first: Operation } | null;
   readonly found: ProvenStaleRead[];
+  readonly trials: { reads: number; stale: number }[];
 }
 
 /** Adds the reads of one register to the tally. */
 const judgeReads = (register: Register, tally: Tally, history: History): void => {
   const isLoad = markLoad(history);
-  const { f, names } = columnsOf(history);
+  const { f, names, invoked } = columnsOf(history);
+  const starts = listTrials(history).map(({ from }) => from);
   const bounds = computeReadBounds(register);
 
   for (let i = 0; i < bounds.overwriter.length; i++) {
@@ -115,18 +126,40 @@ const judgeReads = (register: Register, tally: Tally, history: History): void =>
       continue;
     }
 
-    // The many reads after a trial, when nothing is written, would lower the share of stale ones.
     const row = register.readSpans.rows[i]!;
-    if (overwriter === FRESH && isLoad[row] === 0) continue;
+    const isStale = bounds.missed[i] !== FRESH;
+    const trial = tally.trials[Math.max(0, countBelow(starts, invoked[row]!) - 1)]!;
+    trial.reads++;
+    trial.stale += Number(isStale);
+    if (isStale) tally.found.push(describeStaleRead(register, bounds, i));
 
+    // The many reads after a trial, when nothing is written, would lower the share of stale ones.
+    if (isLoad[row] === 0) {
+      tally.readBacks += Number(isStale);
+      continue;
+    }
     tally.reads++;
-    if (isLoad[row] === 0) tally.readBacks++;
-    else if (names[f[row]!] === "cas") tally.compares++;
+    if (names[f[row]!] === "cas") tally.compares++;
     if (bounds.candidates[i]! > 1) tally.several++;
-    if (bounds.missed[i] !== FRESH) tally.found.push(describeStaleRead(register, bounds, i));
-    else if (overwriter !== FRESH) tally.inversions++;
+    if (!isStale && overwriter !== FRESH) tally.inversions++;
   }
 };
+
+/** The row of the scorecard. Its share is that of the reads within the trials. */
+function scoreStaleReads({ found, reads, compares, readBacks }: Tally): Row {
+  const among = found.length - readBacks;
+  let detail = `of ${formatCount(reads - compares, "read")}`;
+  if (compares > 0) detail += ` and ${formatCount(compares, "compare-and-set")}`;
+  if (among > 0) detail += ` (${formatShare(among / reads)})`;
+  if (readBacks > 0) {
+    detail = `in all: ${formatNumber(among)} ${detail}, and ${formatNumber(readBacks)} between or after the trials`;
+  }
+
+  // In a history without times, every age is 0.
+  const ageMs = found[0]?.stale.staleForMs;
+  if (ageMs) detail += `, up to ${formatDuration(ageMs)} out of date`;
+  return { detail, count: found.length, among, total: reads };
+}
 
 const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): ProvenStaleRead => {
   const read = register.reads[i]!;
@@ -151,16 +184,18 @@ const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): P
 };
 
 const detailsOf = (tally: Tally): StalenessDetails => {
-  const { found, reads } = tally;
+  const { found, reads, trials } = tally;
+  const among = found.length - tally.readBacks;
   const ascending = sortNumbers(found.map(({ stale }) => stale.staleForMs));
   return {
     reads,
     stale: found.length,
+    trials,
     compares: tally.compares,
     readBacks: tally.readBacks,
     inversions: tally.inversions,
-    share: reads === 0 ? null : found.length / reads,
-    interval: reads === 0 ? null : wilsonInterval(found.length, reads),
+    share: reads === 0 ? null : among / reads,
+    interval: reads === 0 ? null : wilsonInterval(among, reads),
     ambiguous: tally.ambiguous,
     severalWriters: tally.several,
     unwritten: tally.unwritten?.count ?? 0,
@@ -197,19 +232,22 @@ const describeInversions = ({ inversions }: Tally): string =>
     ? ""
     : ` ${formatCount(inversions, "read")} missed only a write in progress that another read had returned (inversions).`;
 
-const describeWorstRead = (worst: ProvenStaleRead, { found, reads }: Tally): string => {
+const describeWorstRead = (worst: ProvenStaleRead, { found, reads, readBacks }: Tally): string => {
   const { read, overwriter, stale } = worst;
   const newer = formatValue(valueWritten(overwriter));
   const overwritten = `client ${clientOf(overwriter)}'s ${overwriter.f} ${overwriter.f === "cas" ? "to" : "of"} ${newer} (#${overwriter.invoked}) had completed`;
 
   // In a history without times, every age is 0.
   const age = stale.staleForMs === 0 ? "" : ` ${formatMs(stale.staleForMs)}`;
-  const [low, high] = wilsonInterval(found.length, reads);
-  const share = `${formatPercent(found.length / reads)}, 95 % interval ${formatPercent(low).slice(0, -2)}-${formatPercent(high)}`;
+  const among = found.length - readBacks;
+  const [low, high] = wilsonInterval(among, reads);
+  const share = `${formatPercent(among / reads)}, 95 % interval ${formatPercent(low).slice(0, -2)}-${formatPercent(high)}`;
   return (
     `${capital(describeRead(read))}${age} after ${overwritten} ` +
-    `(at least ${formatCount(stale.versionsBehind, "version")} behind). ` +
-    `${found.length} of ${formatCount(reads, "read")} ${found.length === 1 ? "is" : "are"} stale (${share}).`
+    `(at least ${formatCount(stale.versionsBehind, "version")} behind).` +
+    (among === 0
+      ? ""
+      : ` ${among} of ${formatCount(reads, "read")} ${among === 1 ? "is" : "are"} stale (${share}).`)
   );
 };
 

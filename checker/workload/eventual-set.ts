@@ -40,6 +40,10 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   const kept = new Set(finalReads.flatMap((read) => membersOf(read.result).map(canonical)));
   const gone = [...known].filter(([name]) => !kept.has(name)).map(([, value]) => value);
 
+  const lostAt = adds
+    .filter(({ type, value }) => type === "ok" && !kept.has(canonical(value)))
+    .map(({ invoked }) => invoked);
+
   const incomplete = finalReads
     .map((op) => ({ op, missing: findMissing(op, known) }))
     .filter(({ missing }) => missing.length > 0);
@@ -51,14 +55,14 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
     ...setFull.details,
     ...(finalReads.length === 0
       ? {}
-      : { lostCount: gone.length, lost: gone.slice(0, SAMPLES_MAX) }),
+      : { lostCount: gone.length, lostAt, lost: gone.slice(0, SAMPLES_MAX) }),
     missing: Object.fromEntries([...byNode].map(([node, missing]) => [node, missing.length])),
   };
 
   const hasOtherErrors = setFull.details.duplicatedCount + setFull.details.phantomCount > 0;
   if (isCutShort(history) && !hasOtherErrors) {
     const because = "the run ended before its final reads";
-    return unknownVerdict(checker, because, { ...details, lostCount: 0, lost: [] });
+    return unknownVerdict(checker, because, { ...details, lostCount: 0, lostAt: [], lost: [] });
   }
   if (incomplete.length === 0) return { ...setFull, checker, details };
 

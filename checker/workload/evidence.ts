@@ -16,6 +16,9 @@ export const collectWitness = (operations: readonly Operation[]): readonly numbe
 export const listInvocations = (operations: readonly Operation[]): readonly number[] =>
   operations.slice(0, WITNESS_OPERATIONS_MAX).map(({ invoked }) => invoked);
 
+/** The kind of finding for a request that was refused although its condition held. */
+export const WRONGLY_REFUSED = "wrongly refused";
+
 /** One violation, with the operations that prove it. */
 export interface Finding {
   /** A word that can follow a number, as in `3 missed`. */
@@ -63,6 +66,7 @@ export function reportFindings<Details>(
     checker,
     because: sorted.length === 1 ? because : `${because} (in all: ${formatCounts(found)})`,
     witness: collectWitness(proof),
+    pattern: WRONGLY_REFUSED in found.counts ? "wrong refusal" : undefined,
     details: { ...details, ...found },
   };
 }
@@ -118,3 +122,11 @@ export const countOutcomes = (operations: readonly Operation[]) => {
 
 /** The event that completed an operation, or its invocation if none did. */
 export const completionOf = ({ completed, invoked }: Operation): number => completed ?? invoked;
+
+/** The invocation that added each element. An acknowledged attempt is preferred. */
+export const listAdditions = (
+  elements: readonly { readonly attempts: readonly Operation[] }[],
+): readonly number[] =>
+  elements.flatMap(
+    ({ attempts }) => (attempts.find(({ type }) => type === "ok") ?? attempts[0])?.invoked ?? [],
+  );

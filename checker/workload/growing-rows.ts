@@ -30,7 +30,7 @@ export const hasGrowingRows = ({ operations }: History): boolean =>
  * in that order, and the last read must have every row that was acknowledged before it began. Sound
  * if timestamps are a serial order.
  */
-export function checkGrowingRows({ operations }: History): Verdict<unknown> {
+export function checkGrowingRows({ operations }: History): Verdict<object | null> {
   const checker = "monotonic";
   const succeeded = operations.filter(({ type }) => type === "ok");
   const rowsOf = ({ f, result }: Operation) =>

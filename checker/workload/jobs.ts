@@ -3,7 +3,6 @@
 import { isObject, type JsonObject } from "../base/json.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
-import type { Json } from "../history/event.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { withOperations } from "../history/operation-columns.js";
 import type { Verdict } from "../verdict.js";
@@ -54,14 +53,7 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   const asLocks = withOperations(history, operations.flatMap(toLockOperation));
   const findings = findSecondHolders(asLocks, "job");
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
-  if (queue.status === "invalid") {
-    return {
-      ...queue,
-      checker: CHECKER,
-      details,
-      ...(details.lostCount > 0 && { lastSeen: findLastSightings(history) }),
-    };
-  }
+  if (queue.status === "invalid") return { ...queue, checker: CHECKER, details };
   const lostLeases = findLostLeases(asLocks, "job");
   if (lostLeases.length > 0) return reportFindings(CHECKER, lostLeases, details);
 
@@ -71,27 +63,6 @@ export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
   }
   const because = `none of ${formatCount(details.acknowledged, "job")} was lost or had two workers within a lease (${takenAgain} taken again)`;
   return { status: "valid", checker: CHECKER, because, witness: [], details };
-}
-
-/**
- * For each job that was acknowledged and never completed, the invocation of the last successful
- * operation on it.
- */
-function findLastSightings({ operations }: History): readonly number[] {
-  const lastSeen = new Map<string, number>();
-  const completed = new Set<string>();
-  for (const op of operations) {
-    let jobId: Json;
-    if (op.f === "enqueue") jobId = op.value;
-    else if (op.f === "take") jobId = op.result;
-    else jobId = fieldsOf(op)["job"] ?? null;
-
-    const job = canonical(jobId);
-    const isSighting = op.type === "ok" && (op.f === "enqueue" || lastSeen.has(job));
-    if (op.f === "complete" && op.type !== "fail") completed.add(job);
-    else if (isSighting) lastSeen.set(job, op.invoked);
-  }
-  return [...lastSeen].flatMap(([job, invoked]) => (completed.has(job) ? [] : invoked));
 }
 
 const fieldsOf = ({ value }: Operation): JsonObject => (isObject(value) ? value : {});

@@ -88,14 +88,25 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
     return unsupportedHistory(checker, unsupported, why, details);
   }
 
+  const invoked = errors
+    .filter(({ kind }) => kind === "lost")
+    .map(({ proof }) => proof[0]!.invoked);
+  const lostWrites = { count: invoked.length, possibly: 0, invoked };
   const [first] = errors;
   if (first !== undefined) {
     const because = `${first.because} (${formatCounts(details)})`;
-    return { status: "invalid", checker, because, witness: collectWitness(first.proof), details };
+    return {
+      status: "invalid",
+      checker,
+      because,
+      witness: collectWitness(first.proof),
+      details,
+      lostWrites,
+    };
   }
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
   const because = `all readers saw the ${formatCount(details.read, "message")} of ${formatCount(logs.size, "log")} in the same order`;
-  return { status: "valid", checker, because, witness: [], details };
+  return { status: "valid", checker, because, witness: [], details, lostWrites };
 };
 
 /** The part of a poll or replay that concerns one log. */

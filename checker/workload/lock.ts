@@ -21,15 +21,12 @@ import {
   reportFindings,
   unknownVerdict,
   unsupportedHistory,
+  WRONGLY_REFUSED,
 } from "./evidence.js";
 import { type Extent, findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "lock";
 
-/**
- * The kind of the findings about refusals, which are reported only if there is no other finding.
- */
-export const WRONGLY_REFUSED = "wrongly refused";
 /**
  * The share of a lease that is not relied on. It allows for clocks that run at different speeds or
  * round their time, and for timers that are late.
@@ -68,7 +65,7 @@ const IGNORED_RELEASES_MIN = 5;
  * With `renewal: "automatic"` a library renews the lease. The holder then has the lock until a
  * tenth of a lease before its last successful `check-lock`, so the signal may be that late.
  */
-export function checkLock(history: History): Verdict<unknown> {
+export function checkLock(history: History): Verdict<object | null> {
   const acquires = history.operations.filter(({ f }) => f === "acquire");
   for (const op of acquires) {
     const { owner, leaseMs } = isObject(op.value) ? op.value : {};

@@ -22,6 +22,7 @@ import {
   unknownVerdict,
   collectWitness,
   listInvocations,
+  listAdditions,
 } from "./evidence.js";
 import { formatCount } from "../base/text.js";
 
@@ -50,6 +51,8 @@ export interface SetFullDetails {
   readonly reads: number;
   readonly stableCount: number;
   readonly lostCount: number;
+  /** The invocations that added the lost elements. */
+  readonly lostAt: readonly number[];
   readonly lost: readonly Json[];
   readonly neverReadCount: number;
   readonly neverRead: readonly Json[];
@@ -279,6 +282,7 @@ const detailsOf = (timelines: readonly ElementTimeline[], reads: number): SetFul
     reads,
     stableCount: stable.length,
     lostCount: lost.length,
+    lostAt: listAdditions(lost.map(({ element }) => element)),
     lost: list(lost),
     neverReadCount: neverRead.length,
     neverRead: list(neverRead),

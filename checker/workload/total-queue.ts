@@ -5,7 +5,7 @@ import type { Json } from "../history/event.js";
 import { endOf, type History } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
 import { countAttemptsBefore, describeElements, type Element, sampleElements } from "./elements.js";
-import { unsupportedHistory, unknownVerdict, collectWitness } from "./evidence.js";
+import { unsupportedHistory, unknownVerdict, collectWitness, listAdditions } from "./evidence.js";
 import { type QueueHistory, parseQueueHistory, type Removal } from "./queue-history.js";
 import { formatCount } from "../base/text.js";
 
@@ -26,6 +26,8 @@ export interface TotalQueueDetails {
   /** Elements that were dequeued although their enqueue was never acknowledged. */
   readonly recoveredCount: number;
   readonly lostCount: number;
+  /** The invocations that added the lost elements. */
+  readonly lostAt: readonly number[];
   readonly lost: readonly Json[];
   readonly unexpectedCount: number;
   readonly unexpected: readonly Json[];
@@ -165,6 +167,7 @@ const detailsOf = ({ enqueues, removals }: QueueHistory, found: Found): TotalQue
     dequeued: removals.length,
     recoveredCount: found.recovered,
     lostCount: found.lost.length,
+    lostAt: listAdditions(found.lost),
     lost: sampleElements(found.lost),
     unexpectedCount: found.unexpected.length,
     unexpected: sampleElements(found.unexpected),

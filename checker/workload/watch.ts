@@ -49,7 +49,7 @@ const RECEIVED_SHARE_MIN = 0.5;
  * up at the end, the subscribers have received half of the changes, and not every attempt to resume
  * ended in a new subscription.
  */
-export function checkWatch({ operations }: History): Verdict<unknown> {
+export function checkWatch({ operations }: History): Verdict<object | null> {
   const writes = new Map<string, Write>();
   for (const op of operations.filter(({ f }) => f === "write")) {
     const name = formatChange(op.key, op.value);
@@ -108,7 +108,7 @@ export function checkWatch({ operations }: History): Verdict<unknown> {
   if (found.length > 0) return reportFindings(CHECKER, found, details);
 
   // No violation was found. That counts only if the streams really delivered.
-  const undecided = (why: string): Verdict<unknown> => unknownVerdict(CHECKER, why, details);
+  const undecided = (why: string): Verdict<object | null> => unknownVerdict(CHECKER, why, details);
   if (subscribers.size === 0) return undecided("nobody subscribed");
   for (const [subscriber, { last, subscription }] of subscribers) {
     const who = `${nameAt(subscriber, last)}${last.error === null ? "" : ` (${last.error})`}`;

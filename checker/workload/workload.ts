@@ -6,7 +6,7 @@ import type { History, Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import { transactionsAs } from "../history/transactions.js";
-import { type Verdict, worstValidity } from "../verdict.js";
+import { type Verdict, worstValidity, type Result } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";
 import { checkCounter, checkPnCounter } from "./counter.js";
@@ -15,13 +15,13 @@ import { checkEventualCounter } from "./eventual-counter.js";
 import { checkEventualSet } from "./eventual-set.js";
 import { checkGrowingRows, hasGrowingRows } from "./growing-rows.js";
 import { checkJobs } from "./jobs.js";
-import { checkKafka, type KafkaDetails } from "./kafka.js";
+import { checkKafka } from "./kafka.js";
 import { checkLock } from "./lock.js";
 import { checkLongFork } from "./long-fork.js";
 import { checkMonotonic, type MonotonicOptions } from "./monotonic.js";
 import { checkFifoQueue } from "./queue.js";
 import { checkSet } from "./set.js";
-import { checkSetFull } from "./set-full.js";
+import { checkSetFull, type SetFullDetails } from "./set-full.js";
 import { checkTotalQueue } from "./total-queue.js";
 import { checkUniqueIds } from "./unique-ids.js";
 import { checkWatch } from "./watch.js";
@@ -31,8 +31,8 @@ import { checkWatch } from "./watch.js";
  * that of the worst key.
  */
 const forEachKey =
-  <Options>(check: (history: History, options: Options) => Verdict<unknown>) =>
-  (history: History, options: Options): Verdict<unknown> => {
+  <Options>(check: (history: History, options: Options) => Result) =>
+  (history: History, options: Options): Result | Verdict<null> => {
     if (columnsOf(history).keys.length < 2) return check(history, options);
 
     const parts = new Map<string | null, Operation[]>();
@@ -51,6 +51,7 @@ const forEachKey =
     // every key were measured.
     const counts = verdicts.flatMap(({ lostWrites }) => lostWrites?.count ?? []);
     const count = counts.reduce((sum, ofKey) => sum + ofKey, 0);
+    const invoked = verdicts.flatMap(({ lostWrites }) => lostWrites?.invoked ?? []);
     const isMeasured = count > 0 || counts.length === verdicts.length;
 
     return {
@@ -58,27 +59,24 @@ const forEachKey =
       because: `key ${key}: ${firstWorst.because}${more}`,
       // The details of one key would be mistaken for those of all keys.
       details: null,
-      ...(isMeasured && { lostWrites: { count, possibly: 0 } }),
+      ...(isMeasured && { lostWrites: { count, possibly: 0, invoked } }),
     };
   };
 
 /** Adds the number of lost writes to the verdict, unless it is unknown. */
 const countingLosses =
-  <Options, Details>(
-    check: (history: History, options: Options) => Verdict<Details | null>,
-    count: (details: Details) => number,
+  <Options>(
+    check: (
+      history: History,
+      options: Options,
+    ) => Verdict<Pick<SetFullDetails, "lostCount" | "lostAt"> | null>,
   ) =>
-  (history: History, options: Options): Verdict<unknown> => {
+  (history: History, options: Options): Result => {
     const verdict = check(history, options);
     if (verdict.status === "unknown" || verdict.details === null) return verdict;
-    return { ...verdict, lostWrites: { count: count(verdict.details), possibly: 0 } };
+    const { lostCount: count, lostAt: invoked } = verdict.details;
+    return { ...verdict, lostWrites: { count, possibly: 0, invoked } };
   };
-
-const countElements = ({ lostCount }: { readonly lostCount: number }): number => lostCount;
-const checkLogs = countingLosses<unknown, KafkaDetails>(
-  checkKafka,
-  ({ counts }) => counts["lost"] ?? 0,
-);
 
 /**
  * The checkers that decide one workload each, by its name. The second parameter has the options.
@@ -86,23 +84,23 @@ const checkLogs = countingLosses<unknown, KafkaDetails>(
 const CHECKERS = {
   bank: forEachKey(checkBank),
   "long-fork": checkLongFork,
-  monotonic: (history: History, options: MonotonicOptions): Verdict<unknown> =>
+  monotonic: (history: History, options: MonotonicOptions): Result =>
     (hasGrowingRows(history) ? forEachKey(checkGrowingRows) : checkMonotonic)(history, options),
   "causal-reverse": checkCausalReverse,
   "unique-ids": checkUniqueIds,
   counter: forEachKey(checkCounter),
   "pn-counter": forEachKey(checkPnCounter),
-  set: forEachKey(countingLosses(checkSet, countElements)),
-  "set-full": forEachKey(countingLosses(checkSetFull, countElements)),
+  set: forEachKey(countingLosses(checkSet)),
+  "set-full": forEachKey(countingLosses(checkSetFull)),
   queue: checkFifoQueue,
-  "total-queue": forEachKey(countingLosses(checkTotalQueue, countElements)),
+  "total-queue": forEachKey(countingLosses(checkTotalQueue)),
   watch: checkWatch,
   lock: checkLock,
-  jobs: countingLosses(checkJobs, countElements),
-  log: (history: History): Verdict<unknown> => ({ ...checkLogs(history, {}), checker: "log" }),
+  jobs: countingLosses(checkJobs),
+  log: (history: History): Result => ({ ...checkKafka(history), checker: "log" }),
   echo: checkEcho,
-  kafka: checkLogs,
-  "eventual-set": forEachKey(countingLosses(checkEventualSet, countElements)),
+  kafka: checkKafka,
+  "eventual-set": forEachKey(countingLosses(checkEventualSet)),
   "eventual-counter": forEachKey(checkEventualCounter),
 };
 type Checkers = typeof CHECKERS;
@@ -194,7 +192,10 @@ export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChe
  * @param workload its name and the options of its checker, such as `{ name: "set" }`
  * @throws RangeError for registers: use `checkLinearizable`
  */
-export const checkWorkload = (history: History, workload: CheckableWorkload): Verdict<unknown> => {
+export const checkWorkload = (
+  history: History,
+  workload: CheckableWorkload,
+): Result & { readonly details?: unknown } => {
   const { name } = workload;
   if (name === "register" || name === "unique-register") {
     throw new RangeError(`${name} has no checker of its own`);
@@ -208,9 +209,6 @@ export const checkWorkload = (history: History, workload: CheckableWorkload): Ve
   }
 
   // The checker of this name takes the options of this workload.
-  const check = CHECKERS[name] as (
-    history: History,
-    options: CheckableWorkload,
-  ) => Verdict<unknown>;
+  const check = CHECKERS[name] as (history: History, options: CheckableWorkload) => Result;
   return check(history, workload);
 };

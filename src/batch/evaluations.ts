@@ -6,7 +6,7 @@ import type { RunTestOptions } from "../config/run-test-options.js";
 import { runTest } from "../config/run-test.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import type { JudgedHistory } from "../run/result.js";
-import { findHistory, readConfig, readVerdict } from "../directory/run-directory.js";
+import { findHistory, readConfig } from "../directory/run-directory.js";
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
 import { judgeWithoutLimits } from "../check/limits.js";
@@ -84,7 +84,7 @@ export async function evaluateTest(
   }
 
   return {
-    result: evaluate(await readRun(dir)),
+    result: evaluate({ ...(await readRun(dir)), verdict }),
     error: null,
     dir,
     costMs: performance.now() - began,
@@ -92,16 +92,15 @@ export async function evaluateTest(
   };
 }
 
-/** Reads a run directory. Throws if its configuration, verdict or history cannot be read. */
-export async function readRun(dir: string): Promise<JudgedHistory> {
+/** Reads a run directory. Throws if its configuration or history cannot be read. */
+export async function readRun(dir: string): Promise<Omit<JudgedHistory, "verdict">> {
   const config = readConfig(dir);
   if (!config.ok) throw new Error(config.problems.join("; "));
 
-  const verdict = readVerdict(dir);
   const file = findHistory(dir);
-  if (verdict === null || !file.ok) throw new Error(`${dir}: no verdict or no history`);
+  if (!file.ok) throw new Error(`${dir}: no history`);
 
   const read = await readHistoryFile(file.value, { allowTruncatedTail: true });
   if (!read.ok) throw new Error(`${dir}: cannot read the history`);
-  return { config: config.value, history: read.history, verdict };
+  return { config: config.value, history: read.history };
 }

@@ -71,6 +71,7 @@ export const reachedSchema = z
           name: z.string(),
           count: z.int().nonnegative(),
           obstacle: z.string().nullable(),
+          isRuledOut: z.literal(true).optional(),
           trials: z.array(z.string()).readonly(),
         }),
       )

@@ -156,8 +156,9 @@ export class Runner {
       if (ended === null || "result" in ended) return ended;
 
       // The worker has died after its history had proven a violation.
-      const { dir } = ended;
-      const result = EVALUATIONS[evaluation].evaluate(await readRun(dir)) as EvaluationResult<Name>;
+      const { dir, verdict } = ended;
+      const run = { ...(await readRun(dir)), verdict };
+      const result = EVALUATIONS[evaluation].evaluate(run) as EvaluationResult<Name>;
       return { result, error: null, dir, costMs: performance.now() - began };
     } catch (error) {
       // The failed run may have learned of a finding about unusual data that no verdict reports. So

@@ -12,9 +12,8 @@ import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { History } from "../../checker/history/operation.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import { FORMATS, type ReadHistory, type ReadOptions } from "../../checker/history/reader.js";
-import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { CLAIM_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import type { Verdict } from "../../checker/verdict.js";
+import type { Result } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
 import { readExpected } from "../core/expectation.js";
@@ -38,6 +37,7 @@ import {
   type CheckFlags,
 } from "./check-options.js";
 import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./check-subject.js";
+import { findDetails } from "../../checker/details.js";
 
 export interface CheckResult {
   readonly config: RunConfig | null;
@@ -155,7 +155,7 @@ function checkRead(
   if (run === null || choosesModel) requireKnownOperations(selected, workload, search.model);
 
   const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
-  const decided: { readonly [checker: string]: Verdict<unknown> } =
+  const decided: { readonly [checker: string]: Result } =
     workload === null ? { linearizable: checkLinearizable(selected, search) } : {};
   const ofRun: CheckOptions =
     run === null
@@ -189,11 +189,9 @@ function checkRead(
     statistics: run !== null || flags.verbose === true || flags.json === true,
   });
 
-  const isolation = verdict.verdicts.find(({ checker }) => checker === "isolation");
-  // The details come from this version of the checker, so they need no validation.
-  const details = (isolation?.details ?? null) as IsolationDetails | null;
+  const details = findDetails(verdict.verdicts, "isolation");
   if (run === null && details !== null) refuseTransactions(path, details);
-  const model = decided["linearizable"]?.details as { model?: string } | undefined;
+  const model = findDetails(Object.values(decided), "linearizable");
 
   const cheaper =
     decided["linearizable"]?.status === "unknown" ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;

@@ -13,6 +13,7 @@ import { toValidity, type Validity, worstValidity } from "../../checker/verdict.
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
 import { findDetails } from "../../checker/details.js";
+import { STALLED } from "../../checker/run/performance-text.js";
 
 interface LimitResult {
   /** Whether the limit is met, or null if that is undecided. */
@@ -62,7 +63,11 @@ function measureLimit(limit: Limit, history: History, verdict: Judged): LimitRes
   if (metric === "staleness" && fresh.stale > 0 && fresh.staleForMs?.max === 0) {
     return undecided("reads were stale, but the times of the history do not show for how long");
   }
-  const count = metric === "inversions" ? fresh.inversions : fresh.stale;
+  // The share is that of the reads within the trials, but a bound of 0 forbids any stale read.
+  if (metric === "stale reads" && limit.bound === 0 && fresh.readBacks > 0) {
+    return { holds: isWithin(limit, 1), value: null, explanation: `stale reads: ${fresh.stale}` };
+  }
+  const count = metric === "inversions" ? fresh.inversions : fresh.stale - fresh.readBacks;
   return compare(
     limit,
     metric === "staleness" ? (fresh.staleForMs?.max ?? 0) : count / fresh.reads,
@@ -211,7 +216,13 @@ function measureKind(
 
   const figures = selection.measure(during);
   if (figures === null) return undecided(noPeriod);
-  const { ok, fail, info, unsent, latency } = figures;
+  const { ok, fail, info, unsent, latency, stall } = figures;
+  if (stall !== undefined && (metric === "availability" || metric === "outage")) {
+    const field = metric === "outage" ? "longestOutageMs" : metric;
+    if (isWithin(limit, stall[field]) !== isWithin(limit, figures[field]!)) {
+      return undecided(`${notMeasured}: ${STALLED}`);
+    }
+  }
   if (metric === "availability") return compare(limit, figures.availability ?? notMeasured);
   if (metric === "unsent") {
     if (unsent === null) {

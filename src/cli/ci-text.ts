@@ -5,19 +5,26 @@
 
 import { join, relative, resolve } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
-import { listSituationLines, summarizeSituations } from "../../checker/run/situations.js";
+import {
+  listSituationLines,
+  describeReached,
+  listUnreached,
+} from "../../checker/run/situations.js";
 import { listLogged } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-suite.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
-import { abbreviateUntested, type Outline } from "../diagnosis/outline.js";
+import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
 import { describeNextStep } from "./pages.js";
-import { formatField, formatScorecard } from "./summary.js";
+import { formatScorecard, formatUntested } from "./summary.js";
 import { paint, type Style } from "./verdict-text.js";
 
 const MARKS = { pass: "valid", fail: "invalid", unknown: "unknown" } as const;
 const WORDS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
+/** With so many lines for what was not tested, the output of a test that passes has 15. */
+const UNTESTED_LINES = 4;
+
 const INDENT = " ".repeat(9);
 
 /** Formats the last attempt of a test. A plain pass gets only its headline and a few facts. */
@@ -31,14 +38,15 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
 
   // Beside a counterexample the situations would only distract.
-  const listSituations = isVerbose ? listSituationLines : summarizeSituations;
-  const situations = verdict === "invalid" ? [] : listSituations(outline?.reached ?? null);
+  const reached = verdict !== "invalid" && outline?.reached;
+  const situations =
+    reached && (isVerbose ? listSituationLines(reached) : describeReached(reached));
   const scorecard = formatScorecard(
     outline?.scorecard ?? [],
     verdict,
     style.columns - INDENT.length,
   );
-  const facts = [scorecard, outline?.outcomes || [], situations, listLogged(attempts)]
+  const facts = [scorecard, outline?.outcomes || [], situations || [], listLogged(attempts)]
     .flat()
     .map((text) => INDENT + escapeInvisible(text));
   const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");
@@ -94,16 +102,19 @@ export function formatSuiteNotes(
 ): readonly string[] {
   const outlines = results.flatMap(({ attempts }) => attempts.at(-1)?.outline ?? []);
   const byReason = new Map<string, string[]>();
-  for (const { what, why } of outlines.flatMap(({ untested }) => untested)) {
+  const passed = results
+    .flatMap(({ attempts }) => attempts.slice(-1))
+    .filter(({ verdict }) => verdict === "valid");
+  const unreached = passed.flatMap(({ outline }) => listUnreached(outline?.reached ?? null));
+  for (const { what, why } of [...outlines.flatMap(({ untested }) => untested), ...unreached]) {
     for (const item of what) addTo(byReason, why, item);
   }
-  const untested = abbreviateUntested(
-    [...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] })),
-  );
-
-  const scope = untested.length > 0 && outlines.length > 1 ? "in at least one of the tests:" : "";
+  const untested = [...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] }));
+  const scope =
+    untested.length > 0 && outlines.length > 1 ? ["  In at least one of the tests:"] : [];
   const lines = [
-    ...formatField("not tested", [scope, ...untested], style),
+    ...scope,
+    ...formatUntested(untested, UNTESTED_LINES, style),
     ...(page === null ? [] : [`  page       ${relative(".", page)}`]),
   ];
   return lines.length === 0 ? [] : [...lines, ""];

@@ -6,7 +6,6 @@
 import { join, relative } from "node:path";
 import { Command, Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
-import type { EventualSetDetails } from "../../checker/workload/eventual-set.js";
 import { NodeStartError } from "../cluster/node.js";
 import type { PlannedTest, LoadedTest } from "../config/loaded-test.js";
 import { planTest, requirePlan } from "../config/plan.js";
@@ -34,6 +33,7 @@ import { handleShutdown } from "./signals.js";
 import { formatSummary } from "./summary.js";
 import { addOptions } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
+import { findDetails } from "../../checker/details.js";
 
 interface Flags extends Given {
   readonly out: string;
@@ -262,13 +262,8 @@ class ProblemPrinter {
 
 /** How long the elements of a set took to reach all nodes, or null if that was not measured. */
 function findPropagation({ verdict }: RunResult): Measurements["propagationMs"] {
-  const setVerdict = verdict.verdicts.find(({ checker }) => checker === "eventual-set");
-  // `checkEventualSet` created the details in this run, so the cast is safe. Only a valid run
-  // counts, because an element that never arrived has no propagation time.
-  const details =
-    setVerdict?.status === "valid" && verdict.status === "valid"
-      ? (setVerdict.details as EventualSetDetails)
-      : null;
+  // Only a valid run counts, because an element that never arrived has no propagation time.
+  const details = verdict.status === "valid" ? findDetails(verdict.verdicts, "eventual-set") : null;
   const latencies = details?.stableLatenciesMs ?? null;
   // The latencies are those at the quantiles 0, 0.5, 0.95, 0.99 and 1.
   return latencies === null ? null : { median: latencies[1], max: latencies[4] };

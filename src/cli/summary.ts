@@ -9,8 +9,11 @@ import {
   describeUnsent,
   summarizeAvailability,
 } from "../../checker/run/performance-text.js";
-import { listSituationLines, summarizeSituations } from "../../checker/run/situations.js";
-import { hasAllowedExits } from "../../checker/run/survival.js";
+import {
+  listSituationLines,
+  describeReached,
+  listUnreached,
+} from "../../checker/run/situations.js";
 import { describeEffects } from "../../checker/run/vacuity.js";
 import { type Validity } from "../../checker/verdict.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
@@ -20,13 +23,13 @@ import {
   describeLogged,
   type Diagnosed,
   outlineVerdict,
-  UNTESTED_LINES_MAX,
 } from "../diagnosis/outline.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, hasAllowedExits } from "../../checker/details.js";
+import type { Untested } from "../../checker/run/completion.js";
 
 /** The output of a pass should fit in 15 lines. The command adds two lines to the summary. */
 const PASS_LINES_MAX = 13;
@@ -47,7 +50,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isExpectationPlain = isValid || scorecard.every(({ isExpected }) => isExpected);
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
-  const [situationTotal = ""] = summarizeSituations(reached);
+  const situationTotal = reached === null ? "" : describeReached(reached);
   const situations = listSituationLines(reached).slice(1);
   const vacuity = findDetails(verdicts, "not-vacuous");
   const effects = describeEffects(vacuity?.faults.filter(({ began }) => began) ?? []);
@@ -82,14 +85,18 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("warning", showsLateness ? describeLateness(statistics) : ""),
   ];
 
-  // What was not tested gets the room that is left, but it is never left out.
-  const formatUntested = (count: number) =>
-    field("not tested", ...abbreviateUntested(untested, count));
   const room = isVerbose ? Infinity : PASS_LINES_MAX - lines.length;
-  let count = UNTESTED_LINES_MAX;
-  while (count > 1 && formatUntested(count).length > room) count--;
+  const unreached = isValid ? listUnreached(reached) : [];
+  return [...lines, ...formatUntested([...untested, ...unreached], room, style)].join("\n");
+}
 
-  return [...lines, ...formatUntested(count)].join("\n");
+/** What was not tested gets the lines that are left, but it is never left out. */
+export function formatUntested(untested: readonly Untested[], room: number, style: Style) {
+  const format = (count: number) =>
+    formatField("not tested", abbreviateUntested(untested, count), style);
+  let count = untested.length;
+  while (count > 1 && format(count).length > room) count--;
+  return format(count);
 }
 
 const FAILED_TRIALS_MAX = 3;

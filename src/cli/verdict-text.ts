@@ -1,20 +1,17 @@
 /** Formats a verdict for the terminal. */
 
 import { styleText } from "node:util";
-import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { drawAnomalyText } from "../../checker/counterexample/anomaly-text.js";
 import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { drawCounterexample } from "../../checker/counterexample/picture.js";
-import type {
-  Counterexample,
-  LinearizabilityDetails,
-} from "../../checker/linearizability/details.js";
+import type { Counterexample } from "../../checker/linearizability/details.js";
 import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js";
-import type { Validity, Verdict } from "../../checker/verdict.js";
+import type { Validity, Result } from "../../checker/verdict.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { explainPattern } from "../diagnosis/patterns.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
+import { findDetails } from "../../checker/details.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;
 
@@ -49,7 +46,7 @@ export function paint(style: Style, status: Validity, text: string): string {
 
 /** One line per checker, the smallest counterexample, and the first anomaly. */
 export function formatChecks(verdict: RunVerdict, style: Style): string {
-  const isClaimed = ({ checker }: Verdict<unknown>): boolean => verdict.claims.includes(checker);
+  const isClaimed = ({ checker }: Result): boolean => verdict.claims.includes(checker);
   const lines = verdict.verdicts.filter(isClaimed).map((check) => formatCheck(check, style));
   const unclaimed = verdict.verdicts.filter((check) => !isClaimed(check));
   if (unclaimed.length > 0) {
@@ -63,7 +60,7 @@ export function formatChecks(verdict: RunVerdict, style: Style): string {
   return lines.join("\n");
 }
 
-function formatCheck(verdict: Verdict<unknown>, style: Style): string {
+function formatCheck(verdict: Result, style: Style): string {
   const { status, checker, because } = verdict;
   const head = `  ${paint(style, status, status.padEnd(8))} ${checker.padEnd(CHECKER_COLUMNS)}`;
   const indent = 2 + 8 + 1 + CHECKER_COLUMNS;
@@ -74,14 +71,7 @@ function formatCheck(verdict: Verdict<unknown>, style: Style): string {
 
 /** Draws the first counterexample to linearizability. Returns null if there is none. */
 function formatCounterexample(verdict: RunVerdict, style: Style): string | null {
-  const refuted = verdict.verdicts.find(
-    ({ checker, status }) => checker === "linearizable" && status === "invalid",
-  );
-  if (refuted === undefined) return null;
-
-  // The details were created by this version of the checker, or read from verdict.json, where parts
-  // may be missing.
-  const first = (refuted.details as Partial<LinearizabilityDetails> | null)?.counterexamples?.[0];
+  const first = findDetails(verdict.verdicts, "linearizable")?.counterexamples[0];
   if (first === undefined) return null;
   if (first.longestOrder !== undefined) {
     return listOrderLines(first.longestOrder, style.columns - 2)
@@ -119,8 +109,7 @@ function formatAnomaly(verdict: RunVerdict, style: Style): string | null {
   const refuted = verdict.verdicts.find(
     ({ checker, status }) => checker === "isolation" && status === "invalid",
   );
-  // The details were created by this version of the checker, so they need no validation.
-  const details = (refuted?.details ?? null) as IsolationDetails | null;
+  const details = findDetails([refuted ?? null], "isolation");
   const first = details?.anomalies[0];
   if (details === null || first === undefined) return null;
 

@@ -74,11 +74,10 @@ function claimPromises(
   const { registers, convergesUnder = faults } = promises;
   const checker = checkerForWorkload(check.name);
   const isWeak = checker === null && registers !== null && registers !== "linearizable";
+  // Choosing a workload asks for its check. The check of registers is the model that is promised.
   let main: readonly ClaimName[] = [];
-  if (checker === null) main = registers === null ? [] : [isWeak ? "consistency" : "linearizable"];
-  else if (workload.methods !== undefined || isPromised(workload, checker, promises)) {
-    main = [checker];
-  }
+  if (checker !== null) main = [checker];
+  else if (registers !== null) main = [isWeak ? "consistency" : "linearizable"];
 
   // Registers can be read one by one, at the nodes that serve clients.
   const isReadable =
@@ -112,11 +111,12 @@ function claimPromises(
 /**
  * Whether the promises rule out every anomaly that the checker of the workload looks for.
  */
-function isPromised(
-  { requiredIsolation = "snapshot-isolation", needsFreshReads = false }: Workload,
-  checker: ClaimName,
-  { registers, transactions }: Promised,
+export function isPromised(
+  { check, methods, requiredIsolation = "snapshot-isolation", needsFreshReads = false }: Workload,
+  { registers, transactions, always }: Promised,
 ): boolean {
+  const checker = check && checkerForWorkload(check.name);
+  if (!checker || methods !== undefined || always !== undefined) return true;
   if (transactions === null) return false;
   if (checker === "isolation") return true;
 

@@ -126,8 +126,6 @@ export interface DatabaseInfo {
    * expected. Absent: not known.
    */
   readonly latestWriteWins?: boolean;
-  /** Whether a node answers only while it believes that it was elected. Absent: not known. */
-  readonly onlyLeaderAnswers?: boolean;
 }
 
 /** What is recorded about the workload of a run. */

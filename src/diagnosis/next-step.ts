@@ -1,8 +1,8 @@
 /** What to do about an unknown verdict. Every command and page gives the same advice. */
 
 import { isEvidence, type RunVerdict } from "../../checker/judge.js";
-import type { CompletionDetails } from "../../checker/run/completion.js";
-import { hasThrown, type Verdict } from "../../checker/verdict.js";
+import type { Result } from "../../checker/verdict.js";
+import { findDetails } from "../../checker/details.js";
 
 /** The advice, by the name of the section of src/docs/unknown.md that says more. */
 export const ADVICE = {
@@ -55,7 +55,7 @@ export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep
     (check) => check.status === "unknown" && claims.includes(check.checker),
   );
   const first = open.find(isEvidence) ?? open[0];
-  if (first !== undefined && hasThrown(first)) return "a-checker-failed";
+  if (first?.thrown) return "a-checker-failed";
   if (first?.checker === "expected") return "nothing-was-expected";
 
   // Only kvtest's own runs must have completed, and only they can be repeated with its options.
@@ -63,10 +63,10 @@ export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep
   return (first && chooseStep(first)) ?? "a-check-could-not-decide";
 }
 
-function chooseStep(verdict: Verdict<unknown>): NextStep | undefined {
+function chooseStep(verdict: Result): NextStep | undefined {
   if (verdict.role === "limit") return "a-limit-could-not-be-measured";
 
-  const { interrupted, hasMissedAim }: Partial<CompletionDetails> = verdict.details ?? {};
+  const { interrupted, hasMissedAim } = findDetails([verdict], "completed") ?? {};
   if (hasMissedAim === true) return "a-situation-was-not-reached";
   return interrupted === true ? "the-run-was-interrupted" : OF_CHECKER.get(verdict.checker);
 }

@@ -12,7 +12,6 @@ import {
 import type { Untested } from "../../checker/run/completion.js";
 import { type Reached, sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes } from "../../checker/run/vacuity.js";
-import { hasThrown } from "../../checker/verdict.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { capitalize } from "./format.js";
 import { describeSubject, formatSubject } from "./describe.js";
@@ -118,7 +117,7 @@ function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title"
 
   const reasons = [
     ...missing.map(({ because }) => capitalize(because)),
-    ...open.filter(hasThrown).map(({ checker, because }) => `${checker}: ${because}`),
+    ...open.filter(({ thrown }) => thrown).map(({ checker, because }) => `${checker}: ${because}`),
   ];
   return { title: "neither passed nor failed", reason: reasons.join(" ") };
 }
@@ -132,8 +131,6 @@ function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   return [...(hasNoFault ? [faults] : []), ...completion.untested];
 }
 
-export const UNTESTED_LINES_MAX = 4;
-
 /** Shortens a list to `a and b`, or `a and 9 more`. */
 const abbreviateList = (items: readonly string[]): string =>
   items.length <= 2 ? formatList(items) : `${items[0]} and ${formatNumber(items.length - 1)} more`;
@@ -141,11 +138,11 @@ const abbreviateList = (items: readonly string[]): string =>
 /** A line for each of the first reasons, and a last line for all the other reasons. */
 export function abbreviateUntested(
   untested: readonly Untested[],
-  linesMax = UNTESTED_LINES_MAX,
+  linesMax: number,
 ): readonly string[] {
   const others = {
     what: untested.slice(linesMax - 1).flatMap(({ what }) => what),
-    why: "--verbose says why",
+    why: "the page says why",
   };
   const shown =
     untested.length <= linesMax ? untested : [...untested.slice(0, linesMax - 1), others];

@@ -29,8 +29,8 @@ const PATTERNS = new Map<string, Words>(
       "a read finds nothing where a value was from the start",
     ],
     "diverged replicas": [
-      "the replicas never agreed again",
-      "nodes keep different values, long after the last fault and write",
+      "the replicas did not agree in time",
+      "nodes still have different values when the wait for them ends",
     ],
     "value never written": [
       "values appeared that nobody wrote",
@@ -47,16 +47,13 @@ const PATTERNS = new Map<string, Words>(
     ],
     "logged failure": ["a node logged a failure", "a line of its log matches failOnLog"],
     "no service": [
-      "the database did not recover",
+      "the database did not recover in time",
       "all faults are over, and it no longer serves what it served before",
     ],
-    "split brain": [
-      "two nodes acted as the leader",
-      "each answers clients without knowing the other's writes",
-    ],
+    "split brain": ["split brain", "both sides of a partition acknowledge writes of the same key"],
     "read of a failed write": [
       "a refused write took effect",
-      "a read returns a value whose write was reported as failed",
+      "a value appears whose write was reported as failed",
     ],
     "aborted read": [
       "a refused transaction was visible",
@@ -270,10 +267,6 @@ export function explainPattern(pattern: string): {
   const [title = pattern, definition = null] = PATTERNS.get(pattern) ?? [];
   return { title, definition };
 }
-
-/** The title of a loss or a stale value that the circumstances suggest, and no count confirms. */
-export const describeSuspicion = (pattern: string): string =>
-  pattern === "lost write" ? "acknowledged writes seem to be lost" : "old values seem to return";
 
 export const PATTERN_NAMES = [...PATTERNS.keys()];
 

@@ -7,10 +7,8 @@
  * matched with it.
  */
 
-import { isArray, sameJson } from "../../checker/base/json.js";
+import { sameJson } from "../../checker/base/json.js";
 import { addTo, countEach } from "../../checker/base/lists.js";
-import { WRONGLY_REFUSED } from "../../checker/workload/lock.js";
-import { parseMicroOps } from "../../checker/workload/written-once.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
 import {
   describeAnomaly,
@@ -25,9 +23,6 @@ import {
   type History,
   type Operation,
 } from "../../checker/history/operation.js";
-import { rulesOutLag } from "../../checker/isolation/lost-appends.js";
-import { correctRefusals } from "../../checker/linearizability/refusals.js";
-import { columnsOf } from "../../checker/history/operation-columns.js";
 import type {
   ExplainedAnomaly,
   ShownEdge,
@@ -39,10 +34,12 @@ import type {
   LongestOrder,
   ShownOperation,
 } from "../../checker/linearizability/details.js";
-import { isRefused } from "../../checker/model/answer.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
-import { describeMissingCopies, describeStall } from "../../checker/run/convergence.js";
-import { findLeaders } from "../../checker/run/leaders.js";
+import {
+  describeMissingCopies,
+  describeStall,
+  describePhantom,
+} from "../../checker/run/convergence.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
 import {
@@ -53,14 +50,14 @@ import {
   type Sentence,
 } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
-import type { Verdict } from "../../checker/verdict.js";
-import { completionOf, type FindingDetails } from "../../checker/workload/evidence.js";
+import type { Result } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
-import { hasStopped, type Recording, type Scene, type Cause } from "./causes.js";
+import type { Recording, Scene } from "./causes.js";
 import { toShownOperation, truncate } from "./format.js";
-import { endOfHistory } from "./spans.js";
-import type { CheckerDetails } from "./checker-details.js";
+import { endOfHistory, type RecordedFault } from "./spans.js";
 import { findPattern } from "./patterns.js";
+import { findDetails } from "../../checker/details.js";
+import type { Disagreement } from "../../checker/run/convergence-details.js";
 
 /** One kind of violation, as often as it occurred. */
 export interface Symptom {
@@ -81,11 +78,10 @@ export interface Symptom {
 /** One place in the history at which a symptom shows. */
 export interface Occurrence extends Scene {
   readonly key: string | null;
-  /**
-   * An event of the trial that the occurrence belongs to, unless a fault is to blame. It is null if
-   * the occurrence concerns the whole run.
-   */
+  /** The event at which it was seen, or null if it concerns the whole run. */
   readonly at: number | null;
+  /** The write that is gone, if it is known. */
+  readonly lost?: Operation;
   /** How many cases this occurrence stands for, such as the reads that missed the same write. */
   readonly count: number;
   /** The read and the write, if a read missed a write. */
@@ -137,7 +133,6 @@ export type Picture =
 /** All that a diagnosis can draw on: the recording, and what the checkers made of it. */
 export interface Evidence extends Recording {
   readonly verdict: RunVerdict;
-  readonly details: CheckerDetails;
 }
 
 /**
@@ -145,22 +140,18 @@ export interface Evidence extends Recording {
  * replicas are listed even if the test allows them.
  */
 export function listSymptoms(evidence: Evidence): readonly Symptom[] {
-  const { verdict, details } = evidence;
+  const { verdict } = evidence;
   const refuted = verdict.verdicts.filter(({ status }) => status === "invalid");
   const isRefuted = (checker: string): boolean =>
     refuted.some((check) => check.checker === checker);
   const isRequired = (checker: string): boolean =>
     isRefuted(checker) && verdict.claims.includes(checker);
 
-  // Find the reads that missed a write, unless wrong refusals explain what looks like a miss.
-  const model = details.linearizable?.model;
+  // Find the reads that missed a write.
+  const model = findDetails(verdict.verdicts, "linearizable")?.model;
   const hasMisses =
-    model === undefined
-      ? isRefuted("fresh")
-      : isRefuted("linearizable") && /^(cas-)?register$/.test(model);
-  const isDueToRefusals = isRequired("linearizable") && correctRefusals(evidence.history) !== null;
-  const misses = hasMisses && !isDueToRefusals ? findMisses(evidence.history) : [];
-
+    model === undefined ? isRefuted("fresh") : isRefuted("linearizable") && REGISTER.test(model);
+  const misses = hasMisses ? findMisses(evidence.history) : [];
   const readChecker = ["linearizable", "fresh"].find(isRequired);
   const groupMisses = (f: string, pattern: string, unit: string): Candidate => ({
     checker: readChecker ?? "fresh",
@@ -185,11 +176,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     groupMisses("read", "stale read", "read"),
   ];
 
-  if (isRefuted("converges")) {
-    const lostKeys = new Set(losses.map(({ key }) => key));
-    const otherMisses = misses.filter(({ read }) => !lostKeys.has(read.key));
-    candidates.push(...listDivergence(otherMisses, evidence));
-  }
+  if (isRefuted("converges")) candidates.push(...listDivergence(evidence));
   if (isRequired("linearizable")) candidates.push(...listCounterexamples(misses, evidence));
   if (isRequired("isolation")) candidates.push(...listAnomalies(evidence));
   if (isRequired("survived")) candidates.push(...listCrashes(evidence));
@@ -243,21 +230,12 @@ function groupByPattern(
 }
 
 /** The scene that reaches from the first of the operations to the last. */
-function locate(
-  operations: readonly Pick<
-    Operation,
-    "invoked" | "completed" | "node" | "redirectedTo" | "process" | "client"
-  >[],
-) {
-  const at = Math.max(...operations.map(({ invoked }) => invoked));
-  const completions = operations.map(({ invoked, completed }) => completed ?? invoked);
+function locate(operations: readonly Pick<Operation, "invoked" | "completed">[]) {
+  const invocations = operations.map(({ invoked }) => invoked);
   return {
-    from: Math.min(...operations.map(({ invoked }) => invoked)),
-    to: Math.max(...completions),
-    gap: { from: Math.min(...completions), to: Math.max(...completions) },
-    at: operations.length === 0 ? null : at,
-    nodes: [...new Set(operations.flatMap((op) => findAnsweringNode(op) ?? []))],
-    clients: operations.map(clientOf),
+    from: Math.min(...invocations),
+    to: Math.max(...operations.map(({ invoked, completed }) => completed ?? invoked)),
+    at: operations.length === 0 ? null : Math.max(...invocations),
     count: 1,
   };
 }
@@ -276,6 +254,8 @@ const drawOperations = (
 
 /* Registers and other single objects */
 
+const REGISTER = /^(cas-)?register$/;
+
 /** The scene of a stale read. It begins when the node that was read was last seen to be right. */
 function locateMiss(miss: Miss): Occurrence {
   const { source, write, read, reads, lastRight } = miss;
@@ -285,7 +265,6 @@ function locateMiss(miss: Miss): Occurrence {
   return {
     ...locate([write, read]),
     from: rightAt ?? write.invoked,
-    gap: { from: rightAt ?? completionOf(write), to: completionOf(read) },
     key: read.key,
     count: reads,
     miss,
@@ -293,26 +272,18 @@ function locateMiss(miss: Miss): Occurrence {
   };
 }
 
-/** Lists one occurrence for each lost write. */
-function listLosses(misses: readonly Miss[], evidence: Evidence): readonly Occurrence[] {
-  const atEnd = listLossesAtEnd(misses, evidence);
-  return atEnd.length > 0 ? atEnd : inferLosses(misses, evidence);
-}
-
 /** The scene of a lost write that a read missed. It begins when a node last returned the write. */
-function locateLoss(miss: Miss, why: string): Occurrence {
+function locateLoss(miss: Miss): Occurrence {
   const occurrence = locateMiss(miss);
-  const seen = [...miss.lastRight].filter(([, invoked]) => invoked > endOf(miss.write));
-  const from = Math.max(miss.write.invoked, ...seen.map(([, invoked]) => invoked));
-
   return {
     ...occurrence,
-    from,
-    gap: { from: Math.max(from, completionOf(miss.write)), to: occurrence.to },
+    from: Math.max(miss.write.invoked, ...miss.lastRight.values()),
     lost: miss.write,
-    seenAt: seen.map(([node]) => node),
     count: 1,
-    show: () => ({ ...occurrence.show(), why: [why] }),
+    show: () => ({
+      ...occurrence.show(),
+      why: ["No node returned that write when all were read."],
+    }),
   };
 }
 
@@ -320,24 +291,25 @@ function locateLoss(miss: Miss, why: string): Occurrence {
  * The writes that no replica had when they were compared. Each loss is shown by the first read that
  * missed the write, if there is such a read.
  */
-function listLossesAtEnd(
+function listLosses(
   misses: readonly Miss[],
-  { history, details: { converges } }: Evidence,
+  { history, verdict }: Evidence,
 ): readonly Occurrence[] {
   const byKey = new Map<string | null, Miss[]>();
   for (const miss of misses) addTo(byKey, miss.read.key, miss);
 
-  const invocations = converges?.lostAt ?? converges?.lost.map(({ invoked }) => invoked) ?? [];
-  return invocations.flatMap((invoked): Occurrence | [] => {
+  // The losses are listed in the order of the comparisons that found them.
+  const { lostAt = [], comparisons = [] } = findDetails(verdict.verdicts, "converges") ?? {};
+  const foundAt = comparisons.flatMap(({ at, lost }) => Array<number>(lost ?? 0).fill(at));
+  return lostAt.flatMap((invoked, i): Occurrence | [] => {
+    const to = foundAt[i] ?? history.events;
     const write = findOperation(history, invoked);
     if (write === null) return [];
 
     const miss = byKey
       .get(write.key)
       ?.find(({ fate, read }) => fate === "missing" && read.invoked > endOf(write));
-    if (miss !== undefined) {
-      return locateLoss({ ...miss, write }, "No node returns that write at the end.");
-    }
+    if (miss !== undefined) return locateLoss({ ...miss, write });
 
     const what = finishSentence([
       clientPhrase(clientOf(write)),
@@ -345,79 +317,38 @@ function listLossesAtEnd(
       keyPhrase(write.key),
       ", and the write was confirmed. No replica has it",
     ]);
-    const show = (): Example => drawOperations(what, [toShownOperation(write)]);
-    const gap = { from: completionOf(write), to: history.events };
-    return { ...locate([write]), to: history.events, gap, key: write.key, lost: write, show };
+    const show = (): Example => ({
+      ...drawOperations(what, [toShownOperation(write)]),
+      time: findTime(history, to),
+    });
+    return { from: invoked, to, at: to, count: 1, key: write.key, lost: write, show };
   });
 }
 
-/** The writes whose loss the comparison of the replicas does not show, but the reads suggest. */
-function inferLosses(
-  misses: readonly Miss[],
-  { history, verdict, faults }: Evidence,
-): readonly Occurrence[] {
-  const finalReads = [...columnsOf(history).finalReads].flatMap(
-    (event) => findOperation(history, event) ?? [],
-  );
-  const listFinalReads = ({ key, invoked }: Operation): readonly Operation[] =>
-    finalReads.filter((op) => op.type === "ok" && op.key === key && op.invoked >= invoked);
-
-  // Without the final state, several reads must agree that the write is gone.
-  const staysMissing = ({ fate, reads, read, write }: Miss, ofWrite: readonly Miss[]): boolean =>
-    fate === "missing" &&
-    verdict.lostWrites === null &&
-    reads + ofWrite.length > 2 &&
-    (readRunRecord(history)?.hasFinalReads ??
-      [read, ...listFinalReads(read)].some((laterRead) => rulesOutLag(history, write, laterRead)));
-
-  // A newer write may hide a loss. But if the node that acknowledged the write was stopped, and it
-  // or the leader then misses the write, lag is not the likely reason.
-  const isGoneAfterCrash = ({ read, write }: Miss, ofWrite: readonly Miss[]): boolean => {
-    if (ofWrite.some(({ fate }) => fate === "kept")) return false;
-
-    const writer = findAnsweringNode(write);
-    const shouldHaveIt = [writer, ...findLeaders(history, read.invoked, read.invoked)];
-    if (!shouldHaveIt.includes(findAnsweringNode(read))) return false;
-
-    return faults.some(
-      (fault) =>
-        hasStopped(fault, writer) &&
-        fault.begin.index > write.invoked &&
-        fault.begin.index < read.invoked,
-    );
-  };
-
-  const byWrite = new Map<number, Miss[]>();
-  for (const miss of misses) addTo(byWrite, miss.write.invoked, miss);
-  return [...byWrite.values()].flatMap((ofWrite) => {
-    const miss = ofWrite.find(
-      (candidate) => staysMissing(candidate, ofWrite) || isGoneAfterCrash(candidate, ofWrite),
-    );
-    return miss === undefined ? [] : locateLoss(miss, "No later read returned that write.");
-  });
-}
+/** The time of an event about the run, or the end of the history if there is no such event. */
+const findTime = (history: History, event: number): number =>
+  history.run?.find(({ index }) => index === event)?.time ?? endOfHistory(history);
 
 /** The counterexamples to linearizability that say more than that a read missed a write. */
 function listCounterexamples(
   misses: readonly Miss[],
-  { history, details }: Evidence,
+  { history, verdict }: Evidence,
 ): readonly Candidate[] {
+  const { counterexamples = [], model = "" } = findDetails(verdict.verdicts, "linearizable") ?? {};
   const missed = new Set(misses.map(({ read }) => read.key));
-  const examples = (details.linearizable?.counterexamples ?? [])
+  const examples = counterexamples
     .filter(
       ({ key, pattern, operations }) =>
         operations.length > 0 && !(missed.has(key) && pattern.startsWith("stale")),
     )
-    .map((example) => addKeeper(addFailedWrite(example, history), history, misses.length > 0));
+    .map((example) => addFailedWrite(example, history));
 
-  // If the history is linearizable once the refusals are corrected, they are the only defect.
-  const refusals = examples.filter(({ pattern }) => pattern === "wrong refusal");
-  const shown = refusals.length > 0 && correctRefusals(history) !== null ? refusals : examples;
-
+  // A read of a register is called stale only if the count of stale reads includes it.
+  const isUncounted = (pattern: string) => pattern.startsWith("stale") && REGISTER.test(model);
   return groupByPattern(
     "linearizable",
-    shown.map(({ pattern, key, because, operations, longestOrder }) => [
-      pattern,
+    examples.map(({ pattern, key, because, operations, longestOrder }) => [
+      isUncounted(pattern) ? "no order" : pattern,
       {
         ...locate(operations),
         key,
@@ -456,55 +387,16 @@ function quoteRefusal(operations: readonly ShownOperation[], history: History): 
   const { f, error = null } = findOperation(history, shown?.invoked ?? null) ?? {};
   if (error === null) return [];
 
-  let advice = f === "cas" ? (readRunRecord(history)?.refusalAdvice ?? "") : "";
-  if (correctRefusals(history) !== null) {
-    advice = "The later reads suggest that refused requests took effect.";
-  }
+  const advice = f === "cas" ? (readRunRecord(history)?.refusalAdvice ?? "") : "";
   return [`The reply was: ${truncate(error.replace(/^mismatch: /, ""), 120)}. ${advice}`.trimEnd()];
-}
-
-/**
- * Adds a keeper to a counterexample: a cas from the value that was read to the same value. A keeper
- * changes no correct register, so counterexamples leave it out. In a broken register it may have
- * undone the write, and then the read was not stale. If other reads were stale (`hasMisses`), this
- * is no evidence of a second defect.
- */
-function addKeeper(example: Counterexample, history: History, hasMisses: boolean): Counterexample {
-  const [write, read] = example.operations
-    .slice(-2)
-    .map(({ invoked }) => findOperation(history, invoked));
-  if (!example.pattern.startsWith("stale") || !write || !read) return example;
-
-  const keeper = history.operations.find(
-    (op) =>
-      op.f === "cas" &&
-      op.key === read.key &&
-      op.type !== "fail" &&
-      op.invoked !== read.invoked &&
-      op.invoked < endOf(read) &&
-      endOf(op) > write.invoked &&
-      !isRefused(op) &&
-      sameJson(op.value, [valueRead(read), valueRead(read)]),
-  );
-  if (keeper === undefined) return example;
-
-  const value = formatShort(valueRead(read));
-  return {
-    key: example.key,
-    pattern: hasMisses ? "no order" : "lost update",
-    because: `${example.because}; client ${clientOf(keeper)}'s cas from ${value} to ${value} may have undone it`,
-    operations: [...example.operations, toShownOperation(keeper)].sort(
-      (a, b) => a.invoked - b.invoked,
-    ),
-  };
 }
 
 /* Transactions */
 
 /** The anomalies that the isolation checker found, grouped by their pattern. */
 function listAnomalies(evidence: Evidence): readonly Candidate[] {
-  const { details, verdict } = evidence;
-  const { anomalies = [], counts = {} } = details.isolation ?? {};
+  const { verdict } = evidence;
+  const { anomalies = [], counts = {} } = findDetails(verdict.verdicts, "isolation") ?? {};
   const located = anomalies.map((anomaly) => locateAnomaly(anomaly, evidence));
 
   // The checker counts by type, and a type may have examples of several patterns.
@@ -525,19 +417,20 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
   );
 }
 
-/** The pattern of an anomaly and its scene. A missed append that never returns is a lost write. */
+/** The pattern of an anomaly and its scene. The checker says which appends are lost. */
 function locateAnomaly(
   anomaly: ExplainedAnomaly,
   evidence: Evidence,
 ): readonly [pattern: string, occurrence: Occurrence] {
   const { transactions } = anomaly;
-  const loss = findLostAppend(anomaly, evidence);
+  const missed = transactions.find(({ name }) => name === findStaleEdge(anomaly)?.to);
+  const isLost = evidence.verdict.lostWrites?.invoked?.includes(missed?.invoked ?? -1);
   const show = (): Example => {
     const { what, why, edges } = describeAnomaly(anomaly);
     const times = transactions.map((txn) => txn.invokedTime ?? txn.completedTime ?? 0);
     return {
       what,
-      why: loss === null ? why : ["No later read returned that write."],
+      why: isLost ? ["The last reads lack a write of that transaction."] : why,
       operations: transactions.flatMap(({ invoked, completed }) => invoked ?? completed ?? []),
       time: Math.max(0, ...times),
       picture: { kind: "transactions", transactions, edges },
@@ -547,77 +440,23 @@ function locateAnomaly(
   const scene = locate(
     transactions.flatMap(({ invoked }) => findOperation(evidence.history, invoked) ?? []),
   );
-  return loss === null
-    ? [nameAnomaly(anomaly), { ...scene, key: null, show }]
-    : ["lost write", { ...scene, ...loss, key: null, show }];
-}
-
-/**
- * Finds the transaction whose append a later transaction missed, if no read from then on has the
- * element. A list keeps its elements, so no other write can have replaced it.
- */
-function findLostAppend(
-  anomaly: ExplainedAnomaly,
-  { history, details, verdict }: Evidence,
-): Pick<Scene, "from" | "gap" | "lost" | "seenAt"> | null {
-  const edge = findStaleEdge(anomaly);
-  const isListAppend = details.isolation?.workload === "list-append";
-  const isNothingLost = verdict.lostWrites?.count === 0;
-  if (edge === null || !isListAppend || isNothingLost) return null;
-
-  const [read, write] = [edge.from, edge.to].map((name) =>
-    findOperation(history, anomaly.transactions.find((txn) => txn.name === name)?.invoked ?? null),
-  );
-  if (!read || !write) return null;
-
-  // Look at each read of that list that could have seen the append.
-  const reads = history.operations
-    .filter((op) => op.type === "ok" && endOf(op) > write.invoked && op !== write)
-    .flatMap((op) =>
-      (parseMicroOps(op.result) ?? []).flatMap(([f, key, list]) =>
-        f === "r" && sameJson(key, edge.key)
-          ? {
-              op,
-              hasIt: isArray(list) && list.some((element) => sameJson(element, edge.nextValue)),
-            }
-          : [],
-      ),
-    );
-
-  const later = reads.filter(({ op }) => endOf(op) > read.invoked);
-  if (later.length < 2 || later.some(({ hasIt }) => hasIt)) return null;
-  const missing = later.map(({ op }) => op).filter(({ invoked }) => invoked > endOf(write));
-  if (!missing.some((op) => rulesOutLag(history, write, op))) return null;
-
-  // The append was lost between the last read that had it and the next one.
-  const seen = reads
-    .filter(({ op, hasIt }) => hasIt && op.invoked < read.invoked)
-    .map(({ op }) => op);
-  const from = seen.at(-1)?.invoked ?? write.invoked;
-  const rightUntil = Math.max(from, completionOf(write));
-  const firstWrong = reads.find(({ op }) => op.invoked > rightUntil)?.op ?? read;
-  return {
-    from,
-    gap: { from: rightUntil, to: completionOf(firstWrong) },
-    lost: write,
-    seenAt: seen.map(findAnsweringNode),
-  };
+  return [isLost ? "lost write" : nameAnomaly(anomaly), { ...scene, key: null, show }];
 }
 
 /* Nodes */
 
-/** The scene of a single event at a node. It names no node, so that no fault is blamed. */
+/** The scene of a single event at a node.  */
 const locateEvent = (index: number, show: () => Example): Occurrence => ({
   from: index,
   to: index,
   at: index,
-  nodes: [],
   key: null,
   count: 1,
   show,
 });
 
-function listCrashes({ details: { survived } }: Evidence): readonly Candidate[] {
+function listCrashes({ verdict }: Evidence): readonly Candidate[] {
+  const survived = findDetails(verdict.verdicts, "survived");
   const crashes = (survived?.crashes ?? []).map((exit): readonly [string, Occurrence] => {
     const { node, state, log, index, time } = exit;
     const hint = state === "not-ready" ? " To allow more time, set --recovery-timeout." : "";
@@ -663,10 +502,8 @@ const COMMON_MAX = 16;
 const VALUE_WIDTH = 24;
 
 /** The keys on which the replicas disagree, and the values in them that nobody wrote. */
-function listDivergence(
-  misses: readonly Miss[],
-  { history, details: { converges } }: Evidence,
-): readonly Candidate[] {
+function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
+  const converges = findDetails(verdict.verdicts, "converges");
   if (converges === null) return [];
 
   // Find the wait in which the replicas were compared, and the trial that it followed.
@@ -675,13 +512,7 @@ function listDivergence(
   const wait = waits.find(({ index }) => index === converges.at) ?? null;
   const trial = listTrials(history).findLast(({ from }) => from < (wait?.index ?? Infinity));
   const isLast = trial === undefined || trial.to === Infinity;
-  const end = isLast ? history.events : trial.to;
-
-  // A read that was stale before the replicas last agreed says nothing about why they differ now.
-  const lastAgreement = waits.findLast(
-    ({ outcome, index }) => outcome === "agreed" && index < (wait?.index ?? 0),
-  );
-  const agreedAt = lastAgreement?.index ?? -1;
+  const end = wait?.index ?? history.events;
 
   // If only some nodes hold each key, a node without it is not at fault, and is not shown.
   const copies = wait?.replicas ?? null;
@@ -697,36 +528,14 @@ function listDivergence(
       what: describe(replicas),
       why,
       operations: [],
-      time: isLast || wait === null ? endOfHistory(history) : wait.time,
+      time: findTime(history, end),
       picture: { kind: "replicas", replicas },
     });
 
-    // A stale read at a replica that still differs shows when it fell behind.
-    const isOdd = (node: string | null): boolean =>
-      replicas.some((replica) => replica.node === node && replica.differs);
-    const miss = misses.findLast(
-      ({ read, caughtUp }) =>
-        read.key === key &&
-        read.invoked > agreedAt &&
-        read.invoked < end &&
-        (caughtUp === null || !isLast) &&
-        isOdd(read.node),
-    );
-    if (miss !== undefined) return { ...locateMiss(miss), miss: undefined, count: 1, show };
-
-    // Otherwise the last write of the key points to the trial.
     const last = history.operations.findLast(
       (op) => op.key === key && op.invoked < end && op.f !== "read" && op.type !== "fail",
     );
-    return {
-      from: 0,
-      to: end,
-      at: last?.invoked ?? (isLast ? null : end - 1),
-      nodes: [],
-      key,
-      count: 1,
-      show,
-    };
+    return { from: last?.invoked ?? 0, to: end, at: end, key, count: 1, show };
   };
 
   const diverged = disagreements.map((disagreement) => {
@@ -747,18 +556,19 @@ function listDivergence(
       wait?.outcome === "stalled" ? [describeStall(wait)] : [],
     );
   });
-  const invented = phantoms.map(({ key, value, node }) =>
-    locateKey(
-      key,
-      () => [
-        nodePhrase(node),
-        " holds ",
-        keyPhrase(key, ` = ${formatShort(value)}`),
-        ", which no client wrote.",
-      ],
-      [],
-    ),
-  );
+  const invented = phantoms.map((phantom): readonly [string, Occurrence] => {
+    const { key, value, node, wasRefused } = phantom;
+    const what = [
+      nodePhrase(node),
+      " holds ",
+      keyPhrase(key, ` = ${formatShort(value)}`),
+      `, which ${describePhantom(phantom)}.`,
+    ];
+    return [
+      wasRefused ? "read of a failed write" : "value never written",
+      locateKey(key, () => what, []),
+    ];
+  });
 
   const isComplete = disagreements.length === disagreementCount;
   // With a value that was never written, the checker does not wait for the replicas.
@@ -772,21 +582,14 @@ function listDivergence(
       total: disagreementCount,
       unit: "key",
     },
-    {
-      checker: "converges",
-      pattern: "value never written",
-      occurrences: invented,
-      isComplete: false,
-    },
+    ...groupByPattern("converges", invented),
   ];
 }
 
 type Replicas = Extract<Picture, { readonly kind: "replicas" }>["replicas"];
 
 /** The value of a key at each replica, in short, and whether it differs from the commonest one. */
-function listReplicas(
-  values: NonNullable<CheckerDetails["converges"]>["finalState"][number]["values"],
-): Replicas {
+function listReplicas(values: Disagreement["values"]): Replicas {
   const whole = Object.values(values).map(
     (held) => held?.map((value) => JSON.stringify(value)).join(", ") ?? "",
   );
@@ -857,7 +660,7 @@ function showExitInRecovery(history: Evidence["history"]): Pick<Example, "why" |
 }
 
 /** The symptom of a refuted claim, in the words of its checker. */
-function describeVerdict(verdict: Verdict<unknown>, { history, details }: Evidence): Symptom {
+function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
   const { checker, witness, example = witness } = verdict;
 
   // Any failed operation is a witness that there was no service, so it explains nothing.
@@ -869,12 +672,11 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
   const keys = new Set(shown.map(({ key }) => key));
   const [key = null] = keys.size === 1 ? keys : [];
 
-  const model = details.consistency?.models.find(
+  const model = findDetails([verdict], "consistency")?.models.find(
     (judged) =>
       judged.status === "invalid" && sameJson(judged.witness, witness) && judged.by === null,
   );
-  const because =
-    checker === "consistency" && model !== undefined ? model.because : verdict.because;
+  const because = (model ?? verdict).because;
   const show = (): Example => ({
     ...drawOperations(
       finishSentence([because]),
@@ -895,12 +697,9 @@ function describeVerdict(verdict: Verdict<unknown>, { history, details }: Eviden
 }
 
 /** Names the kind of defect that a refuted claim stands for. */
-function choosePattern(verdict: Verdict<unknown>): string {
+function choosePattern(verdict: Result): string {
   const { checker } = verdict;
-  const { counts } = (verdict.details ?? {}) as Partial<FindingDetails>;
-  if (counts?.[WRONGLY_REFUSED] !== undefined) return "wrong refusal";
-
-  const known = findPattern(checker);
+  const known = verdict.pattern ?? findPattern(checker);
   if (known !== null) return known;
   if (checker === "consistency") return `not ${nameViolatedProperty(verdict).split(", ")[0]}`;
   if (verdict.role === "limit") return `the limit "${checker}" was missed`;
@@ -909,7 +708,7 @@ function choosePattern(verdict: Verdict<unknown>): string {
 
 /** The scene of a refuted claim: that of its proof, or else the trial in which it broke. */
 function locateVerdict(
-  { checker, heldForTrials }: Verdict<unknown>,
+  { checker, heldForTrials }: Result,
   shown: readonly Operation[],
   history: History,
 ): ReturnType<typeof locate> {
@@ -936,10 +735,9 @@ function locateVerdict(
   return { ...locate([]), from: broken?.from ?? 0, to, at };
 }
 
-/** An occurrence with the faults and the trial that it is attributed to. */
+/** An occurrence with the faults that were in effect, and the trial in which it was seen. */
 export interface Placed extends Occurrence {
-  readonly causes: readonly Cause[];
-  /** The trial of its cause, or else the trial in which the occurrence was seen. */
+  readonly causes: readonly RecordedFault[];
   readonly trial: RecordedTrial | null;
 }
 

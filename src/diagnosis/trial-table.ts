@@ -1,23 +1,23 @@
 /** The table with which a result opens: a row for each trial, and a column for each property. */
 
-import { formatNumber } from "../../checker/base/text.js";
 import { nameProperty } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
-import type { ComparisonResult } from "../../checker/run/convergence-details.js";
-import { readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
+import { readRunRecord, type RecordedTrial, listTrials } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/vacuity.js";
-import { type Validity, type Verdict, worstValidity } from "../../checker/verdict.js";
 import {
-  LOST,
-  findCountingRow,
-  isUncounted,
-  NONE_PROVEN,
-  scoreVerdict,
-  STALE,
-} from "./scorecard.js";
+  type Validity,
+  worstValidity,
+  type Result,
+  formatAnswer,
+  toValidity,
+  type LostWrites,
+} from "../../checker/verdict.js";
+import { LOST, STALE } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
+import { findDetails } from "../../checker/details.js";
+import { READS_AGREE } from "../../checker/run/convergence.js";
 
 export interface TrialTable {
   /** The properties. A property is required if the verdict depends on it. */
@@ -45,34 +45,43 @@ const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
   recovered: "recovers",
 };
 
+const COLUMN_OF_PATTERN: { readonly [pattern: string]: string } = {
+  "stale read": STALE,
+  "stale cas": STALE,
+  "lost write": LOST,
+};
+
 interface Column {
   readonly name: string;
   /** The checker that decides the property for the whole run, if there is such a checker. */
-  readonly verdict?: Verdict<unknown>;
+  readonly verdict?: Result;
   readonly status: Validity;
   readonly isRequired: boolean;
 }
 
 type Cell = TrialTable["rows"][number]["cells"][number];
 
-const YES: Cell = { text: "yes", status: "valid" };
-const NO: Cell = { text: "no", status: "invalid" };
-const NONE: Cell = { text: "none", status: "valid" };
-const UNPROVEN: Cell = { text: NONE_PROVEN, status: "unknown" };
-const SUSPECTED: Cell = { text: "suspected", status: "invalid" };
-const UNDECIDED: Cell = { text: "?", status: "unknown" };
+const toCell = (status: Validity, count?: number): Cell => ({
+  text: formatAnswer({ status, count }),
+  status,
+});
 
-/**
- * Builds the table, or returns null if the history has no trials. `isAtFollowers` says whether only
- * followers showed some occurrences.
- */
+const UNDECIDED = toCell("unknown");
+
+/** A count of 0 means "none" only if something was looked at. */
+const toCount = (count: number, isChecked: boolean): Cell =>
+  toCell(toValidity({ isViolated: count > 0, isUndecided: !isChecked }), count);
+
+/** Builds the table, or returns null if the history has no trials. */
 export function tabulateTrials(
   symptoms: readonly PlacedSymptom[],
   evidence: Evidence,
-  isAtFollowers: (occurrences: PlacedSymptom["occurrences"]) => boolean,
 ): TrialTable | null {
-  const { history, details } = evidence;
-  const trials = readRunRecord(history)?.trials.filter(({ name }) => name !== "") ?? [];
+  const {
+    history,
+    verdict: { verdicts, lostWrites },
+  } = evidence;
+  const trials = listTrials(history).filter(({ name }) => name !== "");
   if (trials.length === 0) return null;
 
   // The checker "intact" reports each shape of key or value only once, so a column for it could not
@@ -82,64 +91,54 @@ export function tabulateTrials(
       checker !== "intact" && occurrences.some(({ trial }) => trial !== null),
   );
   const columns = listColumns(located, evidence);
-  const isMeasured = evidence.verdict.verdicts.some(({ checker }) => checker === "statistics");
+  const isMeasured = verdicts.some(({ checker }) => checker === "statistics");
   const facts = summarizeFaults(history, []);
-  const { lastSeen } =
-    evidence.verdict.verdicts.find((check) => check.lastSeen !== undefined) ?? {};
-
-  // Stale reads may hide a loss. Then the scorecard leaves it open, and no trial may rule it out.
-  const isLossOpen = scoreVerdict(evidence.verdict).some(
-    ({ name, status, count }) => name === LOST && status === "unknown" && count === 0,
-  );
-  const qualify = (column: Column, cell: Cell): Cell =>
-    isLossOpen && column.name === LOST && cell === NONE ? UNPROVEN : cell;
-
-  const suspected = located
-    .filter(({ pattern }) => isUncounted(pattern, evidence.verdict))
-    .map(({ pattern }) => findCountingRow(pattern));
+  const fresh = findDetails(verdicts, "fresh");
+  const converges = findDetails(verdicts, "converges");
+  const { hasRegisters, hasFinalReads } = readRunRecord(history)!;
 
   const rows = [...new Set(trials.map(({ name }) => name))].map((name) => {
     const runs = trials.filter((trial) => trial.name === name);
     const isWithin = (index: number): boolean =>
       runs.some(({ from, to }) => from < index && index < to);
-    const compared = details.converges?.comparisons?.filter(({ at }) => isWithin(at)) ?? [];
+    const compared = converges?.comparisons?.filter(({ at }) => isWithin(at)) ?? [];
+
+    // A loss counts for the trial that acknowledged the write, if it is known which write that is.
+    const countLosses = ({ count, possibly, total, invoked = [] }: LostWrites): Cell => {
+      const isRead = hasRegisters
+        ? total !== undefined || compared.some(({ lost }) => lost !== null)
+        : hasFinalReads;
+      const here = runs.length === trials.length ? count : invoked.filter(isWithin).length;
+      return toCount(here, isRead && possibly === 0 && invoked.length === count);
+    };
 
     const judgeCell = ({ name: column, status, verdict }: Column): Cell => {
-      // What the run measured after this trial comes first.
-      if (column === AGREEMENT && compared.length > 0) return judgeAgreement(compared);
-      if (column === LOST && lastSeen !== undefined) {
-        const lost = lastSeen.filter(isWithin).length;
-        return lost === 0 ? NONE : countLosses(lost);
+      if (column === LOST) return lostWrites ? countLosses(lostWrites) : UNDECIDED;
+      if (column === STALE && fresh !== null) {
+        const counts = runs.map((trial) => fresh.trials[trials.indexOf(trial)]!);
+        return toCount(
+          counts.reduce((sum, { stale }) => sum + stale, 0),
+          status !== "unknown" && counts.some(({ reads }) => reads > 0),
+        );
+      }
+      if (column === AGREEMENT) {
+        const results = compared.map(({ agreement }) => ({ status: agreement }));
+        return results.length === 0 ? UNDECIDED : toCell(worstValidity(results));
       }
 
-      const ofColumn = located.filter((symptom) =>
-        [nameColumnOf(symptom, evidence), symptom.checker].includes(column),
+      const ofColumn = located.filter(({ checker }) => nameColumn(checker, evidence) === column);
+      const isViolated = ofColumn.some(({ occurrences }) =>
+        occurrences.some(({ trial }) => trial?.name === name),
       );
-      if (column === LOST && ofColumn.length === 0 && compared.length > 0) {
-        return judgeLosses(compared);
-      }
-
-      // Then come the violations that are attributed to this trial.
-      const isCounted = ofColumn.every(({ isComplete }) => isComplete);
-      const here = ofColumn.flatMap(({ occurrences }) =>
-        occurrences.filter(({ trial }) => trial?.name === name),
-      );
-      if (here.length > 0) {
-        if (suspected.includes(column)) return SUSPECTED;
-        if (column === LOST) return countLosses(here.length);
-        return column === STALE ? countStaleReads(here, isCounted, isAtFollowers(here)) : NO;
-      }
 
       // The property held here if it held throughout, or until a later trial, or if all of its
       // violations are known to be elsewhere.
       const isEarlier = runs.every(
         (trial) => trials.indexOf(trial) < (verdict?.heldForTrials ?? 0),
       );
-      const isOnlyElsewhere = ofColumn.length > 0 && isCounted;
-      if (status === "valid" || isEarlier || isOnlyElsewhere) {
-        return column === STALE || column === LOST ? NONE : YES;
-      }
-      return column === LOST && compared.length > 0 ? judgeLosses(compared) : UNDECIDED;
+      const isOnlyElsewhere = ofColumn.length > 0 && ofColumn.every(({ isComplete }) => isComplete);
+      const hasHeld = status === "valid" || isEarlier || isOnlyElsewhere;
+      return toCell(toValidity({ isViolated, isUndecided: !hasHeld }));
     };
 
     const listServices = (kind: OperationKind) =>
@@ -150,7 +149,7 @@ export function tabulateTrials(
     return {
       name,
       trial: remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`,
-      cells: columns.map((column) => qualify(column, judgeCell(column))),
+      cells: columns.map(judgeCell),
       available: isMeasured
         ? describeTrialService(listServices("read"), listServices("write"))
         : "",
@@ -160,7 +159,7 @@ export function tabulateTrials(
   // A node may pass a read on to another, so equal answers do not show that their own copies are
   // equal.
   const rename = (name: string): string =>
-    name === AGREEMENT && details.converges?.source === "reads" ? "reads agree" : name;
+    name === AGREEMENT && converges?.source === "reads" ? READS_AGREE : name;
   return {
     columns: columns.map(({ name, isRequired }) => ({ name: rename(name), isRequired })),
     rows,
@@ -199,32 +198,6 @@ function describeCast({ cast }: RecordedTrial): readonly string[] {
   return [role === undefined ? node : `${role} ${node}`];
 }
 
-const countLosses = (count: number): Cell => ({
-  text: formatNumber(count),
-  status: "invalid",
-});
-
-function countStaleReads(
-  occurrences: PlacedSymptom["occurrences"],
-  isComplete: boolean,
-  isAtFollowers: boolean,
-): Cell {
-  const count = occurrences.reduce((sum, occurrence) => sum + occurrence.count, 0);
-  const amount = `${isComplete ? "" : "at least "}${formatNumber(count)}`;
-  return { text: isAtFollowers ? `${amount}, at followers` : amount, status: "invalid" };
-}
-
-function judgeAgreement(compared: readonly ComparisonResult[]): Cell {
-  const status = worstValidity(compared.map(({ agreement }) => ({ status: agreement })));
-  return { valid: YES, unknown: UNDECIDED, invalid: NO }[status];
-}
-
-function judgeLosses(compared: readonly ComparisonResult[]): Cell {
-  const count = compared.reduce((sum, { lost }) => sum + (lost ?? 0), 0);
-  if (count > 0) return countLosses(count);
-  return compared.every(({ lost, older }) => lost === 0 && older === 0) ? NONE : UNDECIDED;
-}
-
 function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): string {
   return (
     COLUMN_OF_CHECKER[checker] ?? nameProperty(verdicts.find((check) => check.checker === checker)!)
@@ -232,7 +205,8 @@ function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): strin
 }
 
 const nameColumnOf = ({ pattern, checker }: PlacedSymptom, evidence: Evidence): string =>
-  (checker === "isolation" ? undefined : findCountingRow(pattern)) ?? nameColumn(checker, evidence);
+  (checker === "isolation" ? undefined : COLUMN_OF_PATTERN[pattern]) ??
+  nameColumn(checker, evidence);
 
 /** The required properties, those that were measured anyway, and those that some trial violated. */
 function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): readonly Column[] {
@@ -298,7 +272,7 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
   const notes: string[] = [];
   if (columns.some(({ isRequired }) => !isRequired)) notes.push("* not required");
   if (rows.some(({ cells }) => cells.some(({ text }) => text === UNDECIDED.text))) {
-    notes.push("? not decided for this trial");
+    notes.push("? the checks do not decide it for this trial");
   }
   if (showsAvailable && rows.some(({ available }) => available !== "" && available !== "yes")) {
     notes.push(

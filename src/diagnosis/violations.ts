@@ -4,23 +4,22 @@
  * messages, and every output shows its words.
  */
 
-import { addTo } from "../../checker/base/lists.js";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
 import {
   clientOf,
-  endOf,
   findAnsweringNode,
   type History,
   type Operation,
+  endOf,
 } from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
-import { findLeaders } from "../../checker/run/leaders.js";
+import { listLeaderChanges } from "../../checker/run/leaders.js";
 import { listTrials, markLoad, readRunRecord } from "../../checker/run/run-record.js";
-import { joinSentences, nodePhrase, type Sentence } from "../../checker/sentence.js";
+import { joinSentences, type Sentence } from "../../checker/sentence.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
 import type { Miss } from "../../checker/staleness/misses.js";
 import type { RecordedMessage } from "../core/message.js";
@@ -31,16 +30,12 @@ import {
   describeDelivery,
   findCauses,
   findMessage,
-  hasStopped,
-  isBetweenFaults,
 } from "./causes.js";
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
 import { collectFaults } from "./spans.js";
-import { readCheckerDetails } from "./checker-details.js";
 import type { Proof } from "./messages.js";
-import { describeSuspicion, explainPattern, rankHarm } from "./patterns.js";
-import { isUncounted } from "./scorecard.js";
+import { explainPattern, rankHarm } from "./patterns.js";
 import {
   type Evidence,
   listSymptoms,
@@ -52,6 +47,10 @@ import {
 } from "./symptoms.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
 import { listOutages, findTakeover } from "../../checker/run/outages.js";
+import { findDetails } from "../../checker/details.js";
+import { listSplits } from "../../checker/run/situations.js";
+import { isMismatchError } from "../../checker/history/outcome.js";
+import { sameJson } from "../../checker/base/json.js";
 
 export type { Picture };
 
@@ -86,7 +85,7 @@ export interface Violation {
   readonly time: number;
   /** What the operations show. */
   readonly what: Sentence;
-  /** Which fault, node or setting explains it; empty if nothing is known. */
+  /** The faults that were in effect, or the message that was late; empty if nothing is known. */
   readonly why: Sentence;
   /** What a single wrong read returned. */
   readonly observed: Access | null;
@@ -133,7 +132,6 @@ export function diagnose({
     config,
     messages,
     faults,
-    details: readCheckerDetails(verdict),
   };
 
   const symptoms = listSymptoms(context)
@@ -157,7 +155,7 @@ export function diagnose({
   return {
     violations: defects.map((defect) => describeDefect(defect, context)),
     symptoms: defects.map(({ symptom, effects }) => [symptom, ...effects].map(nameKind)),
-    table: tabulateTrials(ofTrials, context, (some) => isAtFollowers(some, history)),
+    table: tabulateTrials(ofTrials, context),
   };
 }
 
@@ -165,24 +163,17 @@ interface Context extends Evidence {
   readonly config: RunConfig | null;
 }
 
-/** Attributes an occurrence to the faults that explain it, and to a trial. */
 function place(occurrence: Occurrence, context: Context): Placed {
-  const causes = findCauses(occurrence, context);
-  const at = causes.at(-1)?.fault.begin.index ?? occurrence.at;
+  const { at } = occurrence;
   const trial =
-    at === null ? null : (listTrials(context.history).findLast(({ from }) => from < at) ?? null);
-
-  // A read-back only samples older keys. If faults of several trials lie between a write and its
-  // loss, none of them is to blame.
-  const isOpen =
-    occurrence.key === null && (causes[0]?.fault.begin.index ?? Infinity) < (trial?.from ?? 0);
-  return { ...occurrence, causes, ...(isOpen ? { at: null, trial: null } : { trial }) };
+    listTrials(context.history).findLast(({ from }) => at !== null && from < at) ?? null;
+  return { ...occurrence, causes: findCauses(occurrence, context), trial };
 }
 
 /** Returns a test for whether an occurrence is on a key of a shape that the database changes. */
-function markDamagedKeys({ history, details }: Context): (occurrence: Occurrence) => boolean {
+function markDamagedKeys({ history, verdict }: Context): (occurrence: Occurrence) => boolean {
   const used = readRunRecord(history)?.shapes ?? [];
-  const damaged = details.intact?.shapes ?? [];
+  const damaged = findDetails(verdict.verdicts, "intact")?.shapes ?? [];
   return ({ key }) => key !== null && damaged.includes(findShape(key, used) ?? "");
 }
 
@@ -267,7 +258,7 @@ function accountsFor(
 
   // Damage accounts only for what happened after it began.
   const findBeginning = ({ causes, lost, from }: Placed): number =>
-    Math.min(causes[0]?.fault.begin.index ?? Infinity, lost?.invoked ?? from);
+    Math.min(causes[0]?.begin.index ?? Infinity, lost?.invoked ?? from);
   const since = occurrences.reduce(
     (least, occurrence) => Math.min(least, findBeginning(occurrence)),
     Infinity,
@@ -275,12 +266,12 @@ function accountsFor(
 
   // A node that soon catches up has lost nothing. That is another defect, unless the same faults
   // bring it out.
-  const kinds = new Set(occurrences.flatMap(({ causes }) => causes.map(({ fault }) => fault.kind)));
+  const kinds = new Set(occurrences.flatMap(({ causes }) => causes.map(({ kind }) => kind)));
   const isBrief = ({ miss, trial }: Placed): boolean =>
     (miss?.caughtUp ?? Infinity) < (trial?.to ?? Infinity);
   return (occurrence) =>
     occurrence.to > since &&
-    (!isBrief(occurrence) || occurrence.causes.some(({ fault }) => kinds.has(fault.kind)));
+    (!isBrief(occurrence) || occurrence.causes.some(({ kind }) => kinds.has(kind)));
 }
 
 const count = ({ total, occurrences }: Symptom): number =>
@@ -298,14 +289,24 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const { history, verdict, config } = context;
   const { symptom } = defect;
   const { condition, simplest } = findCondition(symptom, context);
-  const { key, miss, causes, delivery, show } = chooseExample(simplest, context);
-  const { what, why = [], operations, time, picture } = show();
+
+  // Where both sides of a partition took writes, the example is from that partition.
+  const isLinear =
+    verdict.claims.includes("linearizable") &&
+    ["linearizable", "converges"].includes(symptom.checker);
+  const splits = isLinear ? listSplits(history) : [];
+  const ofSplits = symptom.occurrences.filter(({ causes }) =>
+    causes.some(({ id }) => splits.includes(id)),
+  );
+  const isSplit = ofSplits.length > 0;
+  const example = chooseExample(isSplit ? ofSplits : simplest, context);
+  const { key, miss, causes, delivery, at } = example;
+  const { what, why = [], operations, time, picture } = example.show();
 
   // Name the defect.
-  const leaders =
-    symptom.pattern === "stale read" && miss !== undefined ? findTwoLeaders(miss, context) : [];
-  const pattern = leaders.length > 0 ? "split brain" : symptom.pattern;
-  const { title, definition } = explainPattern(pattern);
+  const pattern = isSplit ? "split brain" : symptom.pattern;
+  const { title } = explainPattern(symptom.pattern);
+  const { definition } = explainPattern(pattern);
   const property = describeViolatedLevel(defect, verdict);
 
   // Say how often and where it happened.
@@ -313,7 +314,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const circumstances = [
     describeCount(symptom),
     condition,
-    describeTakeover(operations, history),
+    at === null ? "" : describeTakeover(at, history),
     nodes,
     describeSharedShape(symptom, history),
     describeEffects(defect),
@@ -323,12 +324,14 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   // A late message explains the example, unless a fault that did not hold it explains it better.
   const isDueToMessage =
     delivery !== null && (delivery.fault !== null || miss?.fate === "kept" || causes.length === 0);
-  const cause = isDueToMessage ? describeDelivery(delivery, miss!.write) : describeCauses(causes);
+  const cause = isDueToMessage
+    ? describeDelivery(delivery, miss!.write)
+    : describeCauses(example, context);
 
   const violation: Violation = {
     checker: symptom.checker,
     pattern,
-    title: isUncounted(pattern, verdict) ? describeSuspicion(pattern) : title,
+    title: isSplit ? `${pattern}: ${title}` : title,
     meaning: definition === null ? "" : `${capitalize(pattern)}${property}: ${definition}.`,
     circumstances: circumstances.filter((text) => text !== "").join(" "),
     holds,
@@ -336,7 +339,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     operations,
     time,
     what,
-    why: joinSentences(leaders, why, cause),
+    why: joinSentences(why, miss ? describeRefusal(miss, history) : [], at === null ? [] : cause),
     observed: miss === undefined ? null : toAccess(miss.read, valueRead(miss.read)),
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),
     delivery,
@@ -420,11 +423,13 @@ function describeCount(symptom: Symptom): string {
   return `It ${verb} at least ${amount}.`;
 }
 
-/** Names the latest takeover that was seen before the last of these invocations, if any was. */
-function describeTakeover(operations: readonly number[], history: History): string {
-  const outage = listOutages(history).findLast((one) =>
-    operations.some((invoked) => findTakeover(one) < invoked),
-  );
+/** Names the latest takeover, or reported change of the leader, that came before this event. */
+function describeTakeover(at: number, history: History): string {
+  const outage = listOutages(history).findLast((one) => findTakeover(one) < at);
+  const change = listLeaderChanges(history).findLast(({ from }) => from < at);
+  if (change !== undefined && change.from > (outage?.to ?? -1)) {
+    return `The example follows a change of the leader (${change.node}, reported at ${formatDuration(change.fromTime / 1e6)}).`;
+  }
   if (outage === undefined) return "";
 
   const { nodes, how, fromMs } = outage;
@@ -440,9 +445,7 @@ const TRIALS_NAMED = 3;
  */
 function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context: Context) {
   const { history, faults } = context;
-  const occurrences = all.toSorted(
-    (a, b) => (a.trial?.from ?? 0) - (b.trial?.from ?? 0) || a.to - b.to,
-  );
+  const occurrences = all.toSorted((a, b) => (a.at ?? 0) - (b.at ?? 0));
   const located = occurrences.filter(({ at }) => at !== null);
 
   // Other tools may have injected faults without recording them.
@@ -450,9 +453,12 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
     return { condition: "", simplest: occurrences };
   }
 
+  // Some checkers do not list every violation. A history may have no times.
+  const { time } = located[0]!.show();
+  const seen = `It was ${isComplete ? "first " : ""}seen${time === 0 ? "" : ` at ${formatDuration(time / 1e6)}`}`;
   const beforeFaults = located.filter(({ to }) => faults.every(({ begin }) => begin.index > to));
   if (beforeFaults.length > 0) {
-    return { condition: "It was first seen before any fault.", simplest: beforeFaults };
+    return { condition: `${seen}, before any fault.`, simplest: beforeFaults };
   }
 
   // A nemesis of another tool may log operations that kvtest cannot interpret.
@@ -468,37 +474,17 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
     return { condition, simplest: located };
   }
 
-  return findTrials(located, isComplete, context);
-}
-
-/** The trials in which a symptom occurred, and its occurrences in the first of them. */
-function findTrials(located: readonly Placed[], isComplete: boolean, context: Context) {
-  const byTrial = new Map<string, Placed[]>();
-  for (const occurrence of located) addTo(byTrial, occurrence.trial?.name ?? "", occurrence);
-
   // What happens in later trials may be left over from the first, so the example comes from there.
-  const [earliest] = byTrial.values();
-  const simplest = earliest!.toSorted(
-    (a, b) => Number(a.causes.length !== 1) - Number(b.causes.length !== 1),
-  );
-  if (listTrials(context.history).length < 2) return { condition: "", simplest };
+  const simplest = located.filter(({ trial }) => trial === located[0]!.trial);
+  if (listTrials(history).length < 2) return { condition: time === 0 ? "" : `${seen}.`, simplest };
 
-  // Some checkers stop at the first violation, and so know nothing about the later trials.
-  const [first, ...later] = [...byTrial.keys()].map((name) => `"${name}"`);
+  const [first, ...later] = new Set(located.map(({ trial }) => `"${trial?.name}"`));
   const more =
     later.length > TRIALS_NAMED ? formatCount(later.length, "other trial") : formatList(later);
-  const where =
-    later.length === 0
-      ? `${isComplete ? "Only" : "Seen"} in the trial ${first}.`
-      : `First in the trial ${first}, later in ${more}.`;
-
-  // A miss between faults may be a race or the aftermath of a fault, so neither is claimed.
-  const between = located.filter(
-    (occurrence) => occurrence.miss !== undefined && isBetweenFaults(occurrence, context),
-  );
-  const isMixed = between.length > 0 && between.length < located.length;
-  const also = isMixed ? " It was also seen after a fault had ended." : "";
-  return { condition: where + also, simplest };
+  return {
+    condition: `${seen} in the trial ${first}${more && `, and later in ${more}`}.`,
+    simplest,
+  };
 }
 
 /** The budget for the check of the other nodes: about a second. */
@@ -533,17 +519,6 @@ function describeNodes(
 }
 
 /**
- * Whether only followers returned these old values. A leader that was replaced may not know it, so
- * a follower is a node that has not led in that trial.
- */
-const isAtFollowers = (occurrences: readonly Placed[], history: History): boolean =>
-  occurrences.every(({ miss, trial }) => {
-    const leaders =
-      miss === undefined ? [] : findLeaders(history, trial?.from ?? 0, endOf(miss.read));
-    return leaders.length > 0 && !leaders.includes(findAnsweringNode(miss!.read)!);
-  });
-
-/**
  * Separates the nodes with stale reads from the rest. Returns null for other symptoms than stale
  * reads, and if no node is left.
  */
@@ -551,12 +526,6 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
   const reads = occurrences.flatMap(({ miss }) => miss?.read ?? []);
   if (pattern !== "stale read" || reads.length === 0 || reads.some(({ node }) => node === null)) {
     return null;
-  }
-
-  if (isAtFollowers(occurrences, history)) {
-    const isTrusted = (op: Operation): boolean =>
-      findLeaders(history, op.invoked, op.invoked).includes(findAnsweringNode(op)!);
-    return { wrong: "followers", right: "the leader", isTrusted };
   }
 
   const wrong = new Set(reads.map((op) => findAnsweringNode(op)!));
@@ -574,29 +543,20 @@ function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) 
   };
 }
 
-/**
- * Says so if two nodes answered as the leader in turns. The reading node answered before and after
- * the writing node accepted the write. The writing node answered again afterwards, without having
- * been stopped in between. This applies only to databases in which only the leader answers.
- */
-function findTwoLeaders({ read, write }: Miss, { config, history, faults }: Context): Sentence {
-  const isLed = config?.database.onlyLeaderAnswers === true;
-  if (!isLed || read.node === null || write.node === null || read.node === write.node) return [];
-
-  const answers = history.operations.filter(({ type }) => type === "ok");
-  const before = answers.find((op) => op.node === read.node && endOf(op) < write.invoked);
-  const after = answers.find((op) => op.node === write.node && op.invoked > endOf(read));
-  if (before === undefined || after === undefined) return [];
-
-  const wasStopped = faults.some(
-    (fault) =>
-      hasStopped(fault, write.node) &&
-      fault.begin.index > write.invoked &&
-      fault.begin.index < after.invoked,
+/** Mentions a refused request that had sent what the read returned. It may have taken effect. */
+function describeRefusal({ read, write }: Miss, { operations }: History): Sentence {
+  const refused = operations.find(
+    (op) =>
+      op.key === read.key &&
+      isMismatchError(op.error) &&
+      endOf(op) > write.invoked &&
+      op.invoked < endOf(read) &&
+      sameJson(valueWritten(op), valueRead(read)),
   );
-  return wasStopped
-    ? []
-    : [nodePhrase(read.node), " and ", nodePhrase(write.node), " both answered as the leader."];
+  if (refused === undefined) return [];
+
+  const request = refused.f === "cas" ? "cas to the value that was read" : "delete";
+  return [`In between, the database refused client ${clientOf(refused)}'s ${request}.`];
 }
 
 /** How to find the key in the database and its logs. */

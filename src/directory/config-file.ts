@@ -85,7 +85,6 @@ const database = z.strictObject({
     .exactOptional(),
   latestWriteWins: z.boolean().exactOptional(),
   readsLocally: z.boolean().exactOptional(),
-  onlyLeaderAnswers: z.boolean().exactOptional(),
 } satisfies FieldsOf<DatabaseInfo>);
 
 const isModel = (name: string): boolean => parseConsistencyName(name).kind !== "problem";

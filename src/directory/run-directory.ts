@@ -196,7 +196,7 @@ function explain(error: unknown): string {
 
 const validity = z.enum(["valid", "unknown", "invalid"]);
 
-// The details of each checker are validated where they are shown (`readCheckerDetails`).
+// Whoever needs the details of a checker judges the history again.
 export const storedVerdict = z.object({
   format: z.literal(1),
   status: validity,
@@ -208,10 +208,6 @@ export const storedVerdict = z.object({
       checker: z.string(),
       because: z.string(),
       witness: z.array(z.int().nonnegative()),
-      details: z.unknown(),
-      lastSeen: z.array(z.int().nonnegative()).exactOptional(),
-      provenBefore: z.int().nonnegative().exactOptional(),
-      heldForTrials: z.int().nonnegative().exactOptional(),
       role: z.enum(["evidence", "limit"]).exactOptional(),
     }),
   ),

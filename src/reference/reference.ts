@@ -276,8 +276,6 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
     latestWriteWins:
       protocol.mode !== "gossip" || !["none", "counter"].includes(protocol.versioning),
     readsLocally: mode.readsLocally === true,
-    onlyLeaderAnswers:
-      mode.leadership(protocol) === "elected" && mode.readsAnywhere?.(protocol) !== true,
   };
 }
 

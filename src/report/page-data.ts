@@ -9,7 +9,7 @@ import type { PerformanceDetails } from "../../checker/run/performance-details.j
 import { measurePerformance } from "../../checker/run/performance.js";
 import { groupSituations } from "../../checker/run/situations.js";
 import { finishSentence, joinSentences, type Sentence } from "../../checker/sentence.js";
-import { type Verdict, toValidity } from "../../checker/verdict.js";
+import { toValidity, type Result } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -25,7 +25,6 @@ import { collectFaults, endOfHistory, type RecordedFault } from "../diagnosis/sp
 import { describeNemesis, describeStore, describeWorkload } from "../diagnosis/describe.js";
 import { describeRecordedFault } from "../diagnosis/fault-text.js";
 import { listUndecided } from "../diagnosis/diagnosis-text.js";
-import { type CheckerDetails, readCheckerDetails } from "../diagnosis/checker-details.js";
 import { describeLanes } from "./lanes.js";
 import { chooseMessageFormat } from "../diagnosis/message-format.js";
 import { listMessages, type MessageFormat } from "../diagnosis/messages.js";
@@ -46,6 +45,8 @@ import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
 import { findReached, outlineVerdict } from "../diagnosis/outline.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import { findDetails } from "../../checker/details.js";
+import type { IsolationDetails } from "../../checker/isolation/details.js";
+import type { StalenessDetails } from "../../checker/staleness/details.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -56,7 +57,6 @@ export interface PageContent {
 /** Collects everything that the page of a run shows. */
 export const buildPageContent = (input: ReportInput): PageContent => {
   const { config, history, verdict, title } = input;
-  const details = readCheckerDetails(verdict);
   const { operations } = history;
   const end = endOfHistory(history);
 
@@ -91,11 +91,9 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       nodes,
       lanes: describeLanes(history, nodes, end / 1e9),
       faults,
-      checks: verdict.verdicts.map((each) =>
-        describeCheck(each, verdict.claims, { details, faults }),
-      ),
-      levels: describeLevels(details),
-      stale: describeStaleReads(details),
+      checks: verdict.verdicts.map((each) => describeCheck(each, verdict.claims, faults)),
+      levels: describeLevels(findDetails(verdict.verdicts, "isolation")),
+      stale: describeStaleReads(findDetails(verdict.verdicts, "fresh")),
       weakSettings: isOrderViolated ? (config?.database.weakSettings ?? []) : [],
       situations: groupSituations(findReached([verdict])),
       ...describeCoverage(input, faults),
@@ -321,16 +319,12 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
 };
 
 const describeCheck = (
-  { checker, status, because }: Verdict<unknown>,
+  { checker, status, because, properties: [model] = [] }: Result,
   claims: readonly string[],
-  {
-    details,
-    faults,
-  }: { readonly details: CheckerDetails; readonly faults: readonly FaultOnPage[] },
+  faults: readonly FaultOnPage[],
 ): Check => {
-  const [model] = details.isolation?.models ?? [];
   const name =
-    checker === "isolation" && model !== undefined
+    model !== undefined && model !== checker && checker !== "consistency"
       ? capitalize(levelName(model))
       : (CHECK_NAMES[checker] ?? capitalize(checker));
   const isEffectKnown = faults.some(({ isEffective }) => isEffective !== null);
@@ -352,7 +346,7 @@ const LEVELS = [
 ];
 
 /** Says for each level that databases promise whether the history satisfies that level. */
-const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
+const describeLevels = (isolation: IsolationDetails | null): Payload["levels"] => {
   if (isolation === null) return [];
 
   const refuted = new Set([...isolation.not, ...isolation.alsoNot]);
@@ -371,7 +365,7 @@ const describeLevels = ({ isolation }: CheckerDetails): Payload["levels"] => {
     });
 };
 
-const describeStaleReads = ({ fresh }: CheckerDetails): StaleReads | null =>
+const describeStaleReads = (fresh: StalenessDetails | null): StaleReads | null =>
   fresh === null
     ? null
     : {

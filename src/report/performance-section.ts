@@ -15,6 +15,8 @@ import {
   FEW_SAMPLES_NOTE,
   formatLatency,
   NOT_MEASURED,
+  hidesOutage,
+  STALLED,
 } from "../../checker/run/performance-text.js";
 import { formatDuration, formatPercent, formatRate, truncate } from "../diagnosis/format.js";
 import { EMPTY_HTML, html, type Html } from "./chart/html.js";
@@ -60,7 +62,7 @@ export function renderPerformance(details: PerformanceDetails): Html {
 <p class="service">${describeAvailability(details)} <span class="note">${unsent && `Not sent: ${unsent}`} ${describeLateness(details)}</span></p>
 <details><summary>Figures during and outside faults, and by node</summary>
 <div class="scroll" tabindex="0" role="group" aria-label="Figures"><table class="figures"><thead><tr><td></td>${["available", "longest outage", ...STATISTICS, "throughput"].map((head) => html`<th scope="col">${head}</th>`)}</tr></thead><tbody>${rows}</tbody></table></div>
-<p class="note">An outage is a time in which no node served, and “available” is the share of the time without one. &gt; means “at least”, because operations timed out. ${FEW_SAMPLES_NOTE}.</p></details>
+<p class="note">An outage is a time in which no node served, and “available” is the share of the time without one. ? means that ${STALLED}. &gt; means “at least”, because operations timed out. ${FEW_SAMPLES_NOTE}.</p></details>
 </section>`;
 }
 
@@ -85,8 +87,8 @@ function renderRow(name: string, figures: Figures | PlaceFigures | null): Html {
   const show = (value: number | null, format: (value: number) => string): string =>
     value === null ? NOT_MEASURED : format(value);
   const cells = [
-    show(availability, formatPercent),
-    show(longestOutageMs, formatDuration),
+    figures.stall ? "?" : show(availability, formatPercent),
+    hidesOutage([figures]) ? "?" : show(longestOutageMs, formatDuration),
     ...STATISTICS.map((statistic) =>
       latency === null ? NOT_MEASURED : formatLatency(latency[statistic]),
     ),

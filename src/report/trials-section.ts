@@ -12,7 +12,7 @@ import {
   type PerformanceDetails,
   type Service,
 } from "../../checker/run/performance-details.js";
-import { NOT_MEASURED } from "../../checker/run/performance-text.js";
+import { hidesOutage, STALLED } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { listTrials } from "../../checker/run/run-record.js";
 import { formatDuration, formatNumber, truncate } from "../diagnosis/format.js";
@@ -76,7 +76,11 @@ export function renderTrials(
         renderPictures([fault]),
         [
           columns.map(() => html`<td></td>`),
-          renderCosts((kind) => formatOutage(fault.impact[kind]?.outageMs), [fault]),
+          renderCosts(
+            (kind) =>
+              fault.impact[kind]?.isStalled ? UNSEEN : formatOutage(fault.impact[kind]?.outageMs),
+            [fault],
+          ),
         ],
       ),
     );
@@ -136,8 +140,10 @@ const renderCosts = (
   html`<td data-label="${RECOVERY}">${describeRecovery(faults)}</td>`,
 ];
 
+const UNSEEN = html`?<small>${STALLED}</small>`;
+
 function formatOutage(ms: number | undefined): string {
-  if (ms === undefined) return NOT_MEASURED;
+  if (ms === undefined) return "? (none were sent)";
   return ms === 0 ? "none" : formatDuration(ms);
 }
 
@@ -151,6 +157,8 @@ const findLongestOutage = (services: readonly Service[]): number | undefined =>
  */
 function describeOutage(name: string, kind: OperationKind, details: PerformanceDetails): Content {
   const turns = details[kind]?.trials.filter((trial) => trial.name === name) ?? [];
+  if (hidesOutage(turns)) return UNSEEN;
+
   const longestMs = findLongestOutage(turns);
   const nodes = turns.flatMap((turn) => turn.nodes).filter((node) => node.longestOutageMs);
 

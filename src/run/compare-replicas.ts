@@ -25,6 +25,7 @@ import {
   announceWait,
 } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
+import { findConvergenceLimit } from "../core/expectation.js";
 
 /** Replicas that keep changing for this many times the patience count as never coming to rest. */
 const PATIENCES_MAX = 6;
@@ -43,6 +44,9 @@ const PAUSE_SHARE = 0.02;
  * replica to another, so the wait is short.
  */
 const LOST_AFTER_MS = 3000;
+/** How long replicas may differ by default. A store that repairs itself every 30 s gets two turns. */
+const REPAIR_MS = 60_000;
+
 /** Without a dump, only the probes of this many latest attempts are looked for. */
 const PROBES_READ = 10;
 /** The process of the first replica's dumps. No client ever gets such a high number. */
@@ -79,10 +83,23 @@ export async function compareReplicas(
     return !hasProbed && error !== null && hasWritten ? [{ ...service, error }] : [];
   };
 
+  // Only a verdict that is still open is worth a minute. Checking the history takes time, so that
+  // is done once, when the short wait is over.
+  const expectedMs = findConvergenceLimit(run.test.limits ?? []);
+  let limit: ReplicaWait["limit"];
+  const chooseRepairPatience = (): number => {
+    const shortMs = chooseProgressPatience(run);
+    if (expectedMs !== null) limit = "expected";
+    else if (time.nowMs() - startMs >= shortMs) {
+      limit ??= replicas.isRequired && run.hasViolation?.() !== true ? "default" : "shortened";
+    }
+    return limit === "default" ? Math.max(shortMs, REPAIR_MS) : shortMs;
+  };
+
   const choosePatience = (): number => {
     if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
     if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
-    if (comparison.isReplicating) return chooseProgressPatience(run);
+    if (comparison.isReplicating) return chooseRepairPatience();
 
     const mayDiverge = comparison.hasProbed && replicas.isRequired;
     return chooseRecoveryPatience(run, mayDiverge || listLostServices().length > 0);
@@ -126,7 +143,7 @@ export async function compareReplicas(
     return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
   };
 
-  const stopAnnouncing = announceWait(run, () => "the replicas do not agree yet");
+  const stopAnnouncing = announceWait(run, () => "the replicas do not agree yet", choosePatience);
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the replicas to agree",
     describe: () => comparison.describe(),
@@ -148,6 +165,7 @@ export async function compareReplicas(
   history.record("replicas", {
     outcome,
     waitedMs: outcome === "stalled" ? waitedMs : Math.round(time.nowMs() - startMs),
+    limit,
     nodes: replicas.readers.map(({ node }) => node),
     skipped: replicas.skipped,
     behind: outcome === "stalled" ? comparison.listBehind() : [],

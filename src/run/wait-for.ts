@@ -135,20 +135,24 @@ export function findRecoveryLimit(run: Run, mayAccuse = true): number {
  * returns "" while nothing is lacking. If the history proves a violation already, the run gives up
  * instead, because minutes of waiting could not change its verdict.
  */
-export function announceWait(run: Run, describeLack: () => string): () => void {
+export function announceWait(
+  run: Run,
+  describeLack: () => string,
+  limitMs?: () => number,
+): () => void {
   const { time, observer } = run;
   const startMs = time.nowMs();
 
   const announce = (): void => {
     const lack = describeLack();
     const waited = Math.round((time.nowMs() - startMs) / 1000);
-    const limit = Math.round(findRecoveryLimit(run) / 1000);
+    const limit = Math.round((limitMs?.() ?? findRecoveryLimit(run)) / 1000);
     if (lack !== "" && run.hasViolation?.() === true) {
       run.refuted?.abort();
     } else if (lack !== "") {
       observer.waiting();
       observer.note(
-        `kvtest: still waiting after ${waited} s (--recovery-timeout is ${limit} s): ${shorten(lack)}`,
+        `kvtest: still waiting after ${waited} s (${limitMs ? "the limit" : "--recovery-timeout"} is ${limit} s): ${shorten(lack)}`,
       );
     }
     cancel = time.after(USUAL_RECOVERY_MS, announce);

@@ -9,6 +9,7 @@ import { READ_ONLY, READ_ONLY_ADVICE } from "../cluster/node-files.js";
 import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
 import { noteLeader, reportsLeader } from "./find-leader.js";
 import type { ConnectedRun, Run } from "./run-context.js";
+import { TICK_MS } from "../../checker/run/machine.js";
 
 /** Collects the exits of nodes from the beginning, and records them once the history has begun. */
 export class ExitWatch {
@@ -58,8 +59,6 @@ export function checkDisk(
   history.record("unwritable", isFull ? describeFullDisk(dir) : READ_ONLY_ADVICE);
   return true;
 }
-
-const TICK_MS = 100;
 
 /**
  * Records whenever a timer of kvtest is late by more than its own length. A machine that was too

@@ -111,10 +111,12 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
     check: { name: values === undefined ? "unique-register" : "register" },
     description: describeRegisters(options),
     generator({ seed, concurrency, homes = 1, timeLimitMs = 0, isThorough = false }) {
-      const ops = registerOps({ options, seed, concurrency, homes, timeLimitMs });
+      const shared = registerOps({ options, seed, concurrency, homes, timeLimitMs });
       const canDelete = (deleteRate ?? 0) > 0;
       // With `opsPerKey`, the user has said how long a key lives.
-      if (opsPerKey !== undefined || !(isThorough || canDelete)) return ops;
+      if (opsPerKey !== undefined) return shared;
+      const ops = writeSomeOnce(shared, (process) => (process % concurrency) % homes);
+      if (!isThorough && !canDelete) return ops;
 
       return addSpareKeys(isThorough ? readLatest(ops) : ops, {
         concurrency,
@@ -291,6 +293,51 @@ function readLatest(child: Generator, key: string | null = null, isDue = false):
       const after = child.update(event);
       const latest = event.type === "ok" && event.f !== "read" ? event.key : key;
       return after === child && latest === key ? self : readLatest(after, latest, isDue);
+    },
+  };
+  return self;
+}
+
+/** These writes of each node go to a key of their own, counted from each begin or end of a fault. */
+const WRITTEN_ONCE = [3, 24, 192];
+
+/**
+ * Sends a few writes of every node to keys that nothing overwrites, so that the read-back decides
+ * whether they were lost. On a shared key, a write of another node may cover the loss. They are few
+ * because every key is read at the end.
+ */
+function writeSomeOnce(
+  child: Generator,
+  homeOf: (process: number) => number,
+  state: {
+    readonly epoch?: number;
+    readonly writes: Readonly<Record<number, number>>;
+    readonly keys: number;
+  } = { writes: {}, keys: 0 },
+): Generator {
+  const self: Generator = {
+    next(context) {
+      const step = child.next(context);
+      if (step.kind !== "op" || step.op.f !== "write" || step.op.value === null) {
+        return wrapStep(step, (next) => writeSomeOnce(next, homeOf, state));
+      }
+
+      const { epoch } = context;
+      const earlier = epoch === state.epoch ? state.writes : {};
+      const home = homeOf(step.op.process);
+      const count = (earlier[home] ?? 0) + 1;
+      const isOnce = WRITTEN_ONCE.includes(count);
+      const after = {
+        epoch,
+        writes: { ...earlier, [home]: count },
+        keys: state.keys + Number(isOnce),
+      };
+      const op = isOnce ? { ...step.op, key: `o${state.keys}` } : step.op;
+      return { kind: "op", op, next: writeSomeOnce(step.next, homeOf, after) };
+    },
+    update(event) {
+      const after = child.update(event);
+      return after === child ? self : writeSomeOnce(after, homeOf, state);
     },
   };
   return self;

@@ -1,11 +1,11 @@
 /** Replication across data centres: simulated, and with real processes. */
 
 import { rmSync } from "node:fs";
-import { join } from "node:path";
 import { expect, test } from "vitest";
 import { measureRun, type RunFigures } from "../../src/batch/sweep/figures.js";
 import { readRun } from "../../src/batch/evaluations.js";
 import { type CommandResult, repeatUntil, freshDir, isDecided, kvtest } from "../cli/kvtest.js";
+import { readVerdict } from "../../src/directory/run-directory.js";
 
 const mediansOf = (figures: RunFigures["read"]): readonly number[] =>
   figures!.datacenters.map(({ latency }) => latency!.p50.ms);
@@ -40,7 +40,9 @@ test("real processes in two data centres are as far apart as configured", async 
   );
   expect(exitCode, stdout).toBe(0);
   const { dir } = JSON.parse(stdout) as { readonly dir: string };
-  const [eu = 0, us = 0] = mediansOf(measureRun(await readRun(join(dir))).write);
+  const [eu = 0, us = 0] = mediansOf(
+    measureRun({ ...(await readRun(dir)), verdict: readVerdict(dir)! }).write,
+  );
   // Two of three nodes are in eu, so its clients need no message to us.
   expect(us).toBeGreaterThan(180);
   expect(eu).toBeLessThan(us - 100);

@@ -3,13 +3,13 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
 import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
-import { readCheckerDetails } from "../../src/diagnosis/checker-details.js";
 import { describeExample, describeRest } from "../../src/diagnosis/diagnosis-text.js";
 import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
 import { call, COMPLETE, exit, note, toHistory } from "../checker/run/complete-run.js";
 import { CONFIG } from "../report/sample-runs.js";
+import { findDetails } from "../../checker/details.js";
 
 /** Operations in turn, separated by semicolons. One that begins with a client is a single event. */
 function listViolations(picture: string, options = {}) {
@@ -243,7 +243,7 @@ test.for(TWINS)("%s is found in %s with %s, and not with %s", (row) => {
 test("a cycle that does not show what its type says is only a dependency cycle", () => {
   const picture = overlap("txn [[:w :x 1] [:w :y 1]]", "txn [[:r :x nil] [:r :y 1]]");
   const { verdict } = checkHistory(events(...picture.split("; ")));
-  const anomaly = readCheckerDetails(verdict).isolation!.anomalies[0]!;
+  const anomaly = findDetails(verdict.verdicts, "isolation")!.anomalies[0]!;
   expect(nameAnomaly(anomaly)).toBe("read skew");
   expect(nameAnomaly({ ...anomaly, type: "G2-item" })).toBe("dependency cycle");
 });

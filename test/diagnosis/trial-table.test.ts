@@ -31,11 +31,7 @@ function tabulate(casts: readonly (object | undefined)[], outagesMs: readonly nu
     ...line,
   }));
   const verdict = { verdicts: [{ checker: "statistics" }], claims: [], lostWrites: null };
-  return tabulateTrials(
-    [],
-    { history: pairEvents(events as never), verdict, details: {} } as never,
-    () => false,
-  )?.rows[0];
+  return tabulateTrials([], { history: pairEvents(events as never), verdict } as never)?.rows[0];
 }
 
 test("a trial that ran twice shows the longer of its outages", () => {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { HistoryEvent, Json } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { findLeaders, listLeaderships } from "../../checker/run/leaders.js";
+import { listLeaderships, listLeaderChanges } from "../../checker/run/leaders.js";
 import { describeLanes } from "../../src/report/lanes.js";
 
 /** Event i happens at i seconds. */
@@ -43,7 +43,7 @@ test("a reported leader leads until the next report, whoever accepts writes", ()
     note("leader", "n2"),
   );
   expect(listLeaders(history)).toEqual(["n1 1..4", "n2 5..Infinity"]);
-  expect([findLeaders(history, 2, 3), findLeaders(history, 3, 9)]).toEqual([["n1"], ["n1", "n2"]]);
+  expect(listLeaderChanges(history).map(({ node }) => node)).toEqual(["n2"]);
   expect(listStates(history)).toEqual(["n1 leader 1..4", "n2 leader 5..100"]);
 });
 

@@ -316,6 +316,9 @@ const stalenessOf = (history: History): StalenessDetails => {
   return {
     reads: reads.length,
     stale: stale.length,
+    compares: 0,
+    readBacks: 0,
+    trials: [],
     share: stale.length / Math.max(1, reads.length),
     interval: [0.01, 0.03],
     ambiguous: 12,
@@ -351,6 +354,7 @@ const divergence = (
   const finalState = keys.map(row);
   return {
     agreed: false,
+    keptCount: null,
     timeToAgreeMs: null,
     rounds: 8,
     keys: keys.length,

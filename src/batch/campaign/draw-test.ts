@@ -48,6 +48,7 @@ import { WORKLOADS } from "../../workload/presets.js";
 import { formatArguments, type Setting, toOptions } from "../sweep/settings.js";
 import type { Checklist, ChecklistRun } from "./checklist.js";
 import { RANDOM_TRIALS } from "../../plan/random-plan.js";
+import { isPromised } from "../../config/claims.js";
 
 export interface DrawnTest {
   readonly planned: PlannedTest;
@@ -375,7 +376,14 @@ class Draft {
     const tests = remember(WORKLOADS_OF, this.#source, this.#options, () =>
       [...WORKLOADS.keys()].flatMap((workload) => {
         const planned = this.#planWithoutFaults(cluster, { workload });
-        return planned.ok && expectsSomething(planned.value.test) ? planned.value.test : [];
+        if (!planned.ok) return [];
+
+        // Nobody has chosen this workload, so it must not ask for more than is promised.
+        const { test, loaded, database } = planned.value;
+        const isWanted =
+          loaded.options["expect"] !== undefined ||
+          isPromised(planned.value.workload, database.promises);
+        return isWanted && expectsSomething(test) ? test : [];
       }),
     );
 

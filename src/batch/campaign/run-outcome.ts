@@ -9,7 +9,6 @@ import { countEach } from "../../../checker/base/lists.js";
 import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
 import { findProofBefore, isEvidence, type RunVerdict } from "../../../checker/judge.js";
-import type { CompletionDetails } from "../../../checker/run/completion.js";
 import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
 import { sumReached } from "../../../checker/run/situations.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
@@ -22,6 +21,7 @@ import { HAZARDOUS } from "../../config/possible-faults.js";
 import { reachedSchema } from "../results-file.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
 import { stopsNodes } from "../../../nemesis/schedule/draw-faults.js";
+import { findDetails } from "../../../checker/details.js";
 
 export const violation = z.object({
   /** The checker that found it. */
@@ -142,12 +142,7 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
   const isUnknown = verdict.status === "unknown";
   const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
   const missingEvidence = claimed.find((one) => isEvidence(one) && one.status === "unknown");
-  const notRecovered = claimed.find(
-    // The name of the checker determines the type of its details.
-    ({ checker, details }) =>
-      checker === NO_RECOVERY && (details as CompletionDetails | null)?.recovered === false,
-  );
-
+  const notRecovered = claimed.find((one) => findDetails([one], NO_RECOVERY)?.recovered === false);
   const violations = describeViolations(history, verdict);
   const hazard = history.faults.find(({ f }) =>
     Object.values(HAZARDOUS).some(({ kind }) => kind === f),
@@ -178,14 +173,13 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
 function describeViolations(history: History, verdict: RunVerdict): readonly FoundViolation[] {
   if (verdict.status !== "invalid") return [];
 
-  // A violation shows in the trial of its last operation, or in the last trial if it has none.
-  const findTrial = ({ operations }: Violation): number => {
-    const index = operations.length === 0 ? Infinity : operations.reduce((a, b) => Math.max(a, b));
-    return Math.max(
+  // A violation without a time is about the whole run, and so shows in the last trial.
+  const findTrial = ({ time }: Violation): number =>
+    Math.max(
       0,
-      listTrials(history).findLastIndex(({ from }) => from <= index),
+      listTrials(history).findLastIndex(({ fromMs }) => time === 0 || fromMs <= time / 1e6),
     );
-  };
+
   const { violations, symptoms } = diagnose({ history, verdict });
   return violations.map(({ violation, picture }, i) => ({
     checker: violation.checker,

@@ -11,6 +11,8 @@ import type { Trial } from "../../core/trial.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
 import { findShortestSeries, listEpisodes } from "./fewer-trials.js";
 import { type Attempt, countResults, type Tally } from "./repeat-test.js";
+import { memoize } from "../../../checker/base/memoize.js";
+import type { SituationId } from "../../../checker/run/situations.js";
 
 /** The chance that a defect is called fixed although its rate has not changed. */
 const RISK = 0.01;
@@ -39,6 +41,10 @@ const MEASUREMENTS_MAX = Math.floor(CONFIRMATIONS_MAX / (RISK ** (-1 / ENOUGH_HI
 export interface AttemptsInput {
   /** The trials of the run, up to the trial in which the violation showed. */
   readonly trials: readonly Trial[];
+  /** Trials that come before every series, and are never left out. Default: none. */
+  readonly prelude?: readonly Trial[];
+  /** The situations that the failing trial went through. Default: none. */
+  readonly situations?: readonly SituationId[];
   /** The latest measurement of how often the violation occurs, if there is one. */
   readonly before: MeasuredRate | null;
   /** Does what `repeatTest` does, for a series of trials. */
@@ -70,8 +76,11 @@ export interface AttemptsResult {
  * earlier measurement, it first looks for the shortest series that shows the violation.
  */
 export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult> {
-  const { before, trials, failFast, attemptsMax = Infinity } = input;
+  const { before, prelude = [], situations = [], failFast, attemptsMax = Infinity } = input;
+  // What counts is what the trials went through, and not what they aimed at.
+  const trials: readonly Trial[] = input.trials.map(({ aims: _, ...trial }) => trial);
   const attemptsBySeries = new Map<readonly Trial[], readonly Attempt[]>();
+  const addPrelude = memoize((series: readonly Trial[]) => [...prelude, ...series]);
   const countAll = (): Tally => countResults([...attemptsBySeries.values()].flat());
   // Attempts end early after a violation with `failFast`, or if far too many of them do not count.
   const mustEnd = (tally: Tally): boolean =>
@@ -98,11 +107,16 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
   const reproduces = async (series: readonly Trial[]): Promise<boolean> => {
     const budget = series === trials ? MEASUREMENTS_MAX : ATTEMPTS_MIN;
     const attempts = Math.max(2, budget / listEpisodes(series).length);
-    return (await repeat(series, ({ same, counted }) => same > 0 || counted >= attempts)).same > 0;
+    return (
+      (await repeat(addPrelude(series), ({ same, counted }) => same > 0 || counted >= attempts))
+        .same > 0
+    );
   };
   const isSearchOver = (): boolean => isOver || (countAll().same === 0 && countAll().other > 0);
-  const series =
-    before?.trials ?? (await findShortestSeries({ trials, reproduces, isOver: isSearchOver }));
+  const shortest = before
+    ? null
+    : await findShortestSeries({ trials, reproduces, isOver: isSearchOver });
+  const series = before?.trials ?? (shortest && addPrelude(shortest));
   if (series === null) {
     const tally = countAll();
     const status = tally.other > 0 ? "invalid" : "unknown";
@@ -122,12 +136,31 @@ export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult
   };
   const tally = await repeat(series, isDecided);
 
-  const { same: hits, counted: attempts, missed } = tally;
   // An incomplete measurement is saved only if there is no earlier measurement.
-  const isSaved = hits > 0 && (before === null || isDecided(tally));
-  const measured = isSaved ? { trials: series, hits, attempts, missed } : null;
+  const isSaved = tally.same > 0 && (before === null || isDecided(tally));
+  const measured = isSaved ? measureRate(series, attemptsBySeries.get(series)!, situations) : null;
   if (tally.same + tally.other > 0) return { status: "invalid", series, tally, measured };
   return { status: isFixed(tally) ? "valid" : "unknown", series, tally, measured };
+}
+
+/**
+ * Makes each of the situations an aim of the series, unless some hit has shown that the violation
+ * does without it. Attempts that lack an aim do not count, neither now nor after a fix.
+ */
+function measureRate(
+  series: readonly Trial[],
+  attempts: readonly Attempt[],
+  situations: readonly SituationId[],
+): MeasuredRate {
+  const hits = attempts.filter(({ result }) => result === "same");
+  const aims = situations.filter((id) => hits.every((hit) => hit.situations?.includes(id)));
+  const lacking = attempts.filter(
+    (one) => one.result === "passed" && !aims.every((id) => one.situations?.includes(id)),
+  ).length;
+
+  const { counted, missed } = countResults(attempts);
+  const trials = series.with(-1, { ...series.at(-1)!, aims });
+  return { trials, hits: hits.length, attempts: counted - lacking, missed: missed + lacking };
 }
 
 /**

@@ -39,14 +39,7 @@ export function listEpisodes(trials: readonly Trial[]): readonly Episode[] {
 function joinEpisodes(episodes: readonly Episode[]): readonly Trial[] {
   return [...new Set(episodes.map(({ trial }) => trial))].map((trial) => {
     const actions = episodes.filter((one) => one.trial === trial).flatMap((one) => one.actions);
-    if (actions.length === trial.actions.length) return trial;
-
-    // The other aims may be those of the episodes that are left out.
-    const hasTakeover = actions.some((one) => "until" in one && one.until === "takeover");
-    const aims = trial.aims?.filter(
-      (aim) => hasTakeover && ["all-served", "failover"].includes(aim),
-    );
-    return { ...trial, actions, aims };
+    return { ...trial, actions };
   });
 }
 

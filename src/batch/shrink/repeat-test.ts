@@ -4,7 +4,7 @@
  */
 
 import { rmSync } from "node:fs";
-import { describeMissed, listMissed } from "../../../checker/run/situations.js";
+import { describeMissed } from "../../../checker/run/situations.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
 import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
@@ -25,6 +25,8 @@ export interface Attempt {
   readonly result: "same" | "other" | "passed" | "missed" | "unknown";
   /** The title of the violation, or why the attempt does not count. Empty if the attempt passed. */
   readonly text: string;
+  /** The ids of the situations that the attempt went through. */
+  readonly situations?: readonly string[];
   readonly seed: number;
   /** The folder of the attempt, or null if it was not kept. */
   readonly dir: string | null;
@@ -104,7 +106,8 @@ export async function repeatTest(
       dir = (await runner.evaluate({ ...request, kept }, "outcome"))?.dir ?? null;
     }
 
-    attempts.push({ ...judged, seed, dir });
+    const seen = ended.result?.exercised.reached?.situations.filter(({ count }) => count > 0);
+    attempts.push({ ...judged, situations: seen?.map(({ id }) => id), seed, dir });
     options.onAttempt?.(attempts.at(-1)!);
   };
 
@@ -151,10 +154,11 @@ export function judgeAttempt(
   if (status === "unknown") return { result: "unknown", text: because };
 
   const idle = Object.keys(exercised.idle).filter((kind) => !(kind in exercised.faults));
-  const obstacle =
-    idle.length > 0
-      ? `The fault ${idle[0]} had no effect.`
-      : describeMissed(listMissed(exercised.reached));
+  // What the database did may explain why a situation was missed, but that makes it no test.
+  const missed = (exercised.reached?.situations ?? []).filter(
+    ({ count, trials, isRuledOut }) => count === 0 && trials.length > 0 && !isRuledOut,
+  );
+  const obstacle = idle.length > 0 ? `The fault ${idle[0]} had no effect.` : describeMissed(missed);
   return { result: obstacle === "" ? "passed" : "missed", text: obstacle };
 }
 

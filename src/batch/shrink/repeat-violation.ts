@@ -18,12 +18,15 @@ import { RUN_FILES } from "../../directory/files.js";
 import { type MeasuredRate, readRate } from "../../directory/run-directory.js";
 import { updateIndex } from "../../directory/update-index.js";
 import type { JudgedHistory } from "../../run/result.js";
-import { type FoundViolation, type RunOutcome, summarizeOutcome } from "../campaign/run-outcome.js";
+import { type FoundViolation, summarizeOutcome } from "../campaign/run-outcome.js";
 import { readRun } from "../evaluations.js";
 import { withRunner } from "../runner.js";
 import { type AttemptsInput, type AttemptsResult, makeAttempts } from "./attempts.js";
 import { type Attempt, isAlike, repeatTest } from "./repeat-test.js";
 import { USUAL_LOAD } from "../../plan/cast.js";
+import { createJudgeOptions } from "../../check/judge-options.js";
+import { judgeHistory } from "../../../checker/judge.js";
+import { arrangeCircumstances } from "./circumstances.js";
 
 export interface RepetitionOptions {
   /** The folder of the invalid run. The measured rate is saved there. */
@@ -55,9 +58,11 @@ export interface Repetition extends AttemptsResult {
 /** Repeats the violation of a run. If it has several, the most harmful violation is chosen. */
 export async function repeatViolation(options: RepetitionOptions): Promise<Repetition> {
   const { dir, out, command, messages, failFast, signal, observer } = options;
-  const run = await readFailedRun(dir);
-  const original = summarizeOutcome(run);
-  const violation = original.violations[0]!;
+  const run = await readFailedRun(dir, options.planned);
+  const [violation] = summarizeOutcome(run).violations;
+  if (violation === undefined) {
+    throw new UsageError("cannot repeat this run:", ["its history shows no violation any more"]);
+  }
 
   const planned = dropUnreadableClaims(options.planned, run, violation);
   if (planned !== options.planned) {
@@ -67,9 +72,10 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   }
 
   const before = readRate(dir, planned.test);
-  const trials = keepReachedAims(planned.written!.slice(0, violation.trial + 1), original).map(
-    (trial) => addWaitingClients(trial, planned.test),
-  );
+  const trials = planned
+    .written!.slice(0, violation.trial + 1)
+    .map((trial) => addWaitingClients(trial, planned.test));
+  const series = arrangeCircumstances(trials, run.history, planned);
 
   // Limits are about the whole run, so an attempt, which is only a part of the run, has no limits.
   // A store that serves nobody has no violation either, so an attempt must not pass without
@@ -100,7 +106,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
           },
         },
       );
-    return makeAttempts({ trials, before, repeat, failFast });
+    return makeAttempts({ ...series, before, repeat, failFast });
   });
   updateIndex(out, observer);
 
@@ -113,13 +119,16 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
 }
 
 /**
- * Reads the history and the verdict of the run that is to be repeated.
+ * Reads and judges the history of the run that is to be repeated.
  * @throws UsageError if the run cannot be read
  */
-const readFailedRun = (dir: string): Promise<JudgedHistory> =>
-  readRun(dir).catch((error: unknown) => {
+async function readFailedRun(dir: string, { loaded }: PlannedTest): Promise<JudgedHistory> {
+  const { config, history } = await readRun(dir).catch((error: unknown) => {
     throw new UsageError("cannot repeat this run:", [errorMessage(error)]);
   });
+  const options = createJudgeOptions(config, { allowVacuous: false, checkers: loaded.checkers });
+  return { config, history, verdict: judgeHistory(history, options) };
+}
 
 /** The claims that are decided by reading every node. */
 const REPLICA_CLAIMS: readonly string[] = ["converges", "durable"];
@@ -159,16 +168,4 @@ function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: Test
     "load" in action ? { load: { timeout, ...action.load } } : action,
   );
   return listFaults([trial]).length === 0 ? trial : { ...trial, actions };
-}
-
-/**
- * Keeps only those aims of the trials (the situations that they try to bring about) that the run
- * reached. The violation cannot depend on a situation that did not occur.
- */
-function keepReachedAims(trials: readonly Trial[], { exercised }: RunOutcome): readonly Trial[] {
-  const reached = exercised.reached?.situations.filter(({ count }) => count > 0) ?? [];
-  return trials.map((trial) => ({
-    ...trial,
-    aims: trial.aims?.filter((aim) => reached.some(({ id }) => id === aim)),
-  }));
 }

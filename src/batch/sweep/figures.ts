@@ -38,7 +38,7 @@ const kindFigures = z.object({
       family: z.string(),
       hasRoles: z.boolean(),
       longestOutageMs: measured,
-      hasStopped: z.boolean(),
+      hasStopped: z.boolean().nullable(),
     }),
   ),
   /** The share of the due operations that were sent, outside faults. */

@@ -7,7 +7,6 @@ import {
   formatLatency,
 } from "../../../checker/run/performance-text.js";
 import { wrap } from "../../diagnosis/diagnosis-text.js";
-import { NONE_PROVEN } from "../../diagnosis/scorecard.js";
 import { formatProperty } from "./properties.js";
 import { isClosedLoop } from "./sweep-plan.js";
 import type { MeanLatency, SettingSummary, SweepSummary } from "./summary.js";
@@ -26,8 +25,7 @@ const MISSING = "-";
 const MEANINGS: readonly (readonly [words: readonly string[], meaning: string])[] = [
   [["guaranteed", "ruled out"], "the setting does not allow a violation"],
   [["yes", "not seen"], "these runs had no violation, which is no guarantee"],
-  [[NONE_PROVEN], "no write is missing at the end, but stale reads may hide a loss"],
-  [["not decided"], "some run could not tell"],
+  [["?"], "some run could not tell"],
   [["write", "read"], "the median time without faults"],
   [["survives"], "reads and writes go on during this failure, whether or not they are right"],
 ];

@@ -102,7 +102,7 @@ ${OPERATION_KINDS.map((kind) => {
     impact &&
     fact(
       `Outage of ${kind}s`,
-      `${formatDuration(impact.outageMs)}; time to recover: ${formatRecovery(impact)}`,
+      `${impact.isStalled ? "?" : formatDuration(impact.outageMs)}; time to recover: ${formatRecovery(impact)}`,
     )
   );
 })}</dl>

@@ -6,7 +6,6 @@ import { checkHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { HistoryEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { correctRefusals } from "../../../checker/linearizability/refusals.js";
 import { rounds } from "../../rounds.js";
 
 interface Call {
@@ -109,33 +108,3 @@ test.each([
     expect(checkLinearizable(pairEvents(toEvents(calls, false))).status).toBe("valid");
   },
 );
-
-test("if refused requests took effect, the corrected history has no wrong read", () => {
-  const step = fc.record({
-    f: fc.constantFrom("read", "write", "cas"),
-    from: fc.nat(2),
-    to: fc.nat(2),
-    length: fc.nat(3),
-  });
-  let corrections = 0;
-
-  fc.assert(
-    fc.property(fc.array(step), (steps) => {
-      let held = WRITE.to;
-      const calls = steps.map((one, i): Call => {
-        if (one.f === "write" || (one.f === "cas" && one.from === held)) held = one.to;
-        const outcome = one.f === "cas" ? "mismatch" : "ok";
-        return { ...one, outcome, from: one.f === "read" ? held : one.from, start: i + 1 };
-      });
-      const history = pairEvents(toEvents([WRITE, ...calls], true));
-      const corrected = correctRefusals(history);
-      corrections += Number(corrected !== null);
-
-      const successes = calls.filter(({ outcome }) => outcome === "ok");
-      expect(corrected === null).toBe(hasOrder([WRITE, ...successes], null));
-      if (corrected !== null) expect(checkLinearizable(corrected).status).toBe("valid");
-    }),
-    { numRuns: rounds(5000) },
-  );
-  expect(corrections).toBeGreaterThan(0);
-});

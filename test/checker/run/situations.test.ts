@@ -6,9 +6,9 @@ import {
   explainZero,
   listMissed,
   listSituationLines,
-  summarizeSituations,
   type SituationId,
   sumReached,
+  listUnreached,
 } from "../../../checker/run/situations.js";
 import { call, fault, type Line, note, toHistory } from "./complete-run.js";
 
@@ -334,11 +334,10 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
 test("a gate counts the situations that were not tested by their reason", () => {
   const reached = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
 
-  expect(summarizeSituations(reached)).toEqual([
-    "0 situations seen",
-    "8 not tested, because the database states that it has no failover",
-    "5 not tested, because no trial of this test waits for it",
-    "4 not tested, because no write succeeded while a node was away",
+  expect(listUnreached(reached).map(({ what, why }) => `${what.length}: ${why}`)).toEqual([
+    "8: the database states that it has no failover",
+    "5: no trial of this test waits for it; try --trials all",
+    "4: no write succeeded while a node was away; try a longer outage with --faults",
   ]);
 });
 

@@ -62,8 +62,10 @@ export const isAnyViolated = ({ findings }: RunProperties): boolean =>
 
 const NOT_CHECKED: PropertyFinding = { status: "unknown", because: "not checked" };
 
-const findVerdict = ({ verdicts }: RunVerdict, name: string): Verdict<unknown> | undefined =>
-  verdicts.find(({ checker }) => checker === name);
+const findVerdict = (
+  { verdicts }: RunVerdict,
+  name: string,
+): RunVerdict["verdicts"][number] | undefined => verdicts.find(({ checker }) => checker === name);
 
 function checkSessions(history: History): PropertyFinding {
   const roaming = inferRoamingSessions(history);
@@ -98,7 +100,7 @@ export function inferRoamingSessions(history: History): History {
  * The convergence checker reports agreement and lost writes together. The matrix has a property for
  * each.
  */
-function toAgreement(verdict: Verdict<unknown> | undefined): PropertyFinding {
+function toAgreement(verdict: RunVerdict["verdicts"][number] | undefined): PropertyFinding {
   const details = convergenceDetails(verdict);
   if (verdict === undefined || details === null) return NOT_CHECKED;
   if (details.agreed) return { status: "valid", because: verdict.because };
@@ -106,7 +108,7 @@ function toAgreement(verdict: Verdict<unknown> | undefined): PropertyFinding {
   return { status: differ ? "invalid" : "unknown", because: verdict.because };
 }
 
-function toSurvival(verdict: Verdict<unknown> | undefined): PropertyFinding {
+function toSurvival(verdict: RunVerdict["verdicts"][number] | undefined): PropertyFinding {
   const details = convergenceDetails(verdict);
   if (verdict === undefined || details === null) return NOT_CHECKED;
   if (details.lost.length > 0) return checkDurability(verdict);
@@ -114,7 +116,9 @@ function toSurvival(verdict: Verdict<unknown> | undefined): PropertyFinding {
 }
 
 /** null if no replica reported its state. */
-function convergenceDetails(verdict: Verdict<unknown> | undefined): ConvergenceDetails | null {
+function convergenceDetails(
+  verdict: RunVerdict["verdicts"][number] | undefined,
+): ConvergenceDetails | null {
   // Written by the convergence checker.
   const details = (verdict?.details ?? null) as ConvergenceDetails | null;
   return details === null || details.replicas.length === 0 ? null : details;
