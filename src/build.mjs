@@ -2,7 +2,7 @@
 // programs for remote hosts. The compiler only checks types and writes declarations. `--modules`
 // also writes every module by itself, for benchmarks.
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { createJiti } from "jiti";
@@ -15,10 +15,21 @@ const note = ({ metafile }) => {
   for (const file of Object.keys(metafile.inputs)) bundled.add(file);
 };
 
+/** Leaves out the modules of the checkers that the page does not use, and with them zod. */
+const pureCheckers = {
+  name: "pure-checkers",
+  setup: ({ onResolve }) =>
+    onResolve({ filter: /^\./ }, ({ resolveDir, path }) => {
+      const file = join(resolveDir, path).replace(/js$/, "ts");
+      return file.startsWith(fromRoot("checker/")) ? { path: file, sideEffects: false } : null;
+    }),
+};
+
 const { compilePlots } = await createJiti(import.meta.url).import("./report/latency-plot.ts");
 note(
   await build({
     entryPoints: [fromRoot("src/report/page/main.ts")],
+    plugins: [pureCheckers],
     define: { PLOTS: JSON.stringify(compilePlots()) },
     outfile: fromRoot("dist/src/report/page.bundle.js"),
     bundle: true,

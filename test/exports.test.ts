@@ -1,5 +1,6 @@
 /** The package exports, in Node and bundled for browsers. */
 
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import vm from "node:vm";
 import { gzipSync } from "node:zlib";
@@ -27,7 +28,8 @@ test("the checkers can be bundled for browsers and check a history without Node"
   console.log("kvtest/checker in a browser, KB:", kilobytes);
   // Pages load this in a worker. A fifth of it decides isolation levels, 4 KB are for Maelstrom's
   // workloads, and 3 KB count situations. Named values and smaller functions cost about 1 KB.
-  expect(kilobytes.gzip).toBeLessThan(175);
+  // zod/mini, which parses the events of a run, adds about 7 KB.
+  expect(kilobytes.gzip).toBeLessThan(182);
   const lines = [
     { process: 0, type: "invoke", f: "write", key: "a", value: 1 },
     { process: 0, type: "ok", f: "write", key: "a", value: 1 },
@@ -46,6 +48,11 @@ test("the checkers can be bundled for browsers and check a history without Node"
     sandbox,
   );
   expect(JSON.parse(String(verdict))).toMatchObject({ status: "invalid", checker: "linearizable" });
+});
+
+test("the script of every report does not carry zod", () => {
+  const script = readFileSync(join(repoRoot, "dist/src/report/page.bundle.js"), "utf8");
+  expect(script.includes("_zod")).toBe(false);
 });
 
 test("the built package exports the checkers, the nemesis and the harness", async () => {

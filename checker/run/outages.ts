@@ -7,7 +7,6 @@
  * with a fixed set of probe keys.
  */
 
-import { isCount, type Json } from "../base/json.js";
 import { countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { formatCount, formatDuration, formatList } from "../base/text.js";
@@ -16,13 +15,12 @@ import { findAnsweringNode, type History, type Operation } from "../history/oper
 import { columnsOf } from "../history/operation-columns.js";
 import {
   fieldsOf,
-  OUTAGE_KINDS,
+  outageStart,
+  probedKeys,
   type OutageStart,
   type ProbedKeys,
   type RunRecord,
   type ServedKey,
-  textsOf,
-  objectsOf,
 } from "./run-record.js";
 import { listKinds } from "./services.js";
 import { effectsOf } from "./vacuity.js";
@@ -51,47 +49,30 @@ export class Timeline {
 
   /** The events are untrusted, so a malformed one counts as no evidence. */
   add({ f, index, time, value }: RunEvent): void {
-    const { fault, nodes, how: kind, isAfterWrite } = fieldsOf(value);
-    const how = OUTAGE_KINDS.find((known) => known === kind);
+    const fields = fieldsOf(value);
+    if (f === "away") {
+      const start = outageStart.safeParse(fields);
+      if (!start.success) return;
 
-    if (f === "away" && typeof fault === "string" && how !== undefined) {
       this.outages.push({
-        fault,
-        nodes: textsOf(nodes),
-        how,
-        isAfterWrite: isAfterWrite === true,
+        ...start.data,
         from: index,
         fromMs: time / 1e6,
         to: Infinity,
         toMs: Infinity,
-        keys: parseKeys(null),
+        keys: { atOnce: [], takenOver: [], blocked: [] },
       });
       this.open = [...this.open, this.outages.at(-1)!];
     } else if (f === "keys") {
-      for (const outage of this.open) outage.keys = parseKeys(value);
+      for (const outage of this.open) outage.keys = probedKeys.parse(fields);
     } else if (f === "back") {
-      for (const outage of this.open.filter((open) => open.fault === fault)) {
+      for (const outage of this.open.filter((open) => open.fault === fields["fault"])) {
         outage.to = index;
         outage.toMs = time / 1e6;
       }
       this.open = this.open.filter(({ to }) => to === Infinity);
     }
   }
-}
-
-function parseKeys(value: Json): ProbedKeys {
-  const { atOnce, takenOver, blocked } = fieldsOf(value);
-  const parseServed = (list: Json = null): readonly ServedKey[] =>
-    objectsOf(list).flatMap(({ key, node, ms, index }) =>
-      typeof key === "string" && typeof node === "string" && isCount(ms) && isCount(index)
-        ? { key, node, ms, index }
-        : [],
-    );
-  return {
-    atOnce: parseServed(atOnce),
-    takenOver: parseServed(takenOver),
-    blocked: textsOf(blocked),
-  };
 }
 
 /** The outages of a recorded run whose faults took effect. */

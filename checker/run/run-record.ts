@@ -7,29 +7,16 @@
  * trial. A *probe* is a request with which kvtest tests whether a node gives a service.
  */
 
-import { isArray, isCount, isObject, type Json } from "../base/json.js";
+// oxlint-disable promise/valid-params -- the rule takes `z.catch` for the method of a promise
+
+import * as z from "zod/mini";
+import { isArray, isObject, type Json, type JsonObject } from "../base/json.js";
 import { countBelow } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { RunEvent } from "../history/event.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, NEVER } from "../history/operation-columns.js";
 import { faultIntervals } from "./fault-times.js";
-
-/** Something that a cluster does for its clients: one kind of operation, at one node or at any. */
-export type Service = {
-  /** The node that gives the service; null if any node will do. */
-  readonly node: string | null;
-  /** A kind of operation, such as "read" or "cas"; see `listServiceKinds`. */
-  readonly kind: string;
-};
-
-/** A service that the cluster did not give. */
-export type FailedService = Service & {
-  /** The error of the last attempt. */
-  readonly error: string;
-  /** If present, only the requests for this key are known to fail. */
-  readonly key?: string;
-};
 
 /** The values of run events, by their `f`. */
 export type RunEventValues = {
@@ -62,7 +49,7 @@ export type RunEventValues = {
   /** The database reports another leader, or null if it now has none. */
   readonly leader: string | null;
   /** A timer of kvtest has fired so many milliseconds late. */
-  readonly late: { readonly ms: number };
+  readonly late: Parsed<typeof lateTimer>;
   /** Why the machine keeps a node or the run from writing, such as a full disk. */
   readonly unwritable: string;
   /**
@@ -71,7 +58,7 @@ export type RunEventValues = {
    */
   readonly "no-result": string;
   /** What the plan did not test, and the ids of the planned faults whose trials did not begin. */
-  readonly "left-out": { readonly untested: readonly Remark[]; readonly faults: readonly string[] };
+  readonly "left-out": Parsed<typeof leftOut>;
   /** The last trial has ended. What follows is the final phase. */
   readonly final: null;
   /** Every final read has succeeded. */
@@ -81,159 +68,305 @@ export type RunEventValues = {
   readonly files: FileFindings;
 };
 
+// A history is untrusted, so what is malformed counts as no evidence. A field that has a fallback
+// gets it, and the rest of its event still counts. Any other malformed field voids its object.
+const maybe = <T>(schema: z.ZodMiniType<T>) => z.catch(z.optional(schema), undefined);
+const orNull = <T>(schema: z.ZodMiniType<T>) => z.catch(z.nullable(schema), null);
+const textOr = (fallback: string) => z.catch(z.string(), fallback);
+const flag = z.catch(z.boolean(), false);
+const amount = z.catch(z.number(), 0);
+const count = z.int().check(z.nonnegative());
+
+/** A list without its malformed items. Anything but a list counts as an empty one. */
+const listOf = <T>(item: z.ZodMiniType<T>): z.ZodMiniType<readonly T[]> =>
+  z.pipe(
+    z.catch(z.array(orNull(item)), []),
+    z.transform((items) => items.filter((one) => one !== null)),
+  );
+const texts = listOf(z.string());
+
+type Parsed<Schema> = Readonly<z.output<Schema>>;
+
+/** Something that a cluster does for its clients: one kind of operation, at one node or at any. */
+export type Service = Parsed<typeof service>;
+const service = z.object({
+  /** The node that gives the service; null if any node will do. */
+  node: orNull(z.string()),
+  /** A kind of operation, such as "read" or "cas"; see `listServiceKinds`. */
+  kind: z.string(),
+});
+
+/** A service that the cluster did not give. */
+export type FailedService = Parsed<typeof failedService>;
+const failedService = z.extend(service, {
+  /** The error of the last attempt. */
+  error: textOr(""),
+  /** If present, only the requests for this key are known to fail. */
+  key: maybe(z.string()),
+});
+
 /** Whether the other nodes serve every key while one node is away. */
-export type Failover = {
+export type Failover = Parsed<typeof failover>;
+const failover = z.object({
   /** How long it takes until the last key is served; null if keys stay blocked. */
-  readonly ms: number | null;
+  ms: z.nullable(z.number()),
   /** The nodes whose keys were taken over, if each node was taken away in turn. */
-  readonly nodes?: readonly string[];
+  nodes: z.optional(texts),
   /** What was seen, in words, if keys stayed blocked although the definition does not say so. */
-  readonly blocked?: string;
-};
+  blocked: maybe(z.string()),
+});
 
-export const OUTAGE_KINDS = ["down", "paused", "cut off"] as const;
-
-export type OutageStart = {
-  readonly fault: string;
-  readonly nodes: readonly string[];
-  readonly how: (typeof OUTAGE_KINDS)[number];
+export type OutageStart = Parsed<typeof outageStart>;
+export const outageStart = z.object({
+  fault: z.string(),
+  nodes: texts,
+  how: z.enum(["down", "paused", "cut off"]),
   /** Whether the fault followed an acknowledgement at once. */
-  readonly isAfterWrite: boolean;
-};
+  isAfterWrite: flag,
+});
+
+export type ServedKey = Parsed<typeof servedKey>;
+const servedKey = z.object({
+  key: z.string(),
+  /** The node that acknowledged the write, after any redirect. */
+  node: z.string(),
+  /** The time since the outage began. */
+  ms: count,
+  /** The event that followed the acknowledgement. */
+  index: count,
+});
 
 /** What became of each probe key while nodes were away; see `outages.ts`. */
-export type ProbedKeys = {
-  readonly atOnce: readonly ServedKey[];
-  readonly takenOver: readonly ServedKey[];
-  readonly blocked: readonly string[];
-};
-
-export type ServedKey = {
-  readonly key: string;
-  /** The node that acknowledged the write, after any redirect. */
-  readonly node: string;
-  /** The time since the outage began. */
-  readonly ms: number;
-  /** The event that followed the acknowledgement. */
-  readonly index: number;
-};
+export type ProbedKeys = Parsed<typeof probedKeys>;
+export const probedKeys = z.object({
+  atOnce: listOf(servedKey),
+  takenOver: listOf(servedKey),
+  blocked: texts,
+});
 
 /** Files that may falsify a test. The paths are those that the nodes see. */
-export type FileFindings = {
+export type FileFindings = Parsed<typeof fileFindings>;
+const fileFindings = z.object({
   /** Files from before the run, in places where nodes keep their data. */
-  readonly earlier: readonly string[];
+  earlier: texts,
   /** Files with keys of the test that belong to no single node. */
-  readonly shared: readonly string[];
-};
+  shared: texts,
+});
 
 /** What the cluster did before the first fault, as far as probes could measure it. */
-export type Baseline = {
+export type Baseline = Parsed<typeof baseline>;
+const baseline = z.object({
   /** What each node served. Empty: the workload or the database allows no probes. */
-  readonly services: readonly Service[];
+  services: listOf(service),
   /** What the nodes did not serve. */
-  readonly failed: readonly FailedService[];
+  failed: listOf(failedService),
   /** The nodes that answer the read of a key that does not exist with an error. */
-  readonly failAbsent: readonly string[];
+  failAbsent: texts,
   /**
    * Operations per second that the database sustained; it may be capable of more. Null if no limit
    * was found.
    */
-  readonly rate: number | null;
+  rate: orNull(z.number()),
   /** Set if kvtest can write keys of its own, and learns which node has acknowledged them. */
-  readonly canProbeKeys?: boolean;
+  canProbeKeys: maybe(z.boolean()),
   /** The node that leads; null if none does, or if kvtest cannot find out which. */
-  readonly leader: string | null;
+  leader: orNull(z.string()),
   /**
    * The failover as the database states it, or as an earlier cluster has shown it. Absent if it is
    * not known yet.
    */
-  readonly failover?: Failover;
-};
+  failover: maybe(failover),
+});
 
 /** What the history records when a trial begins. */
-export type TrialStart = {
-  readonly name: string;
+export type TrialStart = Parsed<typeof trialStart>;
+const trialStart = z.object({
+  name: textOr(""),
   /**
    * The common name of the trials that differ only in the node that they hit. Absent if that is the
    * name of the trial itself.
    */
-  readonly family?: string;
+  family: maybe(z.string()),
   /** The ids of the faults that must begin for the run to pass. */
-  readonly faults: readonly string[];
+  faults: texts,
   /** The ids of the situations that the trial is meant to bring about (see `situations.ts`). */
-  readonly aims?: readonly string[];
+  aims: z.optional(texts),
   /**
    * For a trial that assigns roles, such as "leader", to nodes: the node that plays the role in the
    * name of the trial, or else the node that plays `role`. `isConfirmed` is false if no leader was
    * found, so that the node is a guess.
    */
-  readonly cast?: { readonly node: string; readonly role?: string; readonly isConfirmed: boolean };
-};
-
-/** What the history records when a run begins. */
-export type RunPlan = {
-  readonly nodes: readonly string[];
-  /** Whether the workload reads and overwrites a few keys all the time. */
-  readonly hasRegisters: boolean;
-  /** The number of writes after which the database is likely to have taken a snapshot. */
-  readonly writesUntilSnapshot: number;
-  /**
-   * Nodes that must each serve clients. Empty: any node will do, for example the current leader.
-   */
-  readonly serving: readonly string[];
-  /**
-   * Kinds of faults that nobody asked for by name, or that the nodes need not notice. They need no
-   * effect.
-   */
-  readonly optional: readonly string[];
-  /**
-   * For a workload of the user: which operations are reads and which are writes. If absent, the
-   * names of the operations decide.
-   */
-  readonly operations?: { readonly [f: string]: Json };
-  /** Whether the reads after each trial are all that the checker of the workload needs. */
-  readonly readsBack?: boolean;
-  /**
-   * What a pass needs besides its checks: that no keys stayed blocked ("takeovers"), and that the
-   * trials reached their situations ("aims"). Whoever joins several runs judges the aims instead.
-   */
-  readonly requires: readonly string[];
-  /** Whether kvtest would notice that a node exits. */
-  readonly seesExits: boolean;
-  /** The nodes that the definition names for writes. */
-  readonly writing?: readonly string[];
-  readonly load?: Load;
-} & DataCoverage;
+  cast: maybe(z.object({ node: z.string(), role: maybe(z.string()), isConfirmed: flag })),
+});
 
 /**
  * A trial or a kind of data, such as "deletes" or the name of a shape, and what was found out about
  * it.
  */
-export type Remark = { readonly what: string; readonly why: string };
+export type Remark = Parsed<typeof remark>;
+const remark = z.object({ what: z.string(), why: z.string() });
+const remarks = listOf(remark);
 
 /** Which data an external database gets, and what the run leaves out. */
-export type DataCoverage = {
+export type DataCoverage = Parsed<typeof dataCoverage>;
+const dataCoverage = z.object({
   /** The names of the shapes in use; see `../shapes.ts`. */
-  readonly shapes?: readonly string[];
-  readonly untested?: readonly Remark[];
+  shapes: z.optional(texts),
+  untested: z.optional(remarks),
   /** The shapes that the database accepted before the run, and did not return as they were. */
-  readonly changed?: readonly Remark[];
+  changed: z.optional(remarks),
   /** The shapes after which a node exited or the writes failed, before the run. */
-  readonly harmful?: readonly Remark[];
+  harmful: z.optional(remarks),
   /** How to correct the definition, should it mistake another reply for a refused cas. */
-  readonly refusalAdvice?: string;
-};
+  refusalAdvice: maybe(z.string()),
+});
+
+/** What the clients are asked to do in the trials. */
+export type Load = Parsed<typeof load>;
+const load = z.object({
+  clients: count.check(z.positive()),
+  /** The clients and their stand-ins, which send while a client waits. Absent: there are none. */
+  threads: maybe(z.number()),
+  timeLimitMs: z.number(),
+  /** Operations per second; null for as many as possible, in which case none is ever due. */
+  rate: orNull(z.number()),
+  /** The data centre of each client; empty if there is only one data centre. */
+  datacenters: texts,
+});
+
+/** What the history records when a run begins. */
+export type RunPlan = Parsed<typeof runPlan>;
+const runPlan = z.extend(dataCoverage, {
+  nodes: texts,
+  /** The ids of planned faults that belong to no trial. */
+  faults: z.optional(texts),
+  /** Whether the workload reads and overwrites a few keys all the time. */
+  hasRegisters: flag,
+  /** The number of writes after which the database is likely to have taken a snapshot. */
+  writesUntilSnapshot: z.catch(z.number().check(z.positive()), Infinity),
+  /**
+   * Nodes that must each serve clients. Empty: any node will do, for example the current leader.
+   */
+  serving: texts,
+  /**
+   * Kinds of faults that nobody asked for by name, or that the nodes need not notice. They need no
+   * effect.
+   */
+  optional: texts,
+  /**
+   * For a workload of the user: which operations are reads and which are writes. If absent, the
+   * names of the operations decide.
+   */
+  operations: maybe(z.custom<JsonObject>(isObject)),
+  /** Whether the reads after each trial are all that the checker of the workload needs. */
+  readsBack: maybe(z.boolean()),
+  /**
+   * What a pass needs besides its checks: that no keys stayed blocked ("takeovers"), and that the
+   * trials reached their situations ("aims"). Whoever joins several runs judges the aims instead.
+   */
+  requires: texts,
+  /** Whether kvtest would notice that a node exits. */
+  seesExits: flag,
+  /** The nodes that the definition names for writes. */
+  writing: z.optional(texts),
+  load: maybe(load),
+});
+
+const leftOut = z.object({ untested: remarks, faults: texts });
+const lateTimer = z.object({ ms: amount });
 
 /** What the database served before a trial, and no longer did after it. */
-type LostService = {
-  readonly lost: readonly FailedService[];
-  readonly waitedMs: number;
+type LostService = Parsed<typeof lostService>;
+const lostService = z.object({
+  lost: listOf(failedService),
+  waitedMs: amount,
   /** The wait ended at a limit that the user had set. */
-  readonly isUserLimit?: boolean;
-};
+  isUserLimit: maybe(z.boolean()),
+});
+
+/**
+ * Numbers of operations that were due but not sent, with the invocation of the operation that was
+ * in their way: `[index, reads, writes]`.
+ */
+export type UnsentEntry = Parsed<typeof unsentEntry>;
+const unsentEntry = z.tuple([count, count, count]);
+
+/** A node that ended although kvtest did not stop it, or that did not start again. */
+export type NodeExit = Parsed<typeof nodeExit>;
+export const nodeExit = z.object({
+  node: textOr("a node"),
+  /**
+   * - running: it had been ready.
+   * - starting: it exited before it was ready.
+   * - not-ready: it was killed after a timeout.
+   */
+  state: z.catch(z.enum(["running", "starting", "not-ready"]), "running"),
+  /** Such as "exit code 2" or "signal SIGSEGV". */
+  status: textOr("unknown status"),
+  /** The last lines of its log. */
+  log: texts,
+  /**
+   * Why this exit is correct behaviour, or not the fault of the database. Null if neither a fault
+   * nor the definition allows the exit.
+   */
+  allowed: orNull(z.string()),
+});
+
+/** A line in which a node reports its own failure. */
+export type LoggedFailure = Parsed<typeof loggedFailure>;
+const loggedFailure = z.object({
+  node: z.string(),
+  text: z.string(),
+  /** Whether the definition of the database forbids such a line. */
+  isForbidden: flag,
+});
+
+/**
+ * How the wait for the replicas ended.
+ * - agreed: they are equal.
+ * - stalled: new writes were acknowledged, and nothing else changed for `waitedMs`.
+ * - not-replicating: no new write succeeded.
+ * - changing: they never came to rest.
+ * - abandoned: kvtest gave up early, because the verdict did not depend on them.
+ */
+export type ReplicaWait = Parsed<typeof replicaWait>;
+const replicaWait = z.object({
+  outcome: z.enum(["agreed", "stalled", "not-replicating", "changing", "abandoned"]),
+  waitedMs: amount,
+  /** Whose limit ended the wait. */
+  limit: maybe(z.enum(["default", "expected", "shortened"])),
+  /** The nodes that were asked for their state. */
+  nodes: texts,
+  /** The nodes that cannot be asked. */
+  skipped: texts,
+  /** After a stall, the nodes that did not even get all of the new writes. */
+  behind: texts,
+  /** `converges` is claimed, because nodes that serve no clients answer reads. */
+  addsClaim: maybe(z.boolean()),
+  /** Number of nodes that hold each key; null: all. */
+  replicas: orNull(z.number()),
+  /**
+   * How the states were read. Answers to reads may come from another node, so their agreement says
+   * less.
+   */
+  source: z.catch(z.enum(["dump", "reads"]), "dump"),
+  /** The keys that were compared. Absent if all were. */
+  keys: z.optional(texts),
+  /** What the replicas lacked, for workloads other than registers. Absent if not measured. */
+  shortfall: maybe(
+    z.object({
+      /** The least number of acknowledged writes that no replica had. */
+      lost: count,
+      /** The number of keys that had the value of an earlier write. */
+      older: count,
+      /** Some of the affected keys. */
+      keys: texts,
+    }),
+  ),
+});
 
 /** A trial as the history records it. Fields without a unit are event indexes. */
-export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "faults" | "cast"> {
+export interface RecordedTrial extends TrialStart {
   readonly aims: readonly string[];
   /** The event with which the trial began. */
   readonly from: number;
@@ -251,95 +384,6 @@ export interface RecordedTrial extends Pick<TrialStart, "name" | "family" | "fau
   /** The time of `reverted`, which ends the measured part of the trial. */
   readonly toMs: number;
 }
-
-/** What the clients are asked to do in the trials. */
-export type Load = {
-  readonly clients: number;
-  /** The clients and their stand-ins, which send while a client waits. Absent: there are none. */
-  readonly threads?: number;
-  readonly timeLimitMs: number;
-  /** Operations per second; null for as many as possible, in which case none is ever due. */
-  readonly rate: number | null;
-  /** The data centre of each client; empty if there is only one data centre. */
-  readonly datacenters: readonly string[];
-};
-
-/**
- * Numbers of operations that were due but not sent, with the invocation of the operation that was
- * in their way.
- */
-export type UnsentEntry = readonly [index: number, reads: number, writes: number];
-
-/** A node that ended although kvtest did not stop it, or that did not start again. */
-export type NodeExit = {
-  readonly node: string;
-  /**
-   * - running: it had been ready.
-   * - starting: it exited before it was ready.
-   * - not-ready: it was killed after a timeout.
-   */
-  readonly state: "running" | "starting" | "not-ready";
-  /** Such as "exit code 2" or "signal SIGSEGV". */
-  readonly status: string;
-  /** The last lines of its log. */
-  readonly log: readonly string[];
-  /**
-   * Why this exit is correct behaviour, or not the fault of the database. Null if neither a fault
-   * nor the definition allows the exit.
-   */
-  readonly allowed: string | null;
-};
-
-/** A line in which a node reports its own failure. */
-export type LoggedFailure = {
-  readonly node: string;
-  readonly text: string;
-  /** Whether the definition of the database forbids such a line. */
-  readonly isForbidden: boolean;
-};
-
-/**
- * How the wait for the replicas ended.
- * - agreed: they are equal.
- * - stalled: new writes were acknowledged, and nothing else changed for `waitedMs`.
- * - not-replicating: no new write succeeded.
- * - changing: they never came to rest.
- * - abandoned: kvtest gave up early, because the verdict did not depend on them.
- */
-const WAIT_OUTCOMES = ["agreed", "stalled", "not-replicating", "changing", "abandoned"] as const;
-
-export type ReplicaWait = {
-  readonly outcome: (typeof WAIT_OUTCOMES)[number];
-  readonly waitedMs: number;
-  /** Whose limit ended the wait. */
-  readonly limit?: "default" | "expected" | "shortened";
-  /** The nodes that were asked for their state. */
-  readonly nodes: readonly string[];
-  /** The nodes that cannot be asked. */
-  readonly skipped: readonly string[];
-  /** After a stall, the nodes that did not even get all of the new writes. */
-  readonly behind: readonly string[];
-  /** `converges` is claimed, because nodes that serve no clients answer reads. */
-  readonly addsClaim?: boolean;
-  /** Number of nodes that hold each key; null: all. */
-  readonly replicas: number | null;
-  /**
-   * How the states were read. Answers to reads may come from another node, so their agreement says
-   * less.
-   */
-  readonly source: "dump" | "reads";
-  /** The keys that were compared. Absent if all were. */
-  readonly keys?: readonly string[];
-  /** What the replicas lacked, for workloads other than registers. Absent if not measured. */
-  readonly shortfall?: {
-    /** The least number of acknowledged writes that no replica had. */
-    readonly lost: number;
-    /** The number of keys that had the value of an earlier write. */
-    readonly older: number;
-    /** Some of the affected keys. */
-    readonly keys: readonly string[];
-  };
-};
 
 /** A value with the index of its event, and the time of that event in ns. */
 type Recorded<Value> = Value & { readonly index: number; readonly time: number };
@@ -363,9 +407,9 @@ export interface RunRecord extends RunPlan {
   readonly unrecovered: Recorded<LostService> | null;
   readonly probes: readonly Recorded<FailedService>[];
   /** The timers of kvtest that fired late, each with its delay. */
-  readonly late: readonly Recorded<{ readonly ms: number }>[];
+  readonly late: readonly Recorded<RunEventValues["late"]>[];
   /** When and why the machine first kept something from writing; null if it never did. */
-  readonly unwritable: Recorded<{ readonly why: string }> | null;
+  readonly unwritable: { readonly index: number; readonly why: string } | null;
   /** Index of the event that begins the final phase; null: the run did not get there. */
   readonly finalFrom: number | null;
   readonly hasFinalReads: boolean;
@@ -380,24 +424,36 @@ export interface RunRecord extends RunPlan {
   readonly end: "complete" | "interrupted" | "missing";
 }
 
-/**
- * Reads the events about the run. Returns null for histories that kvtest did not record. The events
- * are untrusted, so a malformed field counts as no evidence.
- */
+/** Reads the events about the run. Returns null for histories that kvtest did not record. */
 export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null => {
   if (run.length === 0) return null;
 
   const last = (f: keyof RunEventValues) => run.findLast((event) => event.f === f);
-  const all = <Value>(f: keyof RunEventValues, parse: (value: Json) => readonly Value[]) =>
+  // A value that is no object counts as one without fields, so that an exit, say, does not vanish.
+  const all = <Value>(f: keyof RunEventValues, schema: z.ZodMiniType<Value>) =>
     run
       .filter((event) => event.f === f)
-      .flatMap(({ index, time, value }) => parse(value).map((one) => ({ index, time, ...one })));
+      .flatMap(({ index, time, value }) => {
+        const parsed = schema.safeParse(fieldsOf(value));
+        return parsed.success ? [{ index, time, ...parsed.data }] : [];
+      });
+  const parseLast = <Value>(f: keyof RunEventValues, schema: z.ZodMiniType<Value>) =>
+    schema.parse(fieldsOf(last(f)?.value));
 
-  const plan = fieldsOf(last("start")?.value);
-  const { operations = null } = plan;
-  const { shared, earlier } = fieldsOf(last("files")?.value);
-  const leftOut = fieldsOf(last("left-out")?.value);
+  const plan = parseLast("start", runPlan);
+  const omitted = parseLast("left-out", leftOut);
+  const before = last("baseline") ? parseLast("baseline", baseline) : null;
+  const files = all("files", fileFindings).at(-1);
+  const unwritable = run.find(({ f }) => f === "unwritable");
   const trials = parseTrials(run);
+
+  // The dumps of a wait follow the previous wait, or the start of a read-back or of the final
+  // phase.
+  const bounds = run.filter(({ f }) => f === "read-back" || f === "final" || f === "replicas");
+  const waits = all("replicas", replicaWait).map((wait) => ({
+    ...wait,
+    from: bounds.findLast(({ index }) => index < wait.index)?.index ?? -1,
+  }));
 
   const { interrupted } = fieldsOf(last("end")?.value);
   let end: "interrupted" | "complete" | "missing" = "missing";
@@ -405,42 +461,25 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   else if (interrupted === false && last("start")) end = "complete";
 
   return {
-    faults: [
-      ...textsOf(plan["faults"]),
-      ...trials.flatMap(({ faults }) => faults),
-      ...textsOf(leftOut["faults"]),
-    ],
-    baseline: parseBaseline(last("baseline")?.value),
-    failover: parseFailover(
-      last("measured")?.value ?? fieldsOf(last("baseline")?.value)["failover"],
-    ),
-    nodes: textsOf(plan["nodes"]),
-    hasRegisters: plan["hasRegisters"] === true,
-    writesUntilSnapshot: toNumber(plan["writesUntilSnapshot"]) || Infinity,
-    serving: textsOf(plan["serving"]),
-    optional: textsOf(plan["optional"]),
-    requires: textsOf(plan["requires"]),
-    ...(isObject(operations) && { operations }),
-    readsBack: plan["readsBack"] === true,
-    seesExits: plan["seesExits"] === true,
-    ...(plan["writing"] !== undefined && { writing: textsOf(plan["writing"]) }),
-    load: parseLoad(plan["load"]),
-    shapes: textsOf(plan["shapes"]),
-    untested: [...parseRemarks(leftOut["untested"]), ...parseRemarks(plan["untested"])],
-    changed: parseRemarks(plan["changed"]),
-    harmful: parseRemarks(plan["harmful"]),
-    refusalAdvice: textOf(plan["refusalAdvice"]),
-    exits: all("exit", (value) => [parseExit(value)]),
-    logged: all("logged", parseLogged),
+    ...plan,
+    faults: [plan, ...trials, omitted].flatMap(({ faults = [] }) => faults),
+    untested: [...omitted.untested, ...(plan.untested ?? [])],
+    baseline: before,
+    failover: last("measured") ? parseLast("measured", maybe(failover)) : before?.failover,
+    exits: all("exit", nodeExit),
+    logged: all("logged", loggedFailure),
     trials,
-    unrecovered: all("unrecovered", parseUnrecovered).at(-1) ?? null,
-    probes: all("probe", (value) => parseServices([value])),
-    late: all("late", (value) => [{ ms: toNumber(fieldsOf(value)["ms"]) }]),
-    unwritable: all("unwritable", (value) => [{ why: textOf(value) ?? "" }])[0] ?? null,
+    unrecovered: all("unrecovered", lostService).at(-1) ?? null,
+    probes: all("probe", failedService),
+    late: all("late", lateTimer),
+    unwritable: unwritable
+      ? { index: unwritable.index, why: textOf(unwritable.value) ?? "" }
+      : null,
     finalFrom: last("final")?.index ?? null,
-    ...(last("files") && { sharedFiles: textsOf(shared), earlierFiles: textsOf(earlier) }),
+    sharedFiles: files?.shared,
+    earlierFiles: files?.earlier,
     hasFinalReads: last("final-reads") !== undefined,
-    waits: parseWaits(run),
+    waits,
     end,
   };
 });
@@ -461,74 +500,6 @@ export function isCutShort(history: History): boolean {
   return !isReadAtRest(record, record.trials.at(-1)!);
 }
 
-function parseBaseline(value: Json | undefined): Baseline | null {
-  if (value === undefined) return null;
-  const { services, failed, failAbsent, rate, leader, canProbeKeys } = fieldsOf(value);
-  return {
-    services: parseServices(services),
-    failed: parseServices(failed),
-    failAbsent: textsOf(failAbsent),
-    canProbeKeys: canProbeKeys === true || undefined,
-    rate: typeof rate === "number" ? rate : null,
-    leader: textOf(leader) ?? null,
-  };
-}
-
-function parseFailover(value: Json | undefined): Failover | undefined {
-  const { ms, blocked } = fieldsOf(value);
-  if (typeof ms === "number") return { ms };
-  return ms === null ? { ms, blocked: textOf(blocked) } : undefined;
-}
-
-const parseServices = (value: Json = null): readonly FailedService[] =>
-  objectsOf(value).flatMap(({ node, kind, error, key }) =>
-    typeof kind === "string"
-      ? {
-          node: textOf(node) ?? null,
-          kind,
-          error: textOf(error) ?? "",
-          key: textOf(key),
-        }
-      : [],
-  );
-
-function parseWaits(run: readonly RunEvent[]): readonly RecordedWait[] {
-  // The dumps of a wait follow the previous wait, or the start of a read-back or of the final
-  // phase.
-  let from = -1;
-  return run.flatMap(({ f, index, time, value }): RecordedWait | [] => {
-    const before = from;
-    if (f === "read-back" || f === "final" || f === "replicas") from = index;
-
-    const wait = fieldsOf(value);
-    const outcome = WAIT_OUTCOMES.find((one) => f === "replicas" && one === wait["outcome"]);
-    if (outcome === undefined) return [];
-
-    const { lost, older, keys } = fieldsOf(wait["shortfall"]);
-    return {
-      index,
-      time,
-      from: before,
-      outcome,
-      waitedMs: toNumber(wait["waitedMs"]),
-      limit: (["expected", "shortened"] as const).find((one) => one === wait["limit"]),
-      nodes: textsOf(wait["nodes"]),
-      skipped: textsOf(wait["skipped"]),
-      behind: textsOf(wait["behind"]),
-      addsClaim: wait["addsClaim"] === true,
-      replicas: typeof wait["replicas"] === "number" ? wait["replicas"] : null,
-      source: wait["source"] === "reads" ? "reads" : "dump",
-      ...(wait["keys"] !== undefined && { keys: textsOf(wait["keys"]) }),
-      ...(isCount(lost) && isCount(older) && { shortfall: { lost, older, keys: textsOf(keys) } }),
-    };
-  });
-}
-
-const parseRemarks = (value: Json = null): readonly Remark[] =>
-  objectsOf(value).flatMap(({ what, why }) =>
-    typeof what === "string" && typeof why === "string" ? { what, why } : [],
-  );
-
 function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
   // Without any trial, the position -1 stands for one that covers the whole history.
   const starts = run.flatMap(({ f }, i) => (f === "trial" ? i : []));
@@ -540,20 +511,10 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
     const stop = trialEvents.find(({ f }) => f === "read-back" || f === "final") ?? next;
     const end = trialEvents.find(({ f }) => f === "reverted") ?? stop;
 
-    const { name, family, faults, aims, cast } = fieldsOf(begin?.value);
-    const { role, node, isConfirmed } = fieldsOf(cast);
+    const { aims = [], ...trial } = trialStart.parse(fieldsOf(begin?.value));
     return {
-      name: textOf(name) ?? "",
-      family: textOf(family),
-      faults: textsOf(faults),
-      ...(typeof node === "string" && {
-        cast: {
-          node,
-          role: textOf(role),
-          isConfirmed: isConfirmed === true,
-        },
-      }),
-      aims: textsOf(aims),
+      ...trial,
+      aims,
       from: begin?.index ?? -1,
       reverted: end?.index ?? Infinity,
       stopped: stop?.index ?? Infinity,
@@ -568,19 +529,6 @@ function parseTrials(run: readonly RunEvent[]): readonly RecordedTrial[] {
 export const listTrials = (history: History): readonly RecordedTrial[] =>
   readRunRecord(history)?.trials ?? parseTrials([]);
 
-const toNumber = (value: Json | undefined): number => (typeof value === "number" ? value : 0);
-
-function parseLoad(value: Json | undefined): Load | undefined {
-  const { clients, timeLimitMs, rate, datacenters } = fieldsOf(value);
-  if (!isCount(clients) || clients === 0 || typeof timeLimitMs !== "number") return undefined;
-  return {
-    clients,
-    timeLimitMs,
-    rate: typeof rate === "number" ? rate : null,
-    datacenters: textsOf(datacenters),
-  };
-}
-
 /**
  * Each unsent operation becomes a sample of the latency, so a forged count must not exhaust the
  * memory.
@@ -591,52 +539,17 @@ const UNSENT_MAX = 2e7;
 export function readUnsent(history: History): readonly UnsentEntry[] | null {
   if ((readRunRecord(history)?.load?.rate ?? null) === null) return null;
 
-  const entries = (history.run ?? []).flatMap(({ f, value }) => {
-    if (f !== "unsent") return [];
-    return isArray(value) ? value : null;
-  });
-
-  const isEntry = (entry: Json): entry is UnsentEntry =>
-    isArray(entry) && entry.length === 3 && entry.every(isCount);
-  if (!entries.every(isEntry)) return null;
+  const values = (history.run ?? []).filter(({ f }) => f === "unsent").map(({ value }) => value);
+  const entries = z.array(z.array(unsentEntry)).safeParse(values).data?.flat();
+  if (entries === undefined) return null;
 
   const total = entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0);
   return total <= UNSENT_MAX ? entries : null;
 }
 
-export function parseExit(value: Json): NodeExit {
-  const { node, state, status, log, allowed } = fieldsOf(value);
-  return {
-    node: textOf(node) ?? "a node",
-    state: state === "starting" || state === "not-ready" ? state : "running",
-    status: textOf(status) ?? "unknown status",
-    log: textsOf(log),
-    allowed: textOf(allowed) ?? null,
-  };
-}
-
-function parseUnrecovered(value: Json): readonly LostService[] {
-  const { lost, waitedMs, isUserLimit } = fieldsOf(value);
-  return [
-    { lost: parseServices(lost), waitedMs: toNumber(waitedMs), isUserLimit: isUserLimit === true },
-  ];
-}
-
-function parseLogged(value: Json): readonly LoggedFailure[] {
-  const { node, text, isForbidden } = fieldsOf(value);
-  if (typeof node !== "string" || typeof text !== "string") return [];
-  return [{ node, text, isForbidden: isForbidden === true }];
-}
-
-export const fieldsOf = (value: Json | undefined): { readonly [name: string]: Json | undefined } =>
-  typeof value === "object" && value !== null && !isArray(value) ? value : {};
-
-export const objectsOf = (value: Json = null) => (isArray(value) ? value.map(fieldsOf) : []);
+export const fieldsOf = (value: Json | undefined): JsonObject => (isObject(value) ? value : {});
 
 export const textOf = (value?: Json) => (typeof value === "string" ? value : undefined);
-
-export const textsOf = (value: Json | undefined): readonly string[] =>
-  value !== undefined && isArray(value) ? value.filter((one) => typeof one === "string") : [];
 
 /**
  * Marks the operations that belong to the load with 1, and all others with 0. The load is what was
@@ -645,8 +558,8 @@ export const textsOf = (value: Json | undefined): readonly string[] =>
  * nothing about the database.
  */
 export const markLoad = memoize((history: History): Uint8Array => {
-  const { count, invoked, completed, process } = columnsOf(history);
-  const isLoad = new Uint8Array(count);
+  const { count: rows, invoked, completed, process } = columnsOf(history);
+  const isLoad = new Uint8Array(rows);
   for (const { from, reverted } of listTrials(history)) {
     isLoad.fill(1, countBelow(invoked, from), countBelow(invoked, reverted));
   }

@@ -11,7 +11,7 @@ import {
   type RunEvent,
 } from "../../checker/history/event.js";
 import { isDump } from "../../checker/history/operation.js";
-import { type Baseline, parseExit, type Service } from "../../checker/run/run-record.js";
+import { type Baseline, fieldsOf, nodeExit, type Service } from "../../checker/run/run-record.js";
 import {
   ANY_OPERATION,
   ANY_UPDATE,
@@ -158,7 +158,7 @@ export class RunTracker {
       this.sinceReverted = new ServiceLog();
     } else if (f === "exit") {
       // A node that does not start during a fault gets another try after it.
-      const { state, allowed } = parseExit(value);
+      const { state, allowed } = nodeExit.parse(fieldsOf(value));
       this.#hasFailed ||= allowed === null && (state === "running" || this.#revertedAt < index);
     } else if (f === "trial") {
       this.#revertedAt = Number.POSITIVE_INFINITY;

@@ -87,6 +87,8 @@ export const imports: Rule = (source) => {
 
 function external(from: string, name: string): string | null {
   const pure = PURE.find((part) => isIn(from, part));
+  // The checkers parse the events of a run. This build of zod adds little to a bundle.
+  if (pure === "checker" && name === "zod/mini") return null;
   if (pure !== undefined) return `${pure} is pure`;
   const page = BROWSER.find((part) => isIn(from, part) && from.endsWith(".ts"));
   return page === undefined || !name.startsWith("node:") ? null : `${page} runs in a browser`;

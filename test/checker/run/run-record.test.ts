@@ -60,12 +60,30 @@ test("what is missing or malformed is left out", () => {
     trials: [{ from: -1 }],
   });
   expect(record.baseline).toEqual({
-    services: [{ node: null, kind: "read", error: "" }],
+    services: [{ node: null, kind: "read" }],
     failed: [],
     failAbsent: [],
     rate: null,
     leader: null,
   });
+});
+
+test.each<Json>([null, "n1", { node: 1, allowed: true, lost: 1, waitedMs: "long" }])(
+  "an exit and a failed recovery with the value %j still count",
+  (value) => {
+    expect(read(note("exit", value), note("unrecovered", value))).toMatchObject({
+      exits: [{ node: "a node", allowed: null }],
+      unrecovered: { lost: [], waitedMs: 0 },
+    });
+  },
+);
+
+test("a comparison without a list of keys covers all, and one with a malformed list none", () => {
+  const { waits } = read(
+    note("replicas", { outcome: "agreed" }),
+    note("replicas", { outcome: "agreed", keys: "all" }),
+  );
+  expect(waits.map(({ keys }) => keys)).toEqual([undefined, []]);
 });
 
 test.each<Line>([{ clients: 0 }, { clients: "2" }, { timeLimitMs: null }])(
