@@ -29,9 +29,13 @@ interface Row {
 
 function countFindings(name: string, count: number | null): Score {
   const row = { name, detail: "", isExpected: false };
-  if (count === null) return { ...row, status: "unknown", answer: "not measured" };
-  if (count === 0) return { ...row, status: "valid", answer: "none", count, total: 1000 };
-  return { ...row, status: "invalid", answer: String(count), count, total: 1000 };
+  if (count === null) {
+    return { ...row, status: "unknown", answer: "?", detail: "no key was read back" };
+  }
+  if (count === 0) {
+    return { ...row, status: "valid", answer: "none", count, among: count, total: 1000 };
+  }
+  return { ...row, status: "invalid", answer: String(count), count, among: count, total: 1000 };
 }
 
 const expectThat = (name: string, holds: boolean, detail = ""): Score => ({
@@ -150,12 +154,13 @@ test("quorums that do not overlap are not recommended, although no stale read wa
       "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. " +
       "2 settings are equally safe as to fresh reads and durable writes. Of these, it is the fastest among those that survive the most failures.",
   );
-  expect(table.split("\n\n")[0]).toBe(`setting  stale reads  lost writes  write   read    survives
-R=1 W=1  15.8 %       not seen     2.0 ms  1.0 ms  one node down, majority lost
-R=2 W=1  not seen     not seen     2.0 ms  1.0 ms  one node down, majority lost
-R=3 W=1  ruled out    not seen     2.0 ms  1.0 ms  one node down, majority lost
-R=2 W=2  ruled out    ruled out    6.0 ms  1.0 ms  one node down
-R=1 W=3  ruled out    ruled out    5.0 ms  1.0 ms  nothing: writes stop`);
+  expect(table.split("\n\n")[0]).toBe(`         stale   lost
+setting  reads   writes  guarantees      write   read    survives
+R=1 W=1  15.8 %  none    nothing         2.0 ms  1.0 ms  one node down, majority lost
+R=2 W=1  none    none    nothing         2.0 ms  1.0 ms  one node down, majority lost
+R=3 W=1  none    none    fresh           2.0 ms  1.0 ms  one node down, majority lost
+R=2 W=2  none    none    fresh, durable  6.0 ms  1.0 ms  one node down
+R=1 W=3  none    none    fresh, durable  5.0 ms  1.0 ms  none: writes stop`);
 });
 
 test("settings with and without a leader are compared in the trials that both had, whichever node was hit", () => {
@@ -258,7 +263,7 @@ test("no setting of a database that promises nothing is called safe", async () =
   const page = await renderSweep(report);
   expect(page).toContain('<a href="runs/run-0/report.html"><span class="verdict invalid">');
   expect(page).toContain(
-    "Stale reads. WRITE_QUORUM=1: 2.0 %; WRITE_QUORUM=2: not seen; WRITE_QUORUM=3: not seen",
+    "Stale reads. WRITE_QUORUM=1: 2.0 %; WRITE_QUORUM=2: none; WRITE_QUORUM=3: none",
   );
 });
 
@@ -268,11 +273,7 @@ test("lost writes are those of the verdict, and are never 0 if they were not mea
     OWN.map((row, i) => ({ ...row, lost: [883, null, 4][i] })),
     await defineStore(),
   );
-  expect(settings.map(({ properties }) => properties[1]?.answer)).toEqual([
-    "883",
-    "not measured",
-    "4",
-  ]);
+  expect(settings.map(({ properties }) => properties[1]?.answer)).toEqual(["883", "?", "4"]);
   expect(text).toMatch(/^No recommendation\./);
 });
 
@@ -383,9 +384,8 @@ test("every setting without a verdict is named with its reason, and equal reason
     "A run neither passed nor failed with W=1: the database promises nothing with this setting and these faults.",
     "A run neither passed nor failed with W=2, W=3, W=4, W=5, W=6, W=7 and W=8: No effect.",
   ]);
-  expect(await renderSweep(report)).toContain(
-    "<summary>inconclusive run</summary><small>It ended with an error: n2 did not start.",
-  );
+  const page = await renderSweep(report);
+  expect(page.split("<main")[1]!.match(/ended with an error: n2 did not start/g)).toHaveLength(1);
 });
 
 test("the legend is a list of the words that the table has", async () => {
@@ -396,25 +396,42 @@ test("the legend is a list of the words that the table has", async () => {
   expect(
     report.table.split("\n\n")[1],
   ).toBe(`R=3 W=1: reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas
-ruled out: the setting does not allow a violation
-not seen: these runs had no violation, which is no guarantee
+guarantees: what theory promises and no run refuted; the other columns are what the runs showed
 write, read: the median time without faults
-survives: reads and writes go on during this failure, whether or not they are right`);
-  expect(await renderSweep(report)).toContain("<li><b>ruled out:</b> the setting does not");
+survives: the failures during which reads and writes go on, whether or not they are right`);
+  expect(await renderSweep(report)).toContain("<li><b>guarantees:</b> what theory");
 });
 
-test("a grid has the words of the table for a loss that was not decided", async () => {
-  const open = {
-    ...countFindings("lost writes", 0),
-    status: "unknown",
-    answer: "not decided",
-  } as const;
-  const page = await renderSweep(
-    sweep(QUORUM, [
-      { setting: quorums(1, 1), ms: 2, run: { scorecard: [open] } },
-      { setting: quorums(2, 2), ms: 4 },
-    ]),
-  );
-  expect(page).toContain("Lost writes. R=1 W=1: not decided;");
-  expect(page).toContain(">not decided</text>");
+test("what the runs left open is ? with its reason, even if theory guarantees it", async () => {
+  const report = sweep(QUORUM, [
+    { setting: quorums(1, 1), ms: 2 },
+    { setting: quorums(2, 2), ms: 4, lost: null },
+  ]);
+  expect(report.table).toMatch(/R=2 W=2 +none +\? +fresh, durable /);
+  expect(report.table).toContain("? with R=2 W=2: lost writes: no key was read back");
+
+  const page = await renderSweep(report);
+  expect(page).toContain("Lost writes. R=1 W=1: none; R=2 W=2: ?");
+  expect(page).toContain(">?</text>");
+  expect(page.match(/no key was read back/g)).toHaveLength(1);
+  expect(page.match(/<table/g)).toHaveLength(1);
+});
+
+test("a setting neither survives nor fails a trial in which kvtest was stalled", () => {
+  const write = kindOf(1)!;
+  const trials = write.trials.map((trial) => ({ ...trial, hasStopped: null }));
+  const { table } = sweep(QUORUM, [
+    { setting: quorums(2, 2), ms: 1, run: { write: { ...write, trials } } },
+  ]);
+  expect(table).toContain("1.0 ms  ?\n");
+  expect(table).toMatch(/^\? with .*: kvtest itself was stalled$/m);
+});
+
+test.each([
+  [20, "2.0 %"],
+  [0, "30"],
+])("with %i of 30 stale reads among the 1,000 of the trials, the cell is %s", (among, cell) => {
+  const scorecard = [{ ...countFindings("stale reads", 30), among }];
+  const { table } = sweep(QUORUM, [{ setting: quorums(1, 1), ms: 1, run: { scorecard } }]);
+  expect(table).toContain(`  ${cell}  `);
 });

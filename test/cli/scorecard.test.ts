@@ -76,14 +76,6 @@ async function compareOutputs(command: string): Promise<Scorecard> {
   return scorecard;
 }
 
-/** The words that the table of a sweep may have for an answer that is no violation. */
-const SWEEP_WORDS: { readonly [answer: string]: readonly string[] } = {
-  yes: ["yes", "guaranteed"],
-  none: ["not seen", "ruled out"],
-  "none proven": ["none proven", "not seen", "ruled out"],
-  "not decided": ["not decided", "ruled out"],
-};
-
 test.each([
   [ALL_QUORUMS, ["linearizable", "stale reads"]],
   ["--mode sequencer --set reads=eventual --read-quorum 1..3 --write-quorum 1..3", ["stale reads"]],
@@ -95,12 +87,12 @@ test.each([
   const folder = /runs\/[^/]+(?=\/sweep\.html)/.exec(terminal)![0];
   const { plan, settings } = JSON.parse(read(folder, "sweep.json")) as SweepReport;
   const page = stripTags(read(folder, "sweep.html"));
-  const [head = [], ...table] = terminal
+  const [, ...table] = terminal
     .split("\n\n")[1]!
     .split("\n")
     .filter((line) => !line.startsWith(" "))
     .map((line) => line.split(/ {2,}/).map(squeeze));
-  expect(head.slice(1, 5)).toEqual(STANDARD);
+  expect(terminal).toMatch(/^ +stale +lost\nsetting +linearizable +reads +writes +converges /m);
 
   const violated: string[] = [];
   for (const [setting, { properties }] of settings.entries()) {
@@ -110,11 +102,11 @@ test.each([
     expect(page).toContain(` ${cells.join(" ")} `);
 
     for (const [i, { isExpected: _, ...score }] of scorecard.slice(0, 4).entries()) {
-      const { name, status, answer, count = 0, total = 1 } = score;
+      const { name, status, answer, among = 0, total = 1 } = score;
       expect(properties[i], command).toMatchObject(score);
-      if (name === "stale reads" && count > 0) {
-        expect(Number.parseFloat(cells[i]!), command).toBeCloseTo((100 * count) / total, 0);
-      } else expect(SWEEP_WORDS[answer] ?? [answer], command).toContain(cells[i]);
+      if (name === "stale reads" && among > 0) {
+        expect(Number.parseFloat(cells[i]!), command).toBeCloseTo((100 * among) / total, 0);
+      } else expect(cells[i], command).toBe(answer);
       if (status === "invalid") violated.push(name);
     }
   }

@@ -65,20 +65,22 @@ test("the table of three replicas fits a terminal, and says what theory says", a
     "Compared 2 settings of kvtest's own reference store, quorum mode, under kill and partition:",
   );
   expect(
-    lines.slice(2, 5).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms"))),
+    lines.slice(2, 6).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms"))),
   ).toEqual([
+    ["", "stale", "lost"],
     [
       "setting",
       "linearizable",
-      "stale reads",
-      "lost writes",
+      "reads",
+      "writes",
       "converges",
+      "guarantees",
       "write",
       "read",
       "survives",
     ],
-    ["W=2", "yes", "ruled out", "ruled out", "yes", "one node down"],
-    ["W=3", "yes", "ruled out", "ruled out", "yes", "nothing: writes stop"],
+    ["W=2", "yes", "none", "none", "yes", "fresh, durable", "one node down"],
+    ["W=3", "yes", "none", "none", "yes", "fresh, durable", "none: writes stop"],
   ]);
   expect(lines).toContain("Use W=2");
   expect(lines.filter((line) => line.length > 100)).toEqual([]);

@@ -56,14 +56,14 @@ test("a sweep measures the staleness of every quorum", async () => {
     "R=2 W=2",
   ]);
   const share = (n: number): number => {
-    const { count, total } = report.settings[n]!.properties.find(
+    const { among, total } = report.settings[n]!.properties.find(
       (one) => one.name === "stale reads",
     )!;
-    return count! / total!;
+    return among! / total!;
   };
   // R=1 W=1 is measurably stale. Overlapping quorums are not.
   expect(share(0)).toBeGreaterThan(0.05);
-  expect(share(3)).toBe(0);
+  expect(report.settings[3]!.properties[1]).toMatchObject({ name: "stale reads", count: 0 });
 
   const page = readFileSync(join(dir, report.dir, "sweep.html"), "utf8");
   expect(report.recommendation.title).toBe("Use R=2 W=2");

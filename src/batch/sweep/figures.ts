@@ -39,6 +39,7 @@ const kindFigures = z.object({
       hasRoles: z.boolean(),
       longestOutageMs: measured,
       hasStopped: z.boolean().nullable(),
+      stall: z.object({ availability: z.number(), longestOutageMs: z.number() }).optional(),
     }),
   ),
   /** The share of the due operations that were sent, outside faults. */
@@ -58,6 +59,7 @@ export const runFigures = z.object({
         detail: z.string(),
         isExpected: z.boolean(),
         count: z.number().optional(),
+        among: z.number().optional(),
         total: z.number().optional(),
       }),
     )
@@ -136,10 +138,10 @@ const selectFigures = (
   ok: all.ok,
   throughput: all.throughput,
   latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
-  trials: all.trials.flatMap(({ name, longestOutageMs, hasStopped }) => {
+  trials: all.trials.flatMap(({ name, longestOutageMs, hasStopped, stall }) => {
     if (all.duringFaults === null || name === NO_FAULT) return [];
     const { family = name, cast } = trials.find((trial) => trial.name === name)!;
-    return { name, family, hasRoles: cast !== undefined, longestOutageMs, hasStopped };
+    return { name, family, hasRoles: cast !== undefined, longestOutageMs, hasStopped, stall };
   }),
   sent: measureSent(all.outsideFaults ?? all),
   datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({

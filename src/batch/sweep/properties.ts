@@ -5,6 +5,7 @@
 
 import { formatPercent } from "../../../checker/base/text.js";
 import { parseConsistencyName } from "../../../checker/consistency/models.js";
+import { READS_AGREE } from "../../../checker/run/convergence.js";
 import { parseExpectation } from "../../core/expectation.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { joinScores, LOST, type Score, STALE } from "../../diagnosis/scorecard.js";
@@ -69,7 +70,9 @@ function listExpected(plan: SweepPlan, rows: readonly Score[]): readonly string[
   const isNeeded = ({ name, isExpected }: Score): boolean => {
     if (plan.fixed["expect"] !== undefined) return isExpected;
     if (name === STALE || name === LOST) return true;
-    return isExpected && name !== "converges" && !(hasRegisters && isModel(name));
+    return (
+      isExpected && !["converges", READS_AGREE].includes(name) && !(hasRegisters && isModel(name))
+    );
   };
 
   const names = rows.filter(isNeeded).map(({ name }) => name);
@@ -92,32 +95,35 @@ function judgeProperty(name: string, { runs }: SettingRuns, guarantee: string | 
     return { ...score, state: "violated", guarantee: null, example };
   }
 
-  // A check that some run could not decide may hide a violation. A mere count needs only one run.
-  const isChecked = score.status === "valid" || (!score.isExpected && score.count !== undefined);
   let state: Property["state"] = "not seen";
   if (guarantee !== null) state = "guaranteed";
-  else if (!isChecked) state = "not measured";
+  else if (score.status !== "valid") state = "not measured";
   else if (findNeeded(name) === "limit") state = "met";
 
   return { ...score, state, guarantee, example: null };
 }
 
 /**
- * Formats the answer of the scorecard so that a guarantee reads differently from an observation.
+ * What the runs showed. Stale reads are a share, because the settings may have answered different
+ * numbers of reads. They stay a number if all of them came outside the trials.
  */
-export function formatProperty(property: Property): string {
-  const { name, state, status, answer } = property;
-  const isCount = name === STALE || name === LOST;
-  if (state === "guaranteed") return isCount ? "ruled out" : "guaranteed";
-  if (isCount && status === "valid") return "not seen";
-
-  // The settings may have answered different numbers of reads.
-  return name === STALE && state === "violated" ? formatPercent(measureHarm(property)) : answer;
-}
+export const formatProperty = (property: Property): string =>
+  property.name === STALE && property.among
+    ? formatPercent(measureHarm(property))
+    : property.answer;
 
 /** The share of stale reads, or the number of lost writes. It is 0 for other properties. */
-export const measureHarm = ({ name, count = 0, total = 1 }: Property): number =>
-  name === STALE ? count / total : count;
+export const measureHarm = ({ name, count = 0, among, total = 1 }: Property): number => {
+  if (name !== STALE) return count;
+  return among ? among / total : 0;
+};
+
+/** What theory guarantees, in the words of `--expect`. Linearizability includes the others. */
+export function formatGuarantees(properties: readonly Property[]): string {
+  const guaranteed = properties.filter(({ guarantee }) => guarantee !== null);
+  const words = new Set(guaranteed.map(({ name }) => findNeeded(name)));
+  return words.has("linearizable") ? "linearizable" : [...words].join(", ") || "nothing";
+}
 
 /** Returns why the setting guarantees the property under each choice of faults, or else null. */
 function findGuarantee(name: string, { guarantees }: SettingRuns): string | null {

@@ -192,16 +192,16 @@ function describeGuarantees(setting: SettingSummary): string {
 /** Describes what the runs showed of a violated property. */
 function describeFinding(property: Property): string {
   const { name, detail } = property;
-  if (name === STALE) return `${formatProperty(property)} of reads were stale`;
+  if (name === STALE) return `${formatProperty(property)} of the reads were stale`;
   return name === LOST ? `it lost ${formatCount(measureHarm(property), "write")}` : detail;
 }
 
 /** Describes the properties that are expected of a setting and not guaranteed. */
 function describeRisks(setting: SettingSummary): string {
   const risks = expectedOf(setting).flatMap((property) => {
-    const { name, state, answer, total } = property;
+    const { name, state, detail, total } = property;
     if (state === "guaranteed" || state === "met") return [];
-    if (state === "not measured") return `${name} was ${answer}`;
+    if (state === "not measured") return `the runs leave "${name}" open (${detail})`;
 
     const isCount = property.count !== undefined;
     if (state === "not seen") {

@@ -44,8 +44,11 @@ type ByKind<T> = { readonly [kind in OperationKind]: T };
 /** How a setting did in all runs of a trial. */
 interface TrialSummary extends ByKind<TrialServices> {
   readonly name: string;
-  /** Reads and writes went on while the fault lasted, at least after a failover. */
-  readonly survives: boolean;
+  /**
+   * Reads and writes went on while the fault lasted, at least after a failover. Null if that was
+   * not measured.
+   */
+  readonly survives: boolean | null;
 }
 
 export interface SettingSummary extends ByKind<KindSummary> {
@@ -256,15 +259,13 @@ function compareTrials(
         listTrials(runs, kind).filter((trial) => generalize(trial) === name);
       const read = select("read");
       const write = select("write");
-      const measured = [...read, ...write].filter(
-        ({ longestOutageMs }) => longestOutageMs !== null,
-      );
-      return {
-        name,
-        read,
-        write,
-        survives: measured.length > 0 && measured.every(({ hasStopped }) => !hasStopped),
-      };
+      const all = [...read, ...write];
+      if (all.some(({ hasStopped }) => hasStopped)) return { name, read, write, survives: false };
+
+      const isMeasured =
+        all.some(({ longestOutageMs }) => longestOutageMs !== null) &&
+        all.every(({ hasStopped }) => hasStopped !== null);
+      return { name, read, write, survives: isMeasured ? true : null };
     }),
   );
 }

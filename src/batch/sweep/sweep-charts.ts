@@ -4,12 +4,13 @@
  */
 
 import type { TopLevelSpec } from "vega-lite";
-import { formatNumber, formatPercent, formatRate } from "../../../checker/base/text.js";
+import { formatRate } from "../../../checker/base/text.js";
 import type { OperationKind } from "../../../checker/run/performance-details.js";
 import { formatLatency } from "../../../checker/run/performance-text.js";
 import { CHART_COLOURS, CHART_CONFIG, type Chart } from "../../report/chart/svg-chart.js";
+import { capitalize } from "../../diagnosis/format.js";
 import { LOST, STALE } from "../../diagnosis/scorecard.js";
-import { measureHarm } from "./properties.js";
+import { formatProperty, measureHarm } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { formatSettingShort } from "./settings.js";
 import type { Dimension, SettingSummary } from "./summary.js";
@@ -20,13 +21,8 @@ export interface SweepChart extends Chart {
   readonly title: string;
 }
 
-/** How a point is drawn. A zero that was only not seen must not look like a guarantee. */
-const MARKS = {
-  measured: "circle",
-  "or more": "triangle-up",
-  "ruled out": "square",
-  "not seen": "diamond",
-} as const;
+/** How a point is drawn. */
+const MARKS = { measured: "circle", "or more": "triangle-up" } as const;
 
 interface Value {
   readonly value: number;
@@ -40,8 +36,6 @@ interface Figure {
   readonly unit: string;
   /** Returns the value for a setting, or null if it was not measured. */
   readonly of: (setting: SettingSummary) => Value | null;
-  /** What the table says of a setting without a value. Default: "not measured". */
-  readonly explainGap?: (setting: SettingSummary) => string | undefined;
   /** Returns the value for a second, dashed line. */
   readonly p99?: Figure["of"];
   readonly colour: string;
@@ -56,14 +50,8 @@ export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
     ...(isClosedLoop(plan) ? [THROUGHPUT] : []),
     latencyFigure("write"),
     latencyFigure("read"),
-    propertyFigure(STALE, "Stale reads", "% of reads", (share) => [
-      share * 100,
-      formatPercent(share),
-    ]),
-    propertyFigure(LOST, "Lost writes", "acknowledged writes", (count) => [
-      count,
-      formatNumber(count),
-    ]),
+    propertyFigure(STALE, "% of reads", 100),
+    propertyFigure(LOST, "acknowledged writes", 1),
   ];
 
   return figures
@@ -82,7 +70,7 @@ export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
 }
 
 const formatFigure = (figure: Figure, setting: SettingSummary): string =>
-  figure.of(setting)?.text ?? figure.explainGap?.(setting) ?? "not measured";
+  figure.of(setting)?.text ?? "?";
 
 const THROUGHPUT: Figure = {
   id: "throughput",
@@ -118,25 +106,19 @@ function latencyFigure(kind: OperationKind): Figure {
   };
 }
 
-const propertyFigure = (
-  name: string,
-  title: string,
-  unit: string,
-  convert: (amount: number) => readonly [value: number, text: string],
-): Figure => ({
+const propertyFigure = (name: string, unit: string, scale: number): Figure => ({
   id: name.replace(" ", "-"),
-  title,
+  title: capitalize(name),
   unit,
   colour: "var(--bad)",
-  explainGap: ({ properties }) => properties.find((one) => one.name === name)?.answer,
   of({ properties }) {
     const property = properties.find((one) => one.name === name);
-    if (property?.state === "guaranteed") return { value: 0, text: "ruled out", mark: "ruled out" };
-    if (property?.status === "valid") return { value: 0, text: "not seen", mark: "not seen" };
-    if (property?.status !== "invalid") return null;
-
-    const [value, text] = convert(measureHarm(property));
-    return { value, text, mark: "measured" };
+    if (property === undefined || property.status === "unknown") return null;
+    return {
+      value: scale * measureHarm(property),
+      text: formatProperty(property),
+      mark: "measured",
+    };
   },
 });
 
@@ -184,7 +166,6 @@ function drawGrid(
       // A rare violation must still stand out.
       opacity: shade === 0 ? 0 : 0.1 + 0.4 * shade,
       isRecommended: i === recommendation.setting,
-      isUnproven: found?.mark === "not seen",
     };
   });
 
@@ -212,14 +193,8 @@ function drawGrid(
         mark: { type: "rect", filled: false, stroke: "var(--ink)", strokeWidth: 2 },
       },
       {
-        mark: { type: "text", fontSize: cellWidth < 80 ? 10 : 13 },
-        encoding: {
-          text: { field: "text" },
-          color: {
-            condition: { test: "datum.isUnproven", value: "var(--dim)" },
-            value: "var(--ink)",
-          },
-        },
+        mark: { type: "text", fontSize: cellWidth < 80 ? 10 : 13, color: "var(--ink)" },
+        encoding: { text: { field: "text" } },
       },
     ],
   };

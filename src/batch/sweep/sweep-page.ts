@@ -1,29 +1,33 @@
 /**
- * Renders a sweep: the recommendation, the table of the terminal, each figure against the setting,
- * and the details.
+ * Renders a sweep: the recommendation, the table of the terminal with the details of each setting
+ * folded into its row, and each figure against the setting.
  */
 
 import { formatCount, formatNumber, formatPercent } from "../../../checker/base/text.js";
-import { describeTrialService, FEW_SAMPLES_NOTE } from "../../../checker/run/performance-text.js";
+import {
+  describeTrialService,
+  FEW_SAMPLES_NOTE,
+  formatLatency,
+  NOT_MEASURED,
+} from "../../../checker/run/performance-text.js";
 import { groupSituations } from "../../../checker/run/situations.js";
 import { capitalize, formatList } from "../../diagnosis/format.js";
 import { type Content, html, type Html } from "../../report/chart/html.js";
 import { renderChart } from "../../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
 import {
-  NONE,
   renderExperimentPage,
   renderExperimentTable,
   renderSection,
 } from "../../report/runs-page.js";
 import { renderSituations } from "../../report/sections.js";
-import { formatProperty, type Property } from "./properties.js";
+import { formatGuarantees, type Property } from "./properties.js";
 import type { SweepReport } from "./recommendation.js";
 import { formatArguments } from "./settings.js";
 import type { PlaceSummary, SettingSummary } from "./summary.js";
 import { listSweepCharts } from "./sweep-charts.js";
 import { type SweepPlan, formatTaskCommand } from "./sweep-plan.js";
-import { formatPercentiles, tabulateSweep } from "./sweep-text.js";
+import { tabulateSweep } from "./sweep-text.js";
 
 /** Two charts fit side by side on a wide page, and one on a phone. */
 const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
@@ -58,23 +62,9 @@ export async function renderSweep(report: SweepReport): Promise<string> {
       html`<code>${formatArguments(plan.fixed)}</code>`,
     ],
     sections: [
-      renderOverview(report),
+      renderSettings(report),
       ...renderCharts(report, charts),
-      renderSection("by-setting", "Details", DETAILS_NOTE, renderDetails(report)),
-      ...renderParts("trials", "Available during each trial", TRIALS_NOTE, settings, (one) =>
-        one.trials.map(({ name, read, write }) => [
-          name,
-          describeTrialService(read, write) || NONE,
-        ]),
-      ),
-      ...renderReached(settings),
-      ...renderParts("datacenters", "By data centre", DATACENTERS_NOTE, settings, (one) =>
-        one.datacenters.map(({ name, read, write }) => [
-          name,
-          html`${renderPlace("writes", write)}${renderPlace("reads", read)}`,
-        ]),
-      ),
-      renderHowToRepeat(report),
+      renderSection("repeat", "Repeat this sweep", null, renderCommand(plan.command)),
     ],
   });
 }
@@ -85,28 +75,12 @@ function renderCharts(report: SweepReport, charts: readonly Html[]): readonly Ht
   return [renderSection("charts", "Figures by setting", describeCharts(report), content)];
 }
 
-function renderHowToRepeat({ settings, plan }: SweepReport): Html {
-  const links = settings
-    .flatMap(({ folders }) => folders)
-    .map((dir) => html`<li><a href="runs/${dir}/report.html">${dir}</a></li>`);
-  const reports =
-    links.length === 0
-      ? null
-      : html`<details><summary>${formatCount(links.length, "report")} of single runs</summary><ul class="plain">${links}</ul></details>`;
-  const content = html`<pre tabindex="0">${plan.command}</pre>${reports}`;
-  return renderSection("repeat", "Repeat this sweep", null, content);
-}
+const renderCommand = (command: string): Html => html`<pre tabindex="0">${command}</pre>`;
 
 const describeCharts = ({ plan }: SweepReport): string =>
   `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}.`;
 
-const DETAILS_NOTE = `Half of the operations are faster than p50, and 99 % faster than p99. A read is stale if it missed an acknowledged write. > means "at least", because operations timed out. ${FEW_SAMPLES_NOTE}.`;
-const TRIALS_NOTE =
-  "Whether a client that reached a working node could read and write during the fault, and after how long. The worst run counts.";
-const DATACENTERS_NOTE =
-  "Latency (p50 / p99) and availability for the clients in each data centre.";
-
-function renderOverview(report: SweepReport): Html {
+function renderSettings(report: SweepReport): Html {
   const { head, rows, legend } = tabulateSweep(report);
   const { setting, unproven } = report.recommendation;
   const tags = new Map([
@@ -116,99 +90,78 @@ function renderOverview(report: SweepReport): Html {
   const table = renderExperimentTable(
     "Settings",
     head.map((title) => ({ title: capitalize(title) })),
-    rows.map(([name, ...cells], i) => [
-      html`${name!}${tags.has(i) ? html` <mark>${tags.get(i)!}</mark>` : null}`,
-      ...cells,
-    ]),
+    report.settings.map((one, i) => {
+      const tag = tags.has(i) ? html` <mark>${tags.get(i)!}</mark>` : null;
+      return [
+        html`<details><summary>${one.name}${tag}</summary>${renderDetails(one, report.plan)}</details>`,
+        // The properties are the first columns after the name.
+        ...rows[i]!.slice(1).map((text, column) => renderCell(text, one.properties[column])),
+      ];
+    }),
   );
 
   const notes = legend.map(([words, meaning]) => html`<li><b>${words}:</b> ${meaning}</li>`);
   const content = html`${table}<ul class="plain note">${notes}</ul>`;
-  return renderSection("settings", "Settings", null, content);
+  return renderSection("settings", "Settings", "Open a setting for its details.", content);
 }
 
-function renderDetails({ settings, plan }: SweepReport): Html {
-  const numbers = ["Write p50 / p99", "Read p50 / p99"];
-  const properties = (settings[0]?.properties ?? []).map(({ name }) => ({
-    title: capitalize(name),
-  }));
-  return renderExperimentTable(
-    "Details",
-    [{ title: "Setting" }, ...numbers.map((title) => ({ title, isNumber: true })), ...properties],
-    settings.map((one) => [
-      html`${one.name}${renderNote(one.meaning)}${
-        one.runs < one.planned
-          ? renderNote(`${one.runs} of ${formatCount(one.planned, "run")}`)
-          : null
-      }${renderReason("invalid run", one.invalid)}${renderReason("inconclusive run", one.unknown)}`,
-      ...[one.write, one.read].map(({ latency }) => formatPercentiles(latency) ?? NONE),
-      ...one.properties.map((property) => renderProperty(property, plan)),
-    ]),
-  );
+/** Marks a violation, and links it to the report of its run. */
+function renderCell(text: string, property: Property | undefined): Content {
+  if (!property?.example) return text;
+
+  const { dir } = property.example;
+  const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} ${text}</span>`;
+  return dir === null ? label : linkReport(dir, label);
 }
 
-const renderNote = (text: string): Html | null =>
-  text === "" ? null : html`<small>${text}</small>`;
+const linkReport = (dir: string, label: Content): Html =>
+  html`<a href="runs/${dir}/report.html">${label}</a>`;
 
-const renderReason = (label: string, reason: string | null): Html | null =>
-  reason === null
-    ? null
-    : html`<details><summary>${label}</summary>${renderNote(capitalize(reason))}</details>`;
-
-function renderProperty(property: Property, plan: SweepPlan): Html {
-  const { status, answer, detail, guarantee, example } = property;
-  const facts = renderNote(detail);
-  if (guarantee !== null) {
-    const seen = renderNote(`in these runs: ${answer}`);
-    return html`<span class="verdict valid">${renderVerdictIcon("valid")} ${formatProperty(property)}</span>${renderNote(guarantee)}${seen}`;
-  }
-  if (example === null) return html`<span class="none">${answer}</span>${facts}`;
-
-  const label = html`<span class="verdict invalid">${renderVerdictIcon(status)} ${answer}</span>`;
-  if (example.dir !== null) {
-    return html`<a href="runs/${example.dir}/report.html">${label}</a>${facts}`;
-  }
-  const command = formatTaskCommand(plan, example);
-  return html`<details><summary>${label}</summary><pre tabindex="0">${command}</pre></details>${facts}`;
-}
-
-/** Renders the situations that each setting went through, or nothing if there were no faults. */
-function renderReached(settings: readonly SettingSummary[]): readonly Html[] {
-  const lists = settings.flatMap(({ name, reached }) =>
-    reached === null
-      ? []
-      : html`<details><summary>${name}</summary>${renderSituations(groupSituations(reached))}</details>`,
-  );
-  const note = "A setting was tested only in the situations that its runs have reached.";
-  return lists.length === 0
-    ? []
-    : [renderSection("situations", "Situations", note, html`${lists}`)];
-}
-
-/** A table with a column for each part that the settings have; nothing if they have none. */
-function renderParts(
-  id: string,
-  title: string,
-  note: string,
-  settings: readonly SettingSummary[],
-  partsOf: (setting: SettingSummary) => readonly (readonly [name: string, cell: Content])[],
-): readonly Html[] {
-  const parts = settings.map((one) => new Map(partsOf(one)));
-  const names = [...new Set(parts.flatMap((own) => [...own.keys()]))];
-  if (names.length === 0) return [];
-
-  const rows = settings.map((one, i) => [
-    one.name,
-    ...names.map((name) => parts[i]!.get(name) ?? NONE),
+/** Renders what the row of a setting has no room for. */
+function renderDetails(setting: SettingSummary, plan: SweepPlan): Html {
+  const { meaning, properties, trials, datacenters, reached, folders, runs, planned } = setting;
+  // The legend has the reason of each "?".
+  const findings = properties
+    .filter(({ status }) => status !== "unknown")
+    .map(({ name, count, answer, detail, example }): Entry => {
+      const command =
+        example?.dir === null ? renderCommand(formatTaskCommand(plan, example)) : null;
+      return [name, html`${count === undefined ? "" : answer} ${detail}${command}`];
+    });
+  const guarantees = properties
+    .filter(({ guarantee }) => guarantee !== null)
+    .map((property): Entry => [formatGuarantees([property]), property.guarantee]);
+  const speeds = [{ ...setting, name: "" }, ...datacenters].flatMap((place): Entry[] => [
+    [`${place.name} writes`, describeSpeed(place.write)],
+    [`${place.name} reads`, describeSpeed(place.read)],
   ]);
-  const columns = ["Setting", ...names].map((name) => ({ title: name }));
-  return [renderSection(id, title, note, renderExperimentTable(title, columns, rows))];
+  const services = trials.map(
+    ({ name, read, write }): Entry => [name, describeTrialService(read, write) || NOT_MEASURED],
+  );
+
+  return html`<p class="note">${meaning}</p>
+${renderEntries(`Results of ${runs} of ${formatCount(planned, "run")}`, findings)}
+${renderEntries("Guarantees", guarantees)}
+${renderEntries("Latency", speeds)}
+${renderEntries("Available during each trial, in the worst run", services)}
+${reached && renderSituations(groupSituations(reached))}
+${renderEntries(
+  "Reports",
+  folders.map((dir, i) => [`run ${i + 1}`, linkReport(dir, dir)]),
+)}`;
 }
 
-function renderPlace(kind: string, { latency, availability }: PlaceSummary): Html {
-  const parts = [
-    formatPercentiles(latency),
-    availability === null ? null : formatPercent(availability),
-  ];
-  return html`<div><span class="none">${kind}</span> ${parts.filter((part) => part !== null).join(", ") || "not measured"}</div>`;
+type Entry = readonly [term: string, description: Content];
+
+const renderEntries = (title: string, entries: readonly Entry[]): Html | null =>
+  entries.length === 0
+    ? null
+    : html`<p><b>${title}</b></p><dl>${entries.map(([term, text]) => html`<dt>${term}</dt><dd>${text}</dd>`)}</dl>`;
+
+function describeSpeed({ latency, availability = null }: Partial<PlaceSummary>): string {
+  const available = availability === null ? "" : `, ${formatPercent(availability)} available`;
+  if (!latency) return NOT_MEASURED + available;
+
+  const note = latency.p99.hasFewSamples ? ` (${FEW_SAMPLES_NOTE})` : "";
+  return `p50 ${formatLatency(latency.p50)}, p99 ${formatLatency(latency.p99)}${note}${available}`;
 }

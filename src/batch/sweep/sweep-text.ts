@@ -1,15 +1,19 @@
 /** The table that compares the settings of a sweep, for the terminal and the top of the page. */
 
-import { formatDuration, formatRate, formatTable } from "../../../checker/base/text.js";
+import { addTo } from "../../../checker/base/lists.js";
+import { formatDuration, formatList, formatRate, formatTable } from "../../../checker/base/text.js";
 import {
   describeTrialService,
   FEW_SAMPLES_NOTE,
   formatLatency,
+  hidesOutage,
+  NOT_MEASURED,
+  STALLED,
 } from "../../../checker/run/performance-text.js";
 import { wrap } from "../../diagnosis/diagnosis-text.js";
-import { formatProperty } from "./properties.js";
+import { formatGuarantees, formatProperty } from "./properties.js";
 import { isClosedLoop } from "./sweep-plan.js";
-import type { MeanLatency, SettingSummary, SweepSummary } from "./summary.js";
+import type { SettingSummary, SweepSummary } from "./summary.js";
 
 interface SweepTable {
   readonly head: readonly string[];
@@ -21,21 +25,13 @@ interface SweepTable {
 
 const MISSING = "-";
 
-/** The legend has those of these entries whose words are in the table. */
-const MEANINGS: readonly (readonly [words: readonly string[], meaning: string])[] = [
-  [["guaranteed", "ruled out"], "the setting does not allow a violation"],
-  [["yes", "not seen"], "these runs had no violation, which is no guarantee"],
-  [["?"], "some run could not tell"],
-  [["write", "read"], "the median time without faults"],
-  [["survives"], "reads and writes go on during this failure, whether or not they are right"],
-];
-
 export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
   const failures = listFailures(settings, faults);
   const hasTrials = settings.some(({ trials }) => trials.length > 0);
   const head = [
     "setting",
     ...(settings[0]?.properties ?? []).map(({ name }) => name),
+    "guarantees",
     ...(isClosedLoop(plan) ? ["throughput"] : []),
     "write",
     "read",
@@ -44,6 +40,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   const rows = settings.map((one) => [
     one.name,
     ...one.properties.map(formatProperty),
+    formatGuarantees(one.properties),
     ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
     ...[one.write, one.read].map(({ latency }) =>
       latency === null ? MISSING : formatLatency(latency.p50),
@@ -51,41 +48,71 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
     ...(hasTrials ? [describeSurvival(one, failures)] : []),
   ]);
 
-  const shown = [...head, ...rows.flat()];
-  const legend = MEANINGS.flatMap(([words, meaning]) => {
-    const used = words.filter((word) => shown.includes(word));
-    return used.length === 0 ? [] : [[used.join(", "), meaning] as const];
-  });
-  const examples = settings.slice(0, 1).filter(({ meaning }) => meaning !== "");
-  const hasFewSamples = shown.some((cell) => cell.endsWith("s*"));
-  return {
-    head,
-    rows,
-    legend: [
-      ...examples.map(({ name, meaning }) => [name, meaning] as const),
-      ...legend,
-      ...(hasFewSamples ? [["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")] as const] : []),
+  const legend: [string, string][] = [
+    ...explainOpenCells(settings, failures),
+    [
+      "guarantees",
+      "what theory promises and no run refuted; the other columns are what the runs showed",
     ],
-  };
+    ["write, read", "the median time without faults"],
+  ];
+  if (hasTrials) {
+    legend.push([
+      "survives",
+      "the failures during which reads and writes go on, whether or not they are right",
+    ]);
+  }
+  if (rows.flat().some((cell) => cell.endsWith("s*"))) {
+    legend.push(["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")]);
+  }
+  return { head, rows, legend };
 }
 
-/** Formats the table for a terminal. The last column wraps where it does not fit. */
+/** Gives the reason of each "?" once, with all settings that have it. */
+function explainOpenCells(
+  settings: readonly SettingSummary[],
+  failures: readonly string[],
+): [string, string][] {
+  const byReason = new Map<string, string[]>();
+  for (const { name: setting, properties, trials } of settings) {
+    for (const { name, status, detail } of properties) {
+      if (status === "unknown") addTo(byReason, `${name}: ${detail}`, setting);
+    }
+    for (const { name, survives, read, write } of trials) {
+      if (survives !== null || !failures.includes(name)) continue;
+      const wasStalled = [...read, ...write].some(({ hasStopped }) => hasStopped === null);
+      addTo(byReason, `${name}: ${wasStalled ? STALLED : NOT_MEASURED}`, setting);
+    }
+  }
+  return [...byReason].map(([reason, names]) => [`? with ${formatList(names)}`, reason]);
+}
+
+/**
+ * Formats the table for a terminal. Titles of two words take two lines, and the last column wraps
+ * where it does not fit.
+ */
 export function formatSweepTable(summary: SweepSummary, columns: number): readonly string[] {
   const { head, rows, legend } = tabulateSweep(summary);
-  const usedWidth =
-    formatTable([head, ...rows].map((row) => [...row.slice(0, -1), "|"]))[0]!.length - 1;
-  const lines = [head, ...rows].flatMap((row) =>
+  const titles = head.map((title) => (/^\w+ \w+$/.test(title) ? title.split(" ") : ["", title]));
+  const headLines = [0, 1].map((line) => titles.map((words) => words[line]!));
+  const table = [...headLines, ...rows].filter((row) => row.some(Boolean));
+
+  const usedWidth = formatTable(table.map((row) => [...row.slice(0, -1), "|"]))[0]!.length - 1;
+  const lines = table.flatMap((row) =>
     wrap(row.at(-1)!, Math.max(LAST_COLUMN_MIN, columns - usedWidth)).map((text, i) => [
       ...row.slice(0, -1).map((cell) => (i === 0 ? cell : "")),
       text,
     ]),
   );
-  const notes = legend.flatMap(([words, meaning]) => wrap(`${words}: ${meaning}`, columns));
+
+  const example = summary.settings[0];
+  const entries = example?.meaning ? [[example.name, example.meaning], ...legend] : legend;
+  const notes = entries.flatMap(([words, meaning]) => wrap(`${words}: ${meaning}`, columns));
   return [...formatTable(lines), "", ...notes];
 }
 
 /** The last column keeps this width even if the table is then wider than the terminal. */
-const LAST_COLUMN_MIN = 20;
+const LAST_COLUMN_MIN = 14;
 
 /**
  * Lists the trials in which the settings differ, the most often survived first. Trials that the
@@ -96,31 +123,29 @@ function listFailures(
   settings: readonly SettingSummary[],
   kinds: readonly string[],
 ): readonly string[] {
-  const listSurvivors = (name: string): readonly number[] =>
-    settings.flatMap(({ trials }, i) =>
-      trials.some((trial) => trial.name === name && trial.survives) ? i : [],
-    );
+  const listOutcomes = (name: string) =>
+    settings.map(({ trials }) => trials.find((trial) => trial.name === name)!.survives);
+  const countSurvivors = (name: string): number => listOutcomes(name).filter(Boolean).length;
   const isVague = (name: string): number => Number(kinds.includes(name) || /\d/.test(name));
   const names = (settings[0]?.trials ?? []).map(({ name }) => name);
   const plainestLast = names.sort((a, b) => isVague(b) - isVague(a) || b.length - a.length);
-  const bySurvivors = new Map(plainestLast.map((name) => [listSurvivors(name).join(), name]));
-  return [...bySurvivors.values()].sort(
-    (a, b) => listSurvivors(b).length - listSurvivors(a).length,
-  );
+  const bySurvivors = new Map(plainestLast.map((name) => [listOutcomes(name).join(), name]));
+  return [...bySurvivors.values()].sort((a, b) => countSurvivors(b) - countSurvivors(a));
 }
 
 /**
- * Says which failures a setting survives: `one node down, majority lost`, `nothing: writes stop`.
+ * Says which failures a setting survives: `one node down, majority lost`, `none: writes stop`.
  */
 function describeSurvival({ trials }: SettingSummary, failures: readonly string[]): string {
   const named = failures.map((name) => trials.find((trial) => trial.name === name)!);
+  if (named.every(({ survives }) => survives === false)) {
+    return `none: ${describeTrialService(named[0]!.read, named[0]!.write)}`;
+  }
+
   const survived = named
     .filter(({ survives }) => survives)
     .map(({ name }) => name.replaceAll(" ", "\u00a0"));
-  if (survived.length === 0) {
-    const service = describeTrialService(named[0]!.read, named[0]!.write);
-    return service === "" ? MISSING : `nothing: ${service}`;
-  }
+  if (named.some(({ survives }) => survives === null)) survived.push("?");
 
   const services = trials.flatMap(({ survives, read, write }) =>
     survives ? [...read, ...write] : [],
@@ -129,12 +154,12 @@ function describeSurvival({ trials }: SettingSummary, failures: readonly string[
     (ms, { longestOutageMs }) => Math.max(ms, longestOutageMs ?? 0),
     0,
   );
-  const pauses = pauseMs === 0 ? "" : `, with pauses of up to ${formatDuration(pauseMs)}`;
+  const pauses =
+    pauseMs === 0
+      ? ""
+      : `, with pauses of ${hidesOutage(services) ? "at least" : "up to"} ${formatDuration(pauseMs)}`;
   return `${survived.join(", ")}${pauses}`;
 }
-
-export const formatPercentiles = (latency: MeanLatency | null): string | null =>
-  latency && `${formatLatency(latency.p50)} / ${formatLatency(latency.p99)}`;
 
 /** Successful reads and writes per second. */
 export const throughputOf = ({ read, write }: SettingSummary): number | null =>
