@@ -16,7 +16,8 @@ import { findUnusedAnswer, findUnusedCounts, findUnusedMember } from "./history/
 import { assumeInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
 import type { History } from "./history/operation.js";
 import { columnsOf, OK, withChanges } from "./history/operation-columns.js";
-import { type Problem, type ReadHistory, readHistory, type ReadOptions } from "./history/reader.js";
+import { formatProblem, type Problem } from "./history/problems.js";
+import { type ReadHistory, readHistory, type ReadOptions } from "./history/reader.js";
 import { suggestModel } from "./history/suggest-model.js";
 import { transactionsOf } from "./history/transactions.js";
 import type { LevelName } from "./isolation/levels.js";
@@ -73,10 +74,7 @@ export class HistoryError extends Error {
   readonly problems: readonly Problem[];
 
   constructor(problems: readonly Problem[]) {
-    const lines = problems.map(({ line, message }) =>
-      line === 0 ? message : `line ${line}: ${message}`,
-    );
-    super(`invalid history:\n${lines.join("\n")}`);
+    super(`invalid history:\n${problems.map(formatProblem).join("\n")}`);
     this.problems = problems;
   }
 }

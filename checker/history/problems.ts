@@ -6,6 +6,10 @@ export interface Problem {
   readonly message: string;
 }
 
+/** A problem of the whole file has line 0. */
+export const formatProblem = ({ line, message }: Problem): string =>
+  line === 0 ? message : `line ${line}: ${message}`;
+
 const PROBLEMS_MAX = 100;
 
 export class Problems {

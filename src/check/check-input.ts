@@ -5,7 +5,7 @@ import type { History } from "../../checker/history/operation.js";
 import { selectOperations } from "../../checker/check-history.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import type { ReadResult } from "../../checker/history/reader.js";
-import type { IsolationDetails } from "../../checker/isolation/details.js";
+import { formatProblem } from "../../checker/history/problems.js";
 import { UsageError } from "../core/usage-error.js";
 import { formatCount } from "../../checker/base/text.js";
 import { draftMap } from "./draft-map.js";
@@ -59,8 +59,6 @@ export function onlyKeys(history: History, keys: readonly string[]): History {
 /** An error lists only this many problems, because further problems often follow from the first. */
 const PROBLEMS_SHOWN = 3;
 
-const nameInput = (path: string): string => (path === "-" ? "standard input" : path);
-
 /**
  * The error for a history that cannot be read. It has a draft of the module for `--map`, unless
  * `kept` is null. Otherwise `kept` is the list that `readHistoryFile` was given.
@@ -75,29 +73,9 @@ export async function refusal(
   kept: Uint8Array[] | null,
 ): Promise<UsageError> {
   const draft = kept === null ? [] : await draftMap(path, kept);
-  const lines = [...listFirstProblems(problems, problemCount), ...notes, ...draft];
-  return new UsageError(`${nameInput(path)} cannot be checked:`, lines);
-}
+  const lines = problems.slice(0, PROBLEMS_SHOWN).map(formatProblem);
+  if (problemCount > PROBLEMS_SHOWN) lines.push(`and ${problemCount - PROBLEMS_SHOWN} more`);
 
-type Problems = Pick<IsolationDetails, "problems" | "problemCount">;
-
-/**
- * Throws a UsageError if the history violates the assumptions of the isolation checker, whose
- * verdict would then be meaningless. Elle ignores some of these violations.
- */
-export function refuseTransactions(path: string, { problems, problemCount }: Problems): void {
-  if (problems.length === 0) return;
-  const lines = listFirstProblems(problems, problemCount);
-  throw new UsageError(`${nameInput(path)} cannot be checked:`, lines);
-}
-
-function listFirstProblems(
-  problems: readonly { readonly line: number; readonly message: string }[],
-  count: number,
-): string[] {
-  const lines = problems
-    .slice(0, PROBLEMS_SHOWN)
-    .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`));
-  if (count > PROBLEMS_SHOWN) lines.push(`and ${count - PROBLEMS_SHOWN} more`);
-  return lines;
+  const input = path === "-" ? "standard input" : path;
+  return new UsageError(`${input} cannot be checked:`, [...lines, ...notes, ...draft]);
 }

@@ -28,10 +28,6 @@ export interface CheckFlags extends SubjectFlags {
   readonly availability?: string;
 }
 
-interface CheckedRun {
-  readonly config: RunConfig;
-}
-
 /** Options that were not given are null, or absent if they are passed on to other functions. */
 export interface CheckCommandOptions {
   /** What is checked. If it is null, the content of the file decides. */
@@ -42,8 +38,8 @@ export interface CheckCommandOptions {
   readonly map: RecordFunction | undefined;
   readonly availability: number | undefined;
   readonly search: Pick<LinearizableOptions, "stepsMax" | "model" | "onViolation">;
-  /** The run, if `path` is a run directory; otherwise null. */
-  readonly run: CheckedRun | null;
+  /** The configuration of the run, if `path` is a run directory; otherwise null. */
+  readonly run: RunConfig | null;
 }
 
 export type Warn = (line: string) => void;
@@ -61,7 +57,7 @@ export async function readCheckOptions(
   const model = await readModel(flags, problems);
 
   const isKnown = run !== null || flags.workload !== undefined || flags.model !== undefined;
-  const subject = isKnown ? parseCheckSubject(flags, run?.config ?? null, null, problems) : null;
+  const subject = isKnown ? parseCheckSubject(flags, run, null, problems) : null;
   if (!isKnown && flags.expect !== undefined) readExpected(flags.expect, false, problems);
 
   const map = await loadMap(flags.map, problems);
@@ -147,12 +143,14 @@ function readStepsMax(text: string | undefined, problems: string[]): number | nu
   if (text === undefined) return null;
   const steps = text.trim() === "" ? Number.NaN : Number(text);
   if (!Number.isSafeInteger(steps) || steps < 1) {
-    problems.push(`--steps-max ${quoted([text])}: expected a positive integer`);
+    // An unusual value is quoted, so that an empty one is visible.
+    const shown = /^[\w.-]+$/.test(text) ? text : JSON.stringify(text);
+    problems.push(`--steps-max ${shown}: expected a positive integer`);
   }
   return steps;
 }
 
-async function readRun(dir: string, problems: string[], warn: Warn): Promise<CheckedRun | null> {
+async function readRun(dir: string, problems: string[], warn: Warn): Promise<RunConfig | null> {
   // Loaded on demand, because validating a configuration takes longer to load than checking most
   // histories.
   const { findHistory, readConfig, readTrials } = await import("../directory/run-directory.js");
@@ -166,9 +164,5 @@ async function readRun(dir: string, problems: string[], warn: Warn): Promise<Che
   const { describeChangedHistory } = await import("../directory/fingerprint.js");
   const changed = describeChangedHistory(dir);
   if (changed !== null) warn(changed);
-  return { config: config.value };
+  return config.value;
 }
-
-/** Joins values for a message. Unusual values are quoted, so that an empty value is visible. */
-const quoted = (parts: readonly string[]): string =>
-  parts.map((part) => (/^[\w.-]+$/.test(part) ? part : JSON.stringify(part))).join(", ");

@@ -21,15 +21,9 @@ import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { RUN_FILES } from "../directory/files.js";
 import { readHistoryFile } from "../directory/history-file.js";
-import { createJudgeOptions, listRecordedCheckers, requiredModels } from "./judge-options.js";
+import { createJudgeOptions, listRecordedCheckers } from "./judge-options.js";
 import { createLimitChecker } from "./limits.js";
-import {
-  describeOperations,
-  type Input,
-  onlyKeys,
-  refusal,
-  refuseTransactions,
-} from "./check-input.js";
+import { describeOperations, type Input, onlyKeys, refusal } from "./check-input.js";
 import {
   type CheckCommandOptions,
   readCheckOptions,
@@ -57,30 +51,6 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
       ? given
       : { ...given, workload: translateWorkloadName(given.workload) };
   const options = await readCheckOptions(path, flags, warn);
-  return checkLoaded(path, options, flags);
-}
-
-/**
- * For each model whose search often runs out of its budget, a workload that checks the same
- * operations without a search.
- */
-const WITHOUT_SEARCH: { readonly [model: string]: string } = {
-  set: "set-full",
-  counter: "counter",
-};
-
-/**
- * Reads a history and runs every check.
- * @throws UsageError with all problems of the input
- */
-export const checkEverything = async (path: string, warn: Warn): Promise<CheckResult> =>
-  checkLoaded(path, await readCheckOptions(path, {}, warn), { verbose: true });
-
-async function checkLoaded(
-  path: string,
-  options: CheckCommandOptions,
-  flags: CheckFlags,
-): Promise<CheckResult> {
   const { run } = options;
   const file = run === null ? path : join(path, RUN_FILES.history);
   const wanted = options.subject?.workload?.name;
@@ -103,7 +73,7 @@ async function checkLoaded(
   // database started empty.
   const settled = run === null ? read : { ...read, foreign: null, test: { startsEmpty: true } };
   try {
-    return checkRead(path, settled, options, flags);
+    return await checkRead(path, settled, options, flags);
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
     const { problems } = error;
@@ -130,17 +100,26 @@ function checkOwnWorkload(read: ReadHistory, recorded: RunConfig, flags: CheckFl
   return { config: recorded, history, verdict, input };
 }
 
+/**
+ * For each model whose search often runs out of its budget, a workload that checks the same
+ * operations without a search.
+ */
+const WITHOUT_SEARCH: { readonly [model: string]: string } = {
+  set: "set-full",
+  counter: "counter",
+};
+
 /** Judges a history that has been read, and describes how the input was interpreted. */
-function checkRead(
+async function checkRead(
   path: string,
   read: ReadHistory,
   options: CheckCommandOptions,
   flags: CheckFlags,
-): CheckResult {
+): Promise<CheckResult> {
   const { run, search, keys } = options;
   const choosesModel = flags.model !== undefined || flags.workload !== undefined;
-  if (run?.config.workload.check === null && !choosesModel) {
-    return checkOwnWorkload(read, run.config, flags);
+  if (run?.workload.check === null && !choosesModel) {
+    return checkOwnWorkload(read, run, flags);
   }
 
   const { workload, consistency, claims: expected, limits } = subjectIn(read, options, flags);
@@ -154,23 +133,23 @@ function checkRead(
   const selected = selectOperations(read.history, selection);
   if (run === null || choosesModel) requireKnownOperations(selected, workload, search.model);
 
-  const claims = expected ?? (run?.config.workload.check === null ? undefined : run?.config.claims);
+  const claims = expected ?? (run?.workload.check === null ? undefined : run?.claims);
   const decided: { readonly [checker: string]: Result } =
     workload === null ? { linearizable: checkLinearizable(selected, search) } : {};
   const ofRun: CheckOptions =
     run === null
       ? {}
       : {
-          ...requiredModels(run.config),
+          consistency: run.workload.check?.consistency,
           isRun: true,
           convergesIfReadable: expected === null,
-          latestWriteWins: run.config.database.latestWriteWins,
-          unpromised: expected === null ? run.config.unpromised : undefined,
-          availability: run.config.database.availability,
+          latestWriteWins: run.database.latestWriteWins,
+          unpromised: expected === null ? run.unpromised : undefined,
+          availability: run.database.availability,
         };
   const registerCheckers = isBrief(flags) ? IN_SUMMARY : undefined;
   const keepsCheckers = run !== null && expected === null && flags.model === undefined;
-  const recordedCheckers = keepsCheckers ? listRecordedCheckers(run.config) : [];
+  const recordedCheckers = keepsCheckers ? listRecordedCheckers(run) : [];
 
   const { history, verdict, notes } = checkHistory(read, {
     ...ofRun,
@@ -190,7 +169,12 @@ function checkRead(
   });
 
   const details = findDetails(verdict.verdicts, "isolation");
-  if (run === null && details !== null) refuseTransactions(path, details);
+  // If a file violates the assumptions of the isolation checker, its verdict is meaningless. Elle
+  // ignores some of these violations.
+  if (run === null && details?.problems.length) {
+    const { problems, problemCount } = details;
+    throw await refusal(path, { problems, problemCount }, null);
+  }
   const model = findDetails(Object.values(decided), "linearizable");
 
   const cheaper =
@@ -206,7 +190,7 @@ function checkRead(
     notes: allNotes,
     detected: options.subject === null,
   };
-  return { config: run?.config ?? null, history, verdict, input };
+  return { config: run, history, verdict, input };
 }
 
 /**
@@ -236,7 +220,7 @@ function subjectIn(
   const name = CHECKABLE_NAMES.find((known) => known === flags.workload);
   const detected =
     run === null ? chooseWorkload(read, { workload: { name }, model: search.model }) : null;
-  const subject = parseCheckSubject(flags, run?.config ?? null, detected, problems);
+  const subject = parseCheckSubject(flags, run, detected, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
 
   const { workload } = subject;

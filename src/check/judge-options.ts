@@ -42,7 +42,7 @@ export function createJudgeOptions(
     unpromised: config.unpromised,
     allowVacuous,
     availability: config.database.availability,
-    ...requiredModels(config),
+    consistency: workload.check?.consistency,
     stepsMax,
     // The built-in checkers know nothing about the workload of a user. Limits are measured by
     // checkers that nothing claims.
@@ -99,12 +99,3 @@ export const listRecordedCheckers = (
         }),
       },
   );
-
-/** The models that the test requires, as an option that is absent for linearizability. */
-export function requiredModels({ workload }: Pick<TestSpec, "workload">): {
-  readonly consistency?: readonly string[];
-} {
-  return workload.check?.consistency !== undefined
-    ? { consistency: workload.check.consistency }
-    : {};
-}

@@ -5,6 +5,7 @@
 
 import { join } from "node:path";
 import { errorMessage } from "../../checker/base/text.js";
+import { formatProblem } from "../../checker/history/problems.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunObserver } from "../core/observer.js";
@@ -65,9 +66,7 @@ export async function judgeRun(
   const file = join(dir, RUN_FILES.history);
   const read = await readHistoryFile(file, { allowTruncatedTail: hasFailed });
   if (!read.ok) {
-    const text = read.problems
-      .map(({ line, message }) => (line === 0 ? message : `line ${line}: ${message}`))
-      .join("; ");
+    const text = read.problems.map(formatProblem).join("; ");
     throw read.problems[0]?.line === 0
       ? new UnreadableFileError(`${file} ${text}`)
       : new Error(`${file} is invalid: ${text}`);

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
-import { checkEverything } from "../check/check-path.js";
+import { checkPath } from "../check/check-path.js";
 import { isUsageError } from "../core/usage-error.js";
 import { truncate } from "../diagnosis/format.js";
 import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../directory/archive.js";
@@ -73,7 +73,7 @@ async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags):
     ]);
   }
 
-  const result = await checkEverything(path, warn);
+  const result = await checkPath(path, { verbose: true }, warn);
   const isRun = path !== "-" && isDirectory(path);
   const file = flags.out ?? (isRun ? join(path, RUN_FILES.report) : `${path}.html`);
   await writeReport(file, path, result);
@@ -95,7 +95,11 @@ async function writeMissingReports(out: string, flags: Flags): Promise<string> {
   for (const { id } of listEntries(out).filter(({ hasPage }) => !hasPage)) {
     const dir = join(out, id);
     try {
-      await writeReport(join(dir, RUN_FILES.report), dir, await checkEverything(dir, warn));
+      await writeReport(
+        join(dir, RUN_FILES.report),
+        dir,
+        await checkPath(dir, { verbose: true }, warn),
+      );
     } catch (error) {
       if (!isUsageError(error)) throw error;
       warn(`${dir} has no report: ${error.message}`);
