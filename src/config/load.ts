@@ -9,7 +9,7 @@ import { parseDefinition } from "../database/definition-schema.js";
 import { createDatabase } from "../database/create-database.js";
 import type { Database } from "../core/database.js";
 import type { ParseResult } from "../core/test-spec.js";
-import { UsageError } from "../core/usage-error.js";
+import { requireValue } from "../core/usage-error.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import type { DatabasePreset } from "../database/definition.js";
 import { findNodeProgram, createMaelstromDatabase } from "../maelstrom/create-database.js";
@@ -27,7 +27,7 @@ const NAMES = [REFERENCE, ...DATABASES.keys(), `${MAELSTROM_PREFIX}PROGRAM`].joi
 
 export const isBuiltIn = (name: string): boolean => name === REFERENCE || DATABASES.has(name);
 
-const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
+export const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
 
 const hasFunctions = (value: unknown): boolean =>
   typeof value === "function" ||
@@ -109,7 +109,7 @@ export async function loadDatabase(
     if (isObject && "configure" in given) return succeed(given as Database, null);
 
     const isPreset = typeof given === "function" && "create" in given;
-    if (!isPreset && (typeof given !== "object" || given === null)) {
+    if (!isPreset && !isObject) {
       return refuse(
         invalidValue("database", String(given), `expected a definition, or one of ${NAMES}`),
       );
@@ -148,9 +148,7 @@ export async function loadDatabase(
  * @throws UsageError if it cannot be loaded
  */
 export async function requireDatabase(db: string = REFERENCE): Promise<LoadedTest> {
-  const loaded = await loadDatabase(db, ".");
-  if (loaded.ok) return loaded.value;
-  throw new UsageError("invalid database:", loaded.problems);
+  return requireValue(await loadDatabase(db, "."), "invalid database:");
 }
 
 /** Options of a suite that belong to its database, and not to a test of it. */
@@ -211,7 +209,7 @@ async function loadFile(
   if ("problems" in read) return inFile(...read.problems);
 
   const suite = isTest(read.data) ? undefined : suiteOutline.safeParse(read.data).data;
-  let tests: { database?: unknown; run?: Record<string, unknown> | undefined }[];
+  let tests: z.output<typeof suitePart>[];
   if (suite === undefined) tests = [{ database: read.data }];
   else if (suite.database === undefined) tests = suite.tests ?? [];
   else tests = [suite];
@@ -229,10 +227,7 @@ async function loadFile(
   if (!loaded.ok) return inFile(...loaded.problems);
 
   // Only the options of the database are taken. `kvtest ci` reports the problems of the others.
-  const run = normalizeOptions(
-    { ...suite?.run, ...(first && "run" in first && first.run) },
-    () => undefined,
-  );
+  const run = normalizeOptions({ ...suite?.run, ...first?.run }, () => undefined);
   const options = {
     ...Object.fromEntries(DATABASE_OPTIONS.map((option) => [option, run[option]])),
     set: splitSettings(run).database,
@@ -255,9 +250,6 @@ export async function findProjectDatabase(): Promise<{
   const file = findSuiteFile(".");
   if (file === null) return null;
 
-  const loaded = await loadFile(file, ".");
-  if (!loaded.ok) throw new UsageError(`cannot use the database of ${file}:`, loaded.problems);
-  return loaded.value.database.name === REFERENCE && !hasCode(loaded.value)
-    ? null
-    : { file, loaded: loaded.value };
+  const loaded = requireValue(await loadFile(file, "."), `cannot use the database of ${file}:`);
+  return loaded.database.name === REFERENCE && !hasCode(loaded) ? null : { file, loaded };
 }

@@ -14,7 +14,7 @@ import {
   type ScheduledTest,
 } from "../core/test-spec.js";
 import { type Trial, estimateDuration } from "../core/trial.js";
-import { UsageError } from "../core/usage-error.js";
+import { requireValue } from "../core/usage-error.js";
 import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { type Workload, listMethods } from "../workload/workload.js";
@@ -89,9 +89,7 @@ export function planTest(
 
 /** @throws UsageError with all problems */
 export function requirePlan(loaded: LoadedTest, freshSeed?: number): PlannedTest {
-  const planned = planTest(loaded, freshSeed);
-  if (planned.ok) return planned.value;
-  throw new UsageError("invalid options:", planned.problems);
+  return requireValue(planTest(loaded, freshSeed), "invalid options:");
 }
 
 /**
@@ -403,8 +401,7 @@ export function restoreTest(
     database &&
     (loaded.workload ??
       createWorkload(database, test.workload.name, test.workload.options, problems));
-  if (database === null || workload === null) return { ok: false, problems };
-  if (problems.length > 0) return { ok: false, problems };
+  if (database === null || workload === null || problems.length > 0) return { ok: false, problems };
 
   const { options = {}, description = [] } = workload;
   const restored = {

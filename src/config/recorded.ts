@@ -16,13 +16,11 @@ import type {
 } from "../core/test-spec.js";
 import { formatValue } from "../option.js";
 import { readConfig, readTrials } from "../directory/run-directory.js";
-import { isBuiltIn, loadDatabase } from "./load.js";
+import { isBuiltIn, loadDatabase, refuse } from "./load.js";
 import { type PlannedTest, withOptions, type LoadedTest } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";
 import { hasOwnCode, restoreTest } from "./plan.js";
 import { loadSuite } from "./suite.js";
-
-const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
 
 /**
  * The test and the trials of the run in `dir`, with its seed. A run that began no trial is planned

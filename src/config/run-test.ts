@@ -6,7 +6,7 @@ import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.j
 import { type RunObserver, completeObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInMessage } from "../core/secrets.js";
-import { UsageError } from "../core/usage-error.js";
+import { requireValue, UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import type { CheckOptions } from "../check/judge-options.js";
 import type { RunResult, JudgedHistory } from "../run/result.js";
@@ -197,8 +197,7 @@ async function loadAndPlan(test: Test): Promise<PlannedTest> {
   const planned = loaded.ok
     ? planTest(seed === undefined ? loaded.value : withOptions(loaded.value, { seed }))
     : loaded;
-  if (planned.ok) return planned.value;
-  throw new UsageError("invalid test:", planned.problems);
+  return requireValue(planned, "invalid test:");
 }
 
 /** Replaces the seed of every test that a program runs. */

@@ -7,7 +7,7 @@ import * as z from "zod";
 import { parseExpectation } from "../core/expectation.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
-import { UsageError } from "../core/usage-error.js";
+import { requireValue, UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { loadDatabase, addParts, isSingleTest } from "./load.js";
@@ -163,9 +163,7 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
  */
 export async function loadOrigin({ database, cwd, test }: Origin): Promise<LoadedTest> {
   if (test === undefined) {
-    const loaded = await loadDatabase(database, cwd);
-    if (loaded.ok) return loaded.value;
-    throw new UsageError("invalid database:", loaded.problems);
+    return requireValue(await loadDatabase(database, cwd), "invalid database:");
   }
 
   const { file, tests, problems } = await readSuite(String(database));

@@ -13,7 +13,7 @@ import type { PreparedPrograms } from "../core/database.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ScheduledTest } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
-import { isUsageError, UsageError } from "../core/usage-error.js";
+import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import type { PlannedTest, Origin } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";
@@ -171,8 +171,7 @@ export async function unpackTest({
   ...scheduled
 }: PortableTest): Promise<PlannedTest> {
   const restored = restoreTest({ ...(await loadOrigin(origin)), options }, scheduled);
-  if (restored.ok) return restored.value;
-  throw new UsageError("invalid test:", restored.problems);
+  return requireValue(restored, "invalid test:");
 }
 
 /**

@@ -1,6 +1,7 @@
 /** The error for mistakes of the user. */
 
 import { isModelError } from "../../checker/model/model.js";
+import type { ParseResult } from "./test-spec.js";
 
 /**
  * Invalid input, with all its problems. The command line prints them without a stack trace and
@@ -14,6 +15,12 @@ export class UsageError extends Error {
     this.name = "UsageError";
     this.problems = problems;
   }
+}
+
+/** @throws UsageError with the heading `what`, if the result has problems instead of a value */
+export function requireValue<T>(result: ParseResult<T>, what: string): T {
+  if (result.ok) return result.value;
+  throw new UsageError(what, result.problems);
 }
 
 /**
