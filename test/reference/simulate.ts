@@ -20,7 +20,12 @@ export interface SimulationSettings extends Pick<SimulatedClusterOptions, "netwo
   /** Called before the clients start, for faults that are not in the schedule. */
   readonly prepare?: (cluster: SimulatedCluster, history: HistoryWriter) => void;
   /** Changes how clients use the cluster. */
-  readonly wrap?: (clients: ClusterClients, history: HistoryWriter, time: Time) => ClusterClients;
+  readonly wrap?: (
+    clients: ClusterClients,
+    history: HistoryWriter,
+    time: Time,
+    cluster: SimulatedCluster,
+  ) => ClusterClients;
   /** Default: what the settings of the test configure. */
   readonly store?: Pick<StoreConfig, "nodes" | "protocol" | "datacenters">;
 }
@@ -62,7 +67,8 @@ export async function simulateEvents(
     endTrials: signal,
     observer: SILENT_OBSERVER,
   };
-  const clients = wrap(describeClients({ ...store, timeoutMs }, cluster), history, cluster.time);
+  const own = describeClients({ ...store, timeoutMs }, cluster);
+  const clients = wrap(own, history, cluster.time, cluster);
   prepare?.(cluster, history);
   await cluster.drive(
     runPlan(

@@ -1,0 +1,96 @@
+/** Audits a few runs, and shows that the audit notices false statements. */
+
+import { beforeAll, describe, expect, test } from "vitest";
+import { chooseSeed } from "../rounds.js";
+import { auditOutput, auditRuns } from "./audit.js";
+import { type Output, produceOutput } from "./output.js";
+import { PLAIN } from "./scenario.js";
+import { observeRun, type Truth } from "./truth.js";
+
+test("kvtest says nothing false about a few simulated runs and their twins", async () => {
+  const tallies = await auditRuns({ runs: 8, twins: 1, seed: chooseSeed("audit") });
+
+  expect(tallies.filter(({ wrong }) => wrong > 0)).toEqual([]);
+  expect(tallies.length).toBeGreaterThan(20);
+});
+
+describe("with two leaders in one trial, and no running node in the next", () => {
+  let truth: Truth;
+  let output: Output;
+  beforeAll(async () => {
+    truth = await observeRun({
+      ...PLAIN,
+      options: { failover: "naive", writeQuorum: 0, expect: "linearizable", rate: 80, seed: 1 },
+      routing: "forward",
+      schedules: ["at 300ms isolate n1 for 2s", "at 300ms kill all for 1s"],
+    });
+    output = produceOutput(truth);
+  });
+
+  const listFalseKinds = (changes: Partial<Output>): readonly string[] =>
+    auditOutput(truth, { ...output, ...changes })
+      .filter(({ isTrue }) => !isTrue)
+      .map(({ kind }) => kind);
+
+  test("the audit accepts the real output", () => {
+    expect(listFalseKinds({})).toEqual([]);
+  });
+
+  test("the audit rejects a pass", () => {
+    expect(listFalseKinds({ status: "valid" })).toContain("verdict: pass");
+  });
+
+  test.each([
+    ["linearizable", { answer: "yes" }, "linearizable, yes"],
+    ["stale reads", { answer: "none" }, "stale reads"],
+    ["stale reads", { detail: "(99.0 %)" }, "share of stale reads"],
+    ["lost writes", { answer: "none" }, "lost writes, none"],
+    ["lost writes", { answer: "1,000" }, "lost writes, some"],
+    ["converges", { answer: "no" }, "converges, no"],
+  ])("the audit rejects %s with %j", (name, change, kind) => {
+    const scorecard = output.scorecard.map((row) =>
+      row.name === name ? { ...row, ...change } : row,
+    );
+    expect(listFalseKinds({ scorecard })).toContain(`scorecard: ${kind}`);
+  });
+
+  test("the audit rejects a table whose trials are swapped", () => {
+    const rows = output.table!.rows.map((row, i) => ({ ...row, name: `trial ${2 - i}` }));
+    expect(listFalseKinds({ table: { ...output.table!, rows } })).toEqual(
+      expect.arrayContaining([
+        "table: stale reads",
+        "table: lost writes, none",
+        "table: available, yes",
+      ]),
+    );
+  });
+
+  test("the audit rejects a shortened outage", () => {
+    const write = { ...output.performance.write!, longestOutageMs: 500 };
+    expect(listFalseKinds({ performance: { ...output.performance, write } })).toEqual([
+      "availability: longest outage",
+    ]);
+  });
+
+  test("the audit rejects an outage of another node", () => {
+    const outages = output.outages.map((outage) => ({ ...outage, nodes: ["n2"] }));
+    expect(listFalseKinds({ outages })).toContain("outage: nodes away");
+  });
+
+  test("the audit rejects a situation that did not happen", () => {
+    const situations = output.situations.map((situation) => ({ ...situation, count: 1 }));
+    expect(listFalseKinds({ situations })).toContain("situation: resumed-read");
+  });
+
+  test("the audit rejects a diagnosis that names the wrong fault, or none", () => {
+    const why = [{ kind: "fault", id: "f2", text: "the kill" }, " (n1 paused)"] as const;
+    const circumstances = "It was seen at 2.00 s, before any fault.";
+    expect(
+      listFalseKinds({ violations: [{ ...output.violations[0]!, why, circumstances }] }),
+    ).toEqual([
+      "diagnosis: before any fault",
+      "diagnosis: time of a fault",
+      "diagnosis: nodes of a fault",
+    ]);
+  });
+});

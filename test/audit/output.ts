@@ -1,0 +1,66 @@
+/** What kvtest says about a run, and the form in which the audit judges it. */
+
+import { pairEvents } from "../../checker/history/pair.js";
+import { judgeHistory } from "../../checker/judge.js";
+import { listOutages } from "../../checker/run/outages.js";
+import { measurePerformance } from "../../checker/run/performance.js";
+import { summarizeAvailability } from "../../checker/run/performance-text.js";
+import { countSituations } from "../../checker/run/situations.js";
+import { createJudgeOptions } from "../../src/check/judge-options.js";
+import type { RunConfig } from "../../src/core/test-spec.js";
+import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
+import type { Truth } from "./truth.js";
+
+/** One thing that kvtest said. A "?" says nothing, so it is no statement. */
+export interface Statement {
+  /** Statements of one kind come from the same rule of kvtest. */
+  readonly kind: string;
+  readonly isTrue: boolean;
+  /** What was said and what was the case, for the person who reads a failure. */
+  readonly facts: object;
+}
+
+export type Statements = Generator<Statement, void>;
+
+export const state = (kind: string, isTrue: boolean, facts: object): Statement => ({
+  kind,
+  isTrue,
+  facts,
+});
+
+export type Output = ReturnType<typeof produceOutput>;
+
+export function produceOutput({ events, test }: Pick<Truth, "events" | "test">) {
+  const history = pairEvents(events);
+  const verdict = judgeHistory(history, createJudgeOptions(test, { allowVacuous: false }));
+  // A diagnosis reads none of the fields that a run directory adds to the test.
+  const { table, violations } = diagnose({ history, verdict, config: test as RunConfig });
+  return {
+    status: verdict.status,
+    because: verdict.because,
+    scorecard: scoreVerdict(verdict),
+    table,
+    violations: violations.map(({ violation }) => violation),
+    performance: measurePerformance(history),
+    availability: summarizeAvailability(measurePerformance(history)),
+    outages: listOutages(history),
+    situations: countSituations(history)?.situations ?? [],
+  };
+}
+
+/** Reads `none` or a number at the beginning of a cell. Any other cell gives null. */
+export function parseCount(text: string): number | null {
+  if (text === "none") return 0;
+  return /^\d/.test(text) ? Number.parseInt(text.replaceAll(",", ""), 10) : null;
+}
+
+/** Reads the duration that follows these words, in ms. Returns null if there is none. */
+export function parseDuration(text: string, words: string): number | null {
+  const match = new RegExp(`${words} ([\\d.]+)\\s(ms|s)\\b`).exec(text);
+  return match && Number(match[1]) * (match[2] === "s" ? 1000 : 1);
+}
+
+/** Durations are printed with three digits. */
+export const isRoundedFrom = (printedMs: number, ms: number): boolean =>
+  Math.abs(printedMs - ms) <= 0.5 + 0.005 * ms;
