@@ -78,7 +78,7 @@ export const DAMAGE: FaultDefinition<typeof damageFields> = {
     truncate: (bytes) => ({ damage: { kind: "truncate", bytes: parseNumber(bytes) } }),
   },
   params: [KINDS, BITS, BYTES],
-  takesAway: "down",
+  takesAway: "restarting",
   draw: (context) => {
     const damage = drawDamage(context);
     return {
@@ -122,7 +122,7 @@ export const WIPE: FaultDefinition<typeof wipeFields> = {
     start: "start",
   }),
   parseSubject: parseNodes,
-  takesAway: "down",
+  takesAway: "restarting",
   draw: (context) => ({ who: drawNodeToDamage(context) }),
   inject: (context, { who }, begin) =>
     changeFiles(context, { who, method: "wipe", record: {}, begin }, async (target) => {

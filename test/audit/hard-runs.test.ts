@@ -1,0 +1,28 @@
+/** Runs about which kvtest is tempted to say more than it saw. */
+
+import { expect, test } from "vitest";
+import { auditOutput } from "./audit.js";
+import { produceOutput } from "./output.js";
+import { PLAIN, type Scenario } from "./scenario.js";
+import { observeRun } from "./truth.js";
+
+/** Expects that no statement is false whose kind begins with `topic`. */
+async function expectTruth(topic: string, scenario: Partial<Scenario>): Promise<void> {
+  const truth = await observeRun({ ...PLAIN, ...scenario });
+  const statements = auditOutput(truth, produceOutput(truth));
+  expect(statements.filter(({ kind, isTrue }) => kind.startsWith(topic) && !isTrue)).toEqual([]);
+}
+
+test("a node that restarts with an empty disk is not said to stay down", async () => {
+  await expectTruth("outage", {
+    options: {
+      mode: "raft",
+      bug: "raft-ack-before-quorum",
+      workload: "register",
+      seed: 718275168,
+      rate: 5,
+      replicationDelay: "0..0",
+    },
+    schedules: ["at 290ms wipe n1,n2 for 1401ms", "at 327ms delay all latency=40ms for 1388ms"],
+  });
+});
