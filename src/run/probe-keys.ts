@@ -5,6 +5,8 @@
 
 import type { ProbedKeys, ServedKey } from "../../checker/run/run-record.js";
 import { TIMEOUT_MIN_MS } from "../../checker/run/samples.js";
+import type { Time } from "../../nemesis/time.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
 import { countMissing } from "../core/log.js";
 import { PROBE_KEYS } from "./prober.js";
 import type { Run } from "./run-context.js";
@@ -33,6 +35,8 @@ export async function probeKeys(
   const nowMs = (): number => history.now() / 1e6;
   const startMs = nowMs();
   const atOnceMs = TIMEOUT_MIN_MS + 2 * usualMs;
+  const ended = new AbortController();
+  const isOverdue = startCountdown(atOnceMs, ended.signal, run.time);
 
   let nodes = (clients.writing ?? clients.homes).filter((node) => !timeline.isAway(node));
   const pending = new Set(PROBE_KEYS);
@@ -53,7 +57,7 @@ export async function probeKeys(
 
       const node = answer.redirectedTo ?? answer.node;
       if (answer.type === "ok" && !timeline.isAway(node)) {
-        const isAtOnce = looks === 0 && nowMs() - startMs < atOnceMs;
+        const isAtOnce = looks === 0 && !isOverdue();
         const ms = Math.ceil(nowMs() - (timeline.open[0]?.fromMs ?? startMs));
         (isAtOnce ? atOnce : takenOver).push({ key, node, ms, index: history.events });
         slowestMs = Math.max(slowestMs, nowMs() - sentMs);
@@ -78,6 +82,22 @@ export async function probeKeys(
     patienceMs: limitMs,
     look,
     pauseMs: () => PAUSE_MS,
-  });
+  }).finally(() => ended.abort());
   return { keys: { atOnce, takenOver, blocked: [...pending] }, slowestMs };
+}
+
+const COUNTDOWN_STEPS = 10;
+
+/**
+ * Returns whether kvtest has waited for `ms`. The time is counted in steps, of which a stall uses up
+ * only one. Otherwise a reply that kvtest was late to read would look like a takeover.
+ */
+function startCountdown(ms: number, ended: AbortSignal, time: Time): () => boolean {
+  let steps = COUNTDOWN_STEPS;
+  const count = async (): Promise<void> => {
+    while (steps > 0 && (await sleepUntil(time.nowMs() + ms / COUNTDOWN_STEPS, ended, time)))
+      steps--;
+  };
+  void count();
+  return () => steps === 0;
 }

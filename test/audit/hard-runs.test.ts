@@ -26,3 +26,19 @@ test("a node that restarts with an empty disk is not said to stay down", async (
     schedules: ["at 290ms wipe n1,n2 for 1401ms", "at 327ms delay all latency=40ms for 1388ms"],
   });
 });
+
+test("a stall of kvtest is no takeover", async () => {
+  await expectTruth("outage", {
+    options: {
+      mode: "gossip",
+      versioning: "timestamp",
+      workload: "unique-register",
+      seed: 462259993,
+      rate: 5,
+      replicationDelay: "0..60",
+      expect: "linearizable",
+      nemesis: "pause",
+    },
+    stall: { afterMs: 0, forMs: 499 },
+  });
+});
