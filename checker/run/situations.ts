@@ -250,7 +250,10 @@ const SITUATIONS = {
       outage.nodes.length < all.length &&
       // Clients that look for a node themselves try the remaining ones.
       outage.during.some(
-        (one) => one.isWrite && (!isAt(outage, one) || serving.length < all.length),
+        (one) =>
+          one.isWrite &&
+          one.sent >= outage.from &&
+          (!isAt(outage, one) || serving.length < all.length),
       ),
   },
   "all-down": {

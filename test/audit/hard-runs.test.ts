@@ -42,3 +42,22 @@ test("a stall of kvtest is no takeover", async () => {
     stall: { afterMs: 0, forMs: 499 },
   });
 });
+
+test("a write from before a crash was not sent without a majority", async () => {
+  await expectTruth("situation", {
+    options: {
+      mode: "leader",
+      writeQuorum: "all",
+      readFrom: "any",
+      workload: "causal-reverse",
+      seed: 985177246,
+      rate: 40,
+      replicationDelay: "0..60",
+    },
+    schedules: [
+      "at 651ms kill n1,n2 for 1121ms; at 508ms cut n1 > n2 for 969ms",
+      "at 431ms after write kill n1 for 876ms",
+    ],
+    stall: { afterMs: 0, forMs: 2755 },
+  });
+});
