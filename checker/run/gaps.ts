@@ -94,26 +94,28 @@ export function findOutages(
 ): Gap[] {
   const { startMs, endMs, outcome } = samples;
 
-  // A rejection or a lost conflict is an answer of a working database, so it is left out.
-  const asked = rows.filter((row) => outcome[row] !== REJECTED && outcome[row] !== ABORTED);
+  // A rejection or a lost conflict is an answer of a working database, so it is no failure. But if
+  // it was held for long, its client has waited like any other.
+  const isDecisive = (row: number) => outcome[row] !== REJECTED && outcome[row] !== ABORTED;
+  const asked = rows.filter((row) => isDecisive(row) || endMs[row]! - startMs[row]! >= stallMs);
   const byNode = groupRows(asked, (row) => node[row] ?? null);
 
   // Find the times at which a single node answered after a long gap of its own.
   const isLong = (gap: Gap): boolean => lengthOf(gap) >= stallMs && !gap.isOpen;
   const stalls = [...byNode.values()].flatMap((nodeRows) =>
-    findGaps(samples, nodeRows, () => true).filter(isLong),
+    findGaps(samples, nodeRows, isDecisive).filter(isLong),
   );
   const stallEnds = new Set(stalls.map(({ toMs }) => toMs));
 
   // Replay the answers in the order of their arrival, to know which nodes serve in each gap.
   const isServed = (row: number): boolean => outcome[row] === SERVED;
-  const byEnd = asked.toSorted(
-    (a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b)),
-  );
+  const byEnd = asked
+    .filter(isDecisive)
+    .toSorted((a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b)));
   const serving = new Set<number>();
   let next = 0;
 
-  return findGaps(samples, asked, () => true).filter((gap) => {
+  return findGaps(samples, asked, isDecisive).filter((gap) => {
     let hasLostNode = false;
     // Advance to the success that ends the gap. Afterwards, `byEnd[next]` is that success.
     for (; next < byEnd.length; next++) {

@@ -356,11 +356,12 @@ class Selection {
     const takeovers = listOutages(this.#history).filter(hasFailedOver);
 
     // An outage lasts through a fault if it covers the second half of the fault. The end of a fault
-    // is recorded only after it has been reverted, so service may return a moment earlier.
+    // is recorded only after it has been reverted, so the return of its nodes counts, if it took any.
     const lastsThrough = (outage: TimeRange, fault: TimeRange): boolean => {
       const middleMs = (fault.fromMs + fault.toMs) / 2;
-      const almostEndMs = Math.max(fault.toMs - TIMEOUT_MIN_MS, middleMs);
-      return outage.fromMs < middleMs && outage.toMs > almostEndMs;
+      const last = listFaults(this.#history).find(({ toMs }) => toMs === fault.toMs);
+      const { toMs } = listOutages(this.#history).find((one) => one.fault === last?.id) ?? fault;
+      return outage.fromMs < middleMs && outage.toMs >= toMs;
     };
     const stops = (ranges: readonly TimeRange[]): boolean =>
       !takeovers.some(({ from }) => trial.from < from && from < trial.to) &&

@@ -61,3 +61,35 @@ test("a write from before a crash was not sent without a majority", async () => 
     stall: { afterMs: 0, forMs: 2755 },
   });
 });
+
+test("service that returns shortly before the end of a fault has not stopped", async () => {
+  await expectTruth("table", {
+    options: {
+      mode: "raft",
+      bug: "raft-ack-before-quorum",
+      workload: "pn-counter",
+      seed: 58664186,
+      rate: 20,
+      replicationDelay: "0..60",
+    },
+    schedules: ["at 879ms kill n2 for 606ms", "at 296ms pause n2 for 1273ms"],
+  });
+});
+
+test("a request that is held and then rejected has waited through the outage", async () => {
+  await expectTruth("availability", {
+    options: {
+      mode: "leader",
+      failover: "naive",
+      writeQuorum: "0",
+      workload: "bank",
+      seed: 576097282,
+      rate: 20,
+      replicationDelay: "0..20",
+    },
+    schedules: [
+      "at 836ms after write kill n3 for 434ms; at 507ms isolate n3 for 641ms",
+      "at 301ms after write kill all for 1339ms; at 783ms isolate n3 for 359ms",
+    ],
+  });
+});

@@ -146,6 +146,13 @@ function readRun(events: readonly Event[]) {
       const end = events.find(({ phase, fault }) => phase === "end" && fault === id)!;
       return { id: id!, f, range: [time / 1e6, end.time / 1e6] as Range };
     });
+  // For the end of each fault that took nodes away, this has the time at which they came back.
+  const returns = new Map(
+    runEvents("back").map(({ value, time }) => [
+      faults.find(({ id }) => id === (value as { fault: string }).fault)!.range[1],
+      time / 1e6,
+    ]),
+  );
   const ready = Math.min(
     ...calls
       .filter(({ kind, result }) => kind === "write" && result === "served")
@@ -169,6 +176,7 @@ function readRun(events: readonly Event[]) {
     periods,
     span,
     faults,
+    returns,
     slow: recountSlowServices(
       events,
       all,
@@ -238,9 +246,13 @@ function recountSlowServices(
 type Run = ReturnType<typeof readRun>;
 
 /** Of one trial. */
-function findGaps({ span }: Run, kind: Kind, calls: readonly Call[]) {
+function findGaps({ span }: Run, kind: Kind, calls: readonly Call[], held: readonly Call[] = []) {
   const own = calls.filter((call) => call.kind === kind && call.result !== "mismatch");
-  const waiting = [...own, ...calls.filter((call) => call.kind !== kind && call.unsent[kind] > 0)];
+  const waiting = [
+    ...own,
+    ...held,
+    ...calls.filter((call) => call.kind !== kind && call.unsent[kind] > 0),
+  ];
   const successes = own.filter(({ result }) => result === "served").map(({ to }) => to);
   const bounds = [
     -1,
@@ -268,22 +280,34 @@ function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: numb
   const own = calls.filter(
     (call) => call.kind === kind && call.result !== "mismatch" && call.result !== "conflict",
   );
-  const gapsOf = (some: readonly Call[]) => findGaps({ ...run, span: [0, 0] }, kind, some);
-  const atNode = (node: string | undefined) =>
-    own.filter(({ completion }) => completion.node === node);
+  const held = calls.filter(
+    (call) => call.kind === kind && !own.includes(call) && took(call) >= stallMs,
+  );
+  const asked = [...own, ...held];
+  const gapsOf = (some: readonly Call[]) =>
+    findGaps(
+      { ...run, span: [0, 0] },
+      kind,
+      some.filter((call) => !held.includes(call)),
+      held.filter((call) => some.includes(call)),
+    );
+  const atNode = (node: string | undefined, some = asked) =>
+    some.filter(({ completion }) => completion.node === node);
   const nodes = distinct(own.map(({ completion }) => completion.node));
   const stalls = nodes
     .flatMap((node) => gapsOf(atNode(node)))
     .filter((gap) => !gap.isOpen && length([gap.range]) >= stallMs);
   const outages: Range[] = [];
   let stalledUntil = 0;
-  for (const { range, hasFailure, isOpen } of gapsOf(own)) {
+  for (const { range, hasFailure, isOpen } of gapsOf(asked)) {
     const end = range[1];
     if (!hasFailure && length([range]) < stallMs) continue;
     const listServing = (until: number) =>
       nodes.filter((node) => {
         const ends = (isServed: boolean) =>
-          atNode(node).flatMap(({ result, to }) => ((result === "served") === isServed ? to : []));
+          atNode(node, own).flatMap(({ result, to }) =>
+            (result === "served") === isServed ? to : [],
+          );
         const lastSuccess = Math.max(-1, ...ends(true).filter((to) => isOpen || to < end));
         return (
           lastSuccess >= stalledUntil && !ends(false).some((to) => lastSuccess < to && to <= until)
@@ -291,7 +315,7 @@ function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: numb
       });
     const serving = listServing(end);
     const wasAsked = listServing(range[0])
-      .flatMap(atNode)
+      .flatMap((node) => atNode(node))
       .some(({ from, to }) => from < end && to > range[0]);
     const wasIdle = !run.hasLeader && serving.length > 0 && !wasAsked;
     const ending = own.find(({ result, to }) => result === "served" && to === end)?.completion.node;
@@ -438,7 +462,7 @@ function recountKind(run: Run, kind: Kind) {
         hasStopped:
           !trial.hasFailedOver &&
           own.some(([a, b]) =>
-            down.some(([from, to]) => from < (a + b) / 2 && to > (a + b) / 2 && to > b - 200),
+            down.some(([from, to]) => from < (a + b) / 2 && to >= (run.returns.get(b) ?? b)),
           ),
         nodes: recountPlaces(nodeOf, [trial], counts, periods),
       };
