@@ -732,7 +732,8 @@ function locateVerdict(
   const isBeforeRun =
     checker === "robust" || (checker === "intact" && (record?.changed ?? []).length > 0);
   const to = isBeforeRun ? 0 : (at ?? history.events);
-  return { ...locate([]), from: broken?.from ?? 0, to, at };
+  const trial = record?.trials.findLast(({ from }) => at !== null && from < at);
+  return { ...locate([]), from: trial?.from ?? 0, to, at };
 }
 
 /** An occurrence with the faults that were in effect, and the trial in which it was seen. */

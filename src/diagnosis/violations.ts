@@ -10,6 +10,7 @@ import type { Json } from "../../checker/history/event.js";
 import {
   clientOf,
   findAnsweringNode,
+  findOperation,
   type History,
   type Operation,
   endOf,
@@ -21,7 +22,7 @@ import { listLeaderChanges } from "../../checker/run/leaders.js";
 import { listTrials, markLoad, readRunRecord } from "../../checker/run/run-record.js";
 import { joinSentences, type Sentence } from "../../checker/sentence.js";
 import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
-import type { Miss } from "../../checker/staleness/misses.js";
+import { findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
 import {
@@ -454,9 +455,13 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
   }
 
   // Some checkers do not list every violation. A history may have no times.
-  const { time } = located[0]!.show();
+  const { at } = located[0]!;
+  const time =
+    findOperation(history, at)?.invokedTime ??
+    history.run?.find(({ index }) => index === at)?.time ??
+    0;
   const seen = `It was ${isComplete ? "first " : ""}seen${time === 0 ? "" : ` at ${formatDuration(time / 1e6)}`}`;
-  const beforeFaults = located.filter(({ to }) => faults.every(({ begin }) => begin.index > to));
+  const beforeFaults = located.filter(({ to }) => history.faults.every(({ index }) => index > to));
   if (beforeFaults.length > 0) {
     return { condition: `${seen}, before any fault.`, simplest: beforeFaults };
   }
@@ -522,9 +527,10 @@ function describeNodes(
  * Separates the nodes with stale reads from the rest. Returns null for other symptoms than stale
  * reads, and if no node is left.
  */
-function locateReads({ pattern, occurrences }: PlacedSymptom, history: History) {
-  const reads = occurrences.flatMap(({ miss }) => miss?.read ?? []);
-  if (pattern !== "stale read" || reads.length === 0 || reads.some(({ node }) => node === null)) {
+function locateReads({ pattern }: PlacedSymptom, history: History) {
+  // The symptom lacks the reads that another defect explains, but they returned old values too.
+  const reads = pattern === "stale read" ? findMisses(history).map(({ read }) => read) : [];
+  if (reads.length === 0 || reads.some(({ node }) => node === null)) {
     return null;
   }
 

@@ -93,3 +93,70 @@ test("a request that is held and then rejected has waited through the outage", a
     ],
   });
 });
+
+test("a defect is seen at a time within the trial that is named", async () => {
+  await expectTruth("diagnosis", {
+    options: {
+      mode: "leader",
+      writeQuorum: "0",
+      workload: "set",
+      seed: 148006856,
+      rate: 80,
+      replicationDelay: "0..60",
+    },
+    schedules: [
+      "at 779ms wipe all for 1408ms; at 511ms cut n1 > n2 for 1651ms",
+      "at 751ms isolate n2 for 485ms",
+    ],
+  });
+});
+
+test("the faults of earlier trials are not in effect during a recovery", async () => {
+  await expectTruth("diagnosis", {
+    options: {
+      mode: "sequencer",
+      reads: "eventual",
+      workload: "register",
+      seed: 13220252,
+      rate: 5,
+      replicationDelay: "0..60",
+      expect: "linearizable",
+    },
+    routing: "redirect",
+    schedules: [
+      "at 314ms pause n1 for 1781ms; at 576ms cut n1 > n2 for 953ms",
+      "at 677ms wipe n1 for 158ms",
+    ],
+  });
+});
+
+test("a fault without evidence of its effect still came before", async () => {
+  await expectTruth("diagnosis", {
+    options: {
+      mode: "abd",
+      bug: "abd-majority-off-by-one",
+      workload: "unique-register",
+      seed: 793035484,
+      rate: 80,
+      replicationDelay: "0..20",
+    },
+    routing: "forward",
+    schedules: ["at 221ms isolate n3 for 214ms", "at 622ms isolate n2 for 1022ms"],
+    stall: { afterMs: 0, forMs: 398 },
+  });
+});
+
+test("a node has returned old values also if a loss explains them", async () => {
+  await expectTruth("diagnosis", {
+    options: {
+      mode: "abd",
+      bug: "abd-majority-off-by-one",
+      workload: "unique-register",
+      seed: 46564465,
+      rate: 5,
+      replicationDelay: "0..0",
+    },
+    routing: "redirect",
+    schedules: ["at 432ms wipe n1 for 1428ms", "at 595ms wipe n1,n2 for 1637ms"],
+  });
+});
