@@ -35,6 +35,7 @@ import {
   type Result,
   formatAnswer,
 } from "./verdict.js";
+import { describeUnknownOperations } from "./unknown-operations.js";
 import {
   checkWorkload,
   checkerForWorkload,
@@ -263,7 +264,13 @@ function findLossInWorkload(
 function checkersFor(workload: CheckableWorkload | undefined): { readonly [name: string]: Check } {
   const name = workload === undefined ? null : checkerForWorkload(workload.name);
   if (workload === undefined || name === null) return { ...REGISTER_CHECKERS, ...GENERAL_CHECKERS };
-  return { [name]: (history) => checkWorkload(history, workload), ...GENERAL_CHECKERS };
+
+  const check: Check = (history) => {
+    // An operation that the checker would skip may have changed anything.
+    const [problem] = describeUnknownOperations(history, workload);
+    return problem === undefined ? checkWorkload(history, workload) : undecided(name, problem);
+  };
+  return { [name]: check, ...GENERAL_CHECKERS };
 }
 
 /**

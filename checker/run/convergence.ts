@@ -175,8 +175,9 @@ const compareStates = (
       ? record === null || (wait !== null && wait.outcome !== "changing")
       : settled;
   const canProveLoss = final.states.length > 0 && final.missing.length === 0 && isAtRest;
-  const hasRegisters =
-    written?.registers.some(({ key }) => key !== null && written.isKnown(key)) === true;
+  const registers = written?.registers ?? [];
+  const isAllKnown =
+    registers.some(({ key }) => key !== null) && !registers.some(({ isForeign }) => isForeign);
   const lost =
     canProveLoss && written !== null
       ? findLostWrites(final.states, written, { replicas, isWeak: options.isWeak })
@@ -193,7 +194,7 @@ const compareStates = (
       ({ fault }) => nameFaults(history).get(fault)!,
     ),
     lost,
-    isLossMeasured: canProveLoss && hasRegisters,
+    isLossMeasured: lost.length > 0 || (canProveLoss && isAllKnown),
     kept: written === null ? 0 : countKeptWrites(final.states, written, lost),
     phantoms:
       written === null

@@ -46,7 +46,7 @@ const WORST_MAX = 1000;
  * seen.
  *
  * Reads of keys that other operations changed are not checked (`ambiguous`). Reads of phantom
- * values are not stale but wrong; without any stale read they make the verdict `unknown`.
+ * values are not stale but wrong; without any stale read, both make the verdict `unknown`.
  *
  * The bounds are per-read lower bounds of k and Δ as defined by Golab, Li and Shah, PODC 2011.
  */
@@ -80,7 +80,7 @@ export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
     checker: "fresh",
     status: toValidity({
       isViolated: worst !== undefined,
-      isUndecided: tally.reads === 0 || tally.unwritten !== null,
+      isUndecided: tally.reads === 0 || tally.ambiguous > 0 || tally.unwritten !== null,
     }),
     because: finding + describeInversions(tally),
     witness: eventsOf(proof.filter((op) => op !== null)),

@@ -95,8 +95,9 @@ const COUNTDOWN_STEPS = 10;
 function startCountdown(ms: number, ended: AbortSignal, time: Time): () => boolean {
   let steps = COUNTDOWN_STEPS;
   const count = async (): Promise<void> => {
-    while (steps > 0 && (await sleepUntil(time.nowMs() + ms / COUNTDOWN_STEPS, ended, time)))
+    while (steps > 0 && (await sleepUntil(time.nowMs() + ms / COUNTDOWN_STEPS, ended, time))) {
       steps--;
+    }
   };
   void count();
   return () => steps === 0;

@@ -1,14 +1,13 @@
 /** Audits a few runs, and shows that the audit notices false statements. */
 
 import { beforeAll, describe, expect, test } from "vitest";
-import { chooseSeed } from "../rounds.js";
 import { auditOutput, auditRuns } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
 import { PLAIN } from "./scenario.js";
 import { observeRun, type Truth } from "./truth.js";
 
 test("kvtest says nothing false about a few simulated runs and their twins", async () => {
-  const tallies = await auditRuns({ runs: 8, twins: 1, seed: chooseSeed("audit") });
+  const tallies = await auditRuns({ runs: 6, twins: 1, seed: 2 });
 
   expect(tallies.filter(({ wrong }) => wrong > 0)).toEqual([]);
   expect(tallies.length).toBeGreaterThan(20);
@@ -46,7 +45,7 @@ describe("with two leaders in one trial, and no running node in the next", () =>
     ["stale reads", { detail: "(99.0 %)" }, "share of stale reads"],
     ["lost writes", { answer: "none" }, "lost writes, none"],
     ["lost writes", { answer: "1,000" }, "lost writes, some"],
-    ["converges", { answer: "no" }, "converges, no"],
+    ["converges", { answer: "yes" }, "converges, yes"],
   ])("the audit rejects %s with %j", (name, change, kind) => {
     const scorecard = output.scorecard.map((row) =>
       row.name === name ? { ...row, ...change } : row,

@@ -22,8 +22,9 @@ import {
 import { contains, type Request, type Trial, type Truth } from "./truth.js";
 
 export function* auditScorecard(truth: Truth, { status, because, scorecard }: Output): Statements {
-  if (truth.scenario.isCorrect)
+  if (truth.scenario.isCorrect) {
     yield state("verdict: correct store", status !== "invalid", { because });
+  }
   if (status === "valid") {
     const unmet = scorecard.filter((row) => row.isExpected && row.status !== "valid");
     yield state("verdict: pass", unmet.length === 0 && !breaksWorkload(truth), { unmet });
@@ -31,8 +32,9 @@ export function* auditScorecard(truth: Truth, { status, because, scorecard }: Ou
 
   for (const row of scorecard.filter((one) => one.status !== "unknown")) {
     const { name, answer } = row;
-    if (truth.scenario.isCorrect)
+    if (truth.scenario.isCorrect) {
       yield state("scorecard: correct store", row.status === "valid", row);
+    }
 
     if (name === "stale reads") {
       yield* auditStaleReads(truth, row);
@@ -48,8 +50,9 @@ export function* auditScorecard(truth: Truth, { status, because, scorecard }: Ou
       yield state(`scorecard: converges, ${answer}`, isTrue, { diverged });
     } else if (name === "linearizable" && hasRegisters(truth)) {
       const holds = isLinearizable(truth.requests);
-      if (holds !== null)
+      if (holds !== null) {
         yield state(`scorecard: linearizable, ${answer}`, holds === (answer === "yes"), row);
+      }
     } else if (breaksWorkload(truth)) {
       yield state("scorecard: broken workload", answer === "no", row);
     }
@@ -65,8 +68,9 @@ function* auditStaleReads(truth: Truth, row: Score): Statements {
 
   const saidMs = parseDuration(row.detail, "up to");
   const ageMs = Math.max(...stale.map((read) => read.ageMs));
-  if (saidMs !== null)
+  if (saidMs !== null) {
     yield state("scorecard: age of stale reads", isRoundedFrom(saidMs, ageMs), { row, ageMs });
+  }
 
   const isLoad = ({ from }: Request) => truth.trials.some(({ load }) => contains(load, from));
   const reads = truth.requests.filter(isRead).filter(isLoad).length;
@@ -116,8 +120,9 @@ export function* auditTable(truth: Truth, { table }: Output): Statements {
       if (status === "unknown") continue;
 
       const column = table.columns[i]!.name;
-      if (truth.scenario.isCorrect)
+      if (truth.scenario.isCorrect) {
         yield state("table: correct store", status === "valid", { trial, column, text });
+      }
       yield* auditCell(truth, column, { place: "table", text, trials });
     }
   }
@@ -148,7 +153,8 @@ function* auditCell(truth: Truth, column: string, cell: Cell): Statements {
       isLinearizable(truth.requests.filter(({ from }) => from < end));
     const before = holdsUntil(trials[0]!.from);
     const after = holdsUntil(trials.at(-1)!.to);
-    if (before === true && after !== null)
+    if (before === true && after !== null) {
       yield state("table: linearizable", after === (text === "yes"), said);
+    }
   }
 }

@@ -160,3 +160,32 @@ test("a node has returned old values also if a loss explains them", async () => 
     schedules: ["at 432ms wipe n1 for 1428ms", "at 595ms wipe n1,n2 for 1637ms"],
   });
 });
+
+test("unknown operations do not turn stale reads and lost writes into none", async () => {
+  await expectTruth("twin", {
+    options: {
+      mode: "leader",
+      failover: "fenced",
+      workload: "register",
+      seed: 612409410,
+      rate: 5,
+      replicationDelay: "0..0",
+    },
+    schedules: ["at 486ms wipe all for 674ms; at 277ms isolate n1 for 1773ms"],
+  });
+});
+
+test("unknown operations do not make a counter wrong", async () => {
+  await expectTruth("twin", {
+    options: {
+      mode: "raft",
+      bug: "raft-ack-before-quorum",
+      workload: "counter",
+      seed: 811299260,
+      rate: 20,
+      replicationDelay: "0..0",
+    },
+    routing: "redirect",
+    schedules: ["at 338ms isolate n1 for 755ms"],
+  });
+});

@@ -129,10 +129,11 @@ export function findLosses(truth: Truth): Losses | null {
 
 /**
  * A write is missing if the nodes hold only values from before it. That is a certain loss if nothing
- * else wrote its key. Otherwise the store may have ordered the writes in its own way, or a later
- * write may have covered the loss.
+ * else wrote its key, or if the store must be linearizable. Other stores may order writes in their
+ * own way. A loss that a later write may have covered is only possible.
  */
-function findLostValues({ requests, snapshots }: Truth, last: Snapshot): Losses {
+function findLostValues({ requests, snapshots, test }: Truth, last: Snapshot): Losses {
+  const isOrdered = test.claims.includes("linearizable");
   const certain: Request[] = [];
   const possible: Request[] = [];
   for (const ofKey of splitByKey(requests)) {
@@ -146,7 +147,7 @@ function findLostValues({ requests, snapshots }: Truth, last: Snapshot): Losses 
       const isCovered = (snapshot: Snapshot): boolean =>
         isMissingIn(snapshot) && writes.some((other) => findEnd(other) > snapshot.at);
 
-      if (isMissingIn(last) && writes.length === 1) certain.push(write);
+      if (isMissingIn(last) && (writes.length === 1 || isOrdered)) certain.push(write);
       if (isMissingIn(last) || snapshots.some(isCovered)) possible.push(write);
     }
   }

@@ -156,8 +156,9 @@ function watchNodes({ cluster, history, nodes, seen }: Run, cores: Map<string, C
     for (const node of running) {
       const { role, term } = simulation.health(node) as { role?: string; term?: number };
       const isKnown = seen.elections.some((one) => one.node === node && one.term === term);
-      if (role === "leader" && term !== undefined && !isKnown)
+      if (role === "leader" && term !== undefined && !isKnown) {
         seen.elections.push({ node, term, at });
+      }
     }
   });
 }
