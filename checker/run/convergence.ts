@@ -136,7 +136,7 @@ export function checkConvergence(
     count: lostCount,
     possibly: comparisons.reduce((sum, { older }) => sum + older, 0),
     total: keptCount === null ? undefined : keptCount + lostCount,
-    invoked: details.lostAt,
+    invoked: [...details.lostAt, ...waits.flatMap(({ shortfall }) => shortfall?.invoked ?? [])],
   };
   return { ...shown, details, ...(isMeasured && { lostWrites }) };
 }
@@ -453,7 +453,7 @@ const describeAgreement = ({ final, agreement, wait }: Comparison): string => {
 const describeUnknown = (comparison: Comparison): string => {
   const { dumpRounds, final, waitedMs, wait, excuse, openFaults } = comparison;
   if (dumpRounds.dumps.length === 0) {
-    return "The state of no replica could be read, so convergence cannot be checked.";
+    return "The state of no replica could be read.";
   }
   if (dumpRounds.rounds.length === 0) {
     return "No replica state was recorded after the last fault and write.";

@@ -357,6 +357,8 @@ const replicaWait = z.object({
     z.object({
       /** The least number of acknowledged writes that no replica had. */
       lost: count,
+      /** The invocations of those that had replaced a value. */
+      invoked: maybe(z.array(count)),
       /** The number of keys that had the value of an earlier write. */
       older: count,
       /** Some of the affected keys. */

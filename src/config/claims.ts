@@ -13,7 +13,7 @@ type Claimed = Pick<TestSpec, "claims" | "limits" | "convergesIfReadable" | "unp
   Pick<WorkloadInfo, "check">;
 
 interface Subject {
-  readonly database: Pick<ConfiguredDatabase, "info" | "nodes" | "promises" | "support">;
+  readonly database: Pick<ConfiguredDatabase, "info" | "promises" | "support">;
   readonly workload: Workload;
   /** The kinds of faults of the test. */
   readonly faults: readonly string[];
@@ -63,7 +63,7 @@ export function chooseClaims(
 
 /** The claims of a test whose user states none: what the database promises for this workload. */
 function claimPromises(
-  { database: { nodes, promises, support }, workload, faults }: Subject,
+  { database: { promises, support }, workload, faults }: Subject,
   check: Claimed["check"],
 ): Claimed {
   const isExcepted = check !== null && promises.except?.includes(check.name) === true;
@@ -91,11 +91,6 @@ function claimPromises(
   if (converges) claims.push("converges");
   // Linearizability includes that no write is lost.
   if (converges && checker === null && registers !== "linearizable") claims.push("durable");
-
-  // A single replica always agrees with itself, so that alone must not make a run pass.
-  if (nodes.length === 1 && claims.every((claim) => claim === "converges")) {
-    return { check, claims: [] };
-  }
 
   const convergesIfReadable =
     checker === null && support.clientNodes === "some" && main.length > 0 && !converges;

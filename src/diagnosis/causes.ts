@@ -1,6 +1,6 @@
 /** What was in effect when a violation was seen. That need not be what the defect needs. */
 
-import { sameJson } from "../../checker/base/json.js";
+import { sameJson, isArray } from "../../checker/base/json.js";
 import { formatCount, formatList } from "../../checker/base/text.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { valueWritten } from "../../checker/model/register.js";
@@ -11,6 +11,7 @@ import { formatDuration } from "./format.js";
 import type { RecordedFault } from "./spans.js";
 import { findDelivery } from "./messages.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
+import { fieldsOf } from "../../checker/run/run-record.js";
 
 /** What is known about a run: its operations, faults and messages. */
 export interface Recording {
@@ -60,7 +61,9 @@ export function describeCauses(scene: Scene, recording: Recording): Sentence {
 /** Such as `the partition "leader isolated" (n1 cut off)`. */
 function describeCause(fault: RecordedFault): Sentence {
   const { nodes = readTargets(fault.done), how = "hit" } = fault.away ?? {};
-  return [faultPhrase(fault), nodes.length === 0 ? "" : ` (${formatList(nodes)} ${how})`];
+  const { clients = null } = fieldsOf(fault.done);
+  const targets = isArray(clients) ? clients.map((client) => `client ${Number(client)}`) : nodes;
+  return [faultPhrase(fault), targets.length === 0 ? "" : ` (${formatList(targets)} ${how})`];
 }
 
 const faultPhrase = ({ id, name }: Pick<RecordedFault, "id" | "name">): Phrase => ({

@@ -58,6 +58,7 @@ import { endOfHistory, type RecordedFault } from "./spans.js";
 import { findPattern } from "./patterns.js";
 import { findDetails } from "../../checker/details.js";
 import type { Disagreement } from "../../checker/run/convergence-details.js";
+import { completionOf } from "../../checker/workload/evidence.js";
 
 /** One kind of violation, as often as it occurred. */
 export interface Symptom {
@@ -176,8 +177,8 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     groupMisses("read", "stale read", "read"),
   ];
 
-  if (isRefuted("converges")) candidates.push(...listDivergence(evidence));
   if (isRequired("linearizable")) candidates.push(...listCounterexamples(misses, evidence));
+  if (isRefuted("converges")) candidates.push(...listDivergence(evidence));
   if (isRequired("isolation")) candidates.push(...listAnomalies(evidence));
   if (isRequired("survived")) candidates.push(...listCrashes(evidence));
   if (isRequired("logs")) candidates.push(...listForbiddenLines(evidence));
@@ -264,7 +265,7 @@ function locateMiss(miss: Miss): Occurrence {
 
   return {
     ...locate([write, read]),
-    from: rightAt ?? write.invoked,
+    from: rightAt ?? completionOf(write),
     key: read.key,
     count: reads,
     miss,
@@ -277,7 +278,7 @@ function locateLoss(miss: Miss): Occurrence {
   const occurrence = locateMiss(miss);
   return {
     ...occurrence,
-    from: Math.max(miss.write.invoked, ...miss.lastRight.values()),
+    from: Math.max(completionOf(miss.write), ...miss.lastRight.values()),
     lost: miss.write,
     count: 1,
     show: () => ({
@@ -424,13 +425,16 @@ function locateAnomaly(
 ): readonly [pattern: string, occurrence: Occurrence] {
   const { transactions } = anomaly;
   const missed = transactions.find(({ name }) => name === findStaleEdge(anomaly)?.to);
-  const isLost = evidence.verdict.lostWrites?.invoked?.includes(missed?.invoked ?? -1);
+  const lost =
+    evidence.verdict.lostWrites?.invoked?.filter((event) => event === missed?.invoked) ?? [];
+  const isLost =
+    lost.length > 0 && lost.length === missed?.value.filter(([f]) => f === "append").length;
   const show = (): Example => {
     const { what, why, edges } = describeAnomaly(anomaly);
     const times = transactions.map((txn) => txn.invokedTime ?? txn.completedTime ?? 0);
     return {
       what,
-      why: isLost ? ["The last reads lack a write of that transaction."] : why,
+      why: isLost ? ["The last reads lack that write too."] : why,
       operations: transactions.flatMap(({ invoked, completed }) => invoked ?? completed ?? []),
       time: Math.max(0, ...times),
       picture: { kind: "transactions", transactions, edges },

@@ -460,10 +460,11 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
     findOperation(history, at)?.invokedTime ??
     history.run?.find(({ index }) => index === at)?.time ??
     0;
-  const seen = `It was ${isComplete ? "first " : ""}seen${time === 0 ? "" : ` at ${formatDuration(time / 1e6)}`}`;
+  const seen = `It was ${isComplete ? "first " : ""}seen`;
+  const when = time === 0 ? "" : ` at ${formatDuration(time / 1e6)}`;
   const beforeFaults = located.filter(({ to }) => history.faults.every(({ index }) => index > to));
   if (beforeFaults.length > 0) {
-    return { condition: `${seen}, before any fault.`, simplest: beforeFaults };
+    return { condition: `${seen}${when && `${when},`} before any fault.`, simplest: beforeFaults };
   }
 
   // A nemesis of another tool may log operations that kvtest cannot interpret.
@@ -481,13 +482,13 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
 
   // What happens in later trials may be left over from the first, so the example comes from there.
   const simplest = located.filter(({ trial }) => trial === located[0]!.trial);
-  if (listTrials(history).length < 2) return { condition: time === 0 ? "" : `${seen}.`, simplest };
+  if (listTrials(history).length < 2) return { condition: when && `${seen}${when}.`, simplest };
 
   const [first, ...later] = new Set(located.map(({ trial }) => `"${trial?.name}"`));
   const more =
     later.length > TRIALS_NAMED ? formatCount(later.length, "other trial") : formatList(later);
   return {
-    condition: `${seen} in the trial ${first}${more && `, and later in ${more}`}.`,
+    condition: `${seen}${when} in the trial ${first}${more && `, and later in ${more}`}.`,
     simplest,
   };
 }

@@ -324,6 +324,7 @@ class Comparison {
     for (const { key } of shortfalls) ledger.accept(key, this.#listValues(key));
     return {
       lost: shortfalls.reduce((sum, { lost }) => sum + lost, 0),
+      invoked: shortfalls.flatMap(({ invoked }) => invoked ?? []),
       older: shortfalls.filter(({ isOlder }) => isOlder).length,
       keys: shortfalls.slice(0, EXAMPLE_KEYS).map(({ key }) => key),
     };

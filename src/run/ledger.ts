@@ -16,6 +16,8 @@ import type { Workload } from "../workload/workload.js";
 export interface Shortfall {
   /** A lower bound on the number of lost writes. */
   readonly lost: number;
+  /** The invocation of the lost write, if it had replaced a value. */
+  readonly invoked?: number;
   /**
    * Whether the value is that of an earlier write. A database that orders writes in its own way may
    * have chosen it.
@@ -67,7 +69,9 @@ class RegisterAccount implements Account {
 
     const held = new Set(values.map(canonical));
     if (this.#listLatest().some(({ value }) => held.has(canonical(value)))) return null;
-    return values.every((value) => value === null) ? { lost: 1 } : { lost: 0, isOlder: true };
+    return values.every((value) => value === null)
+      ? { lost: 1, invoked: this.#acknowledged }
+      : { lost: 0, isOlder: true };
   }
 
   accept(): void {

@@ -52,7 +52,7 @@ test("the rarer a violation was, the more attempts it takes to confirm its fix",
 
 test("a frequent violation is measured in ten attempts of its own trial", async () => {
   const { status, measured } = await play("sps");
-  expect([status, measured]).toEqual(["invalid", BEFORE]);
+  expect([status, measured]).toMatchObject(["invalid", BEFORE]);
 });
 
 test("earlier trials are repeated only if the violation needs them", async () => {

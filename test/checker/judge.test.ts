@@ -38,7 +38,7 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
     {
       because:
         "the checker failed: the model broken failed in step at write (#0): division by zero",
-      details: { stack: expect.stringContaining("judge.test.ts") },
+      thrown: { stack: expect.stringContaining("judge.test.ts") },
     },
   ]);
 

@@ -45,7 +45,7 @@ tests:
     ).toBe(`pass     leader (kvtest's own reference store, leader mode, 3 nodes, simulated): linearizable
          linearizable  yes   the data behaves like a single copy
          stale reads   none  of N reads and N compare-and-sets
-         lost writes   none  of N writes and N outside the trials
+         lost writes   none  of N writes that nothing overwrote
          converges     yes   replicas agreed within N ms of the last fault and write
          N operations succeeded, N rejected, 0 failed, 0 unknown
 
@@ -100,7 +100,7 @@ tests:
   expect(read("runs/index.html")).toContain(
     `Invalid: reads returned old values</a> <small>${example}`,
   );
-  expect(stdout).toMatch(/no fault +[\d,]+, at followers +none/);
+  expect(stdout).toMatch(/no fault +[\d,]+ +none/);
   expect(stderr).toMatch(/ s {2}violation: .*lient \d+ read .* The run goes on/);
 });
 

@@ -71,7 +71,7 @@ async function compareOutputs(command: string): Promise<Scorecard> {
   ]);
   expect(terminal, command).toContain(` of ${formatNumber(stale.ofClients)} reads`);
   if (scorecard[2]!.status !== "unknown") {
-    expect(terminal, command).toContain(` of ${formatNumber(lost.ofClients)} writes`);
+    expect(terminal, command).toContain(` of ${formatNumber(lost.total)} writes`);
   }
   return scorecard;
 }
@@ -124,12 +124,12 @@ test("what is expected changes the verdict of a history, and no answer about it"
   expect(failure).toMatch(/stale reads +none/);
 });
 
-test("a loss that stale reads may hide gets the same answer whether or not durability is expected", async () => {
+test("stale reads leave no doubt about lost writes, whether or not durability is expected", async () => {
   const weak = `run ${SHORT} --write-quorum 0 --read-from any --expect`;
   const pass = await kvtest(`${weak} durable`);
   const failure = await kvtest(`${weak} linearizable`);
 
-  for (const output of [pass, failure]) expect(output).toMatch(/lost writes +none proven /);
+  for (const output of [pass, failure]) expect(output).toMatch(/lost writes +none +of \d+ writes/);
   expect(pass).toMatch(/^VALID [^]*\n {2}seen in +\w/);
 });
 

@@ -31,10 +31,10 @@ test("a stale read is explained with clients and values, and drawn", () => {
     }),
   ).toBe(
     `INVALID  reads returned old values
-  linearizable  no            a read misses a write that had completed before i…
-  stale reads   1             of 1 read (100 %), up to 2.0 ms out of date
-  lost writes   not measured
-  converges     not measured
+  linearizable  no  a read misses a write that had completed before it began
+  stale reads   1   of 1 read (100 %), up to 2.0 ms out of date
+  lost writes   ?   the final state was not read
+  converges     ?   The state of no replica could be read
 
 Client 1 read 1 after client 0's write of 2 had completed.
 
@@ -66,7 +66,7 @@ test("a stale read does not hide that the replicas have diverged", () => {
     verdicts: [...stale.verdicts.filter(({ checker }) => checker !== "converges"), diverged],
   };
   expect(summarize({ history, verdict })).toContain(
-    "  converges     not decided   Replicas disagree on 1 key",
+    "  converges     ?   Replicas disagree on 1 key",
   );
 });
 
@@ -95,10 +95,10 @@ test("the summary of a valid run says what held, what was not measured, and coun
     claims: ["linearizable"],
   });
   expect(summarize({ history, verdict })).toBe(`VALID  linearizable
-  linearizable  yes           the data behaves like a single copy
-  stale reads   none          of 1 read
-  lost writes   not measured
-  converges     not measured
+  linearizable  yes   the data behaves like a single copy
+  stale reads   none  of 1 read
+  lost writes   ?     the final state was not read
+  converges     ?     The state of no replica could be read
   load       2 operations succeeded, 0 failed, 0 unknown
   service    Reads and writes were always available.`);
 });
@@ -119,7 +119,7 @@ test("the summary of a valid run lists violations that its claims allow", () => 
 test("a history without a successful read gets no good answer", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-w2-|"));
   const verdict = judgeHistory(history, { claims: ["linearizable"] });
-  expect(summarize({ history, verdict })).toMatch(/^UNKNOWN [^]* linearizable +not measured/);
+  expect(summarize({ history, verdict })).toMatch(/^UNKNOWN [^]* linearizable +\? +that needs/);
 });
 
 test("no two isolation levels have the same explanation", () => {
@@ -210,7 +210,7 @@ test("a pass says that it had no fault, and which anomalies the test has allowed
   const text = await simulate(
     "--time-limit 1 --write-quorum 0 --read-from any --replication-delay 50 --expect converges",
   );
-  expect(text).toMatch(/^ {2}stale reads +\d+ +allowed: of \d+ reads/m);
+  expect(text).toMatch(/^ {2}stale reads +\d+ +allowed: .*of \d+ reads/m);
   expect(text).toContain("  not tested faults (none was injected");
 });
 

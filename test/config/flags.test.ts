@@ -218,8 +218,11 @@ test("register workloads accept a mix of operations and a consistency model", ()
   expect(listProblems({ workload: "bank", set: { "workload.mix": "read:1" } })).toHaveLength(1);
 });
 
-test("the check of a workload is not claimed at isolation levels that do not promise it", () => {
-  expect(configOf({ workload: "bank", isolation: "read-committed" }).claims).toEqual(["converges"]);
+test("the check of a workload is claimed also at isolation levels that do not promise it", () => {
+  expect(configOf({ workload: "bank", isolation: "read-committed" }).claims).toEqual([
+    "bank",
+    "converges",
+  ]);
   expect(
     configOf({ workload: "bank", isolation: "read-committed", expect: "bank" }).claims,
   ).toEqual(["bank"]);

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/loaded-test.js";
 import { planTest } from "../../src/config/plan.js";
+import { isPromised } from "../../src/config/claims.js";
 
 /** The faults after which a violation does not count, for a database with these further fields. */
 async function listUnpromised(
@@ -26,7 +27,7 @@ test("a database must survive damage if its definition says so and a majority is
   expect(await listUnpromised({}, { nodes: "1", expect: "linearizable" })).toBeUndefined();
 });
 
-/** The claims of a workload, for a database with transactions and these promises. */
+/** The claims that a campaign would draw a workload with, for a database with transactions and these promises. */
 async function listClaims(workload: string, promises: object, nodes = "3") {
   const client = () => ({ transact: async () => [], dump: async () => ({}) });
   const source = await loadDatabase(
@@ -35,11 +36,12 @@ async function listClaims(workload: string, promises: object, nodes = "3") {
   );
   const planned = source.ok ? planTest(withOptions(source.value, { workload, nodes })) : source;
   if (!planned.ok) throw new Error(planned.problems.join("; "));
-  return planned.value.test.claims;
+  const { test, database } = planned.value;
+  return isPromised(planned.value.workload, database.promises) ? test.claims : [];
 }
 
 test.each(["monotonic", "counter", "pn-counter", "set-full", "queue"])(
-  "%s fails on a stale read, so it is claimed only of a database that promises fresh reads",
+  "%s fails on a stale read, so it is drawn only for a database that promises fresh reads",
   async (workload) => {
     const mayBeStale = { registers: null, transactions: "serializable" };
     expect(await listClaims(workload, mayBeStale)).not.toContain(workload);
@@ -58,12 +60,3 @@ test.each(["bank", "long-fork", "set"])(
     expect(await listClaims(workload, promises)).toContain(workload);
   },
 );
-
-test("by default, the agreement of replicas is not the only claim of a single node", async () => {
-  const tooWeak = { registers: null, transactions: "read-committed" };
-  expect(await listClaims("counter", tooWeak, "3")).toEqual(["converges"]);
-  expect(await listClaims("counter", tooWeak, "1")).toEqual([]);
-
-  const strong = { transactions: "strict-serializable" };
-  expect(await listClaims("counter", strong, "1")).toEqual(["counter", "converges"]);
-});

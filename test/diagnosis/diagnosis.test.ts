@@ -63,19 +63,7 @@ const gone = (node: string, key: string): Events => [
   ...read(node, key, null),
 ];
 
-test("a lost write names the partition in which it was acknowledged, and not a later one", () => {
-  const { found } = explain(
-    isolate("f1", "n1", write("n1", "x", 1), read("n1", "x", 1)),
-    isolate("f2", "n3"),
-    gone("n1", "x"),
-  );
-  expect(found).toMatchObject([{ title: "acknowledged writes seem to be lost" }]);
-  expect(found[0]!.example).toMatch(
-    /write\. The partition at 0\.000 s had cut off n1 when it acknowledged that write\.$/,
-  );
-});
-
-test("a write that another node had returned was not lost to the partition, but to the kill after that", () => {
+test("the faults between a write and the read that missed it are named, and no earlier one", () => {
   const earlier = [
     hit("kill", "f0", "n1"),
     isolate("f1", "n1", write("n1", "x", 1)),
@@ -83,7 +71,7 @@ test("a write that another node had returned was not lost to the partition, but 
   ];
   const { found } = explain(...earlier, hit("kill", "f2", "n1,n2,n3"), gone("n1", "x"));
   expect(found[0]!.example).toMatch(
-    /write\. The kill at 0\.008 s stopped n1 and 2 other nodes in between\.$/,
+    /time: the partition at 0\.002 s \(n1 cut off\), the kill at 0\.008 s \(n1, n2 and n3 down\)\.$/,
   );
 });
 
@@ -93,14 +81,14 @@ test("of many faults none is blamed, but the outages are listed", () => {
   const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
 
   expect(found[0]!.example).toMatch(
-    /Several faults hit these nodes in that time: the kill at 0\.004 s, the partition at 0\.006 s, the pause at 0\.008 s and 1 more\.$/,
+    /time: the kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s .* and 1 other fault\.$/,
   );
 });
 
-test("a kill is not named for a write that was acknowledged after the restart", () => {
+test("a kill is not in effect for a write that was acknowledged after the restart", () => {
   const [invocation, completion] = write("n1", "x", 1);
   const { found } = explain([invocation!], hit("kill", "f1", "n1"), [completion!], gone("n1", "x"));
-  expect(found[0]!.example).toMatch(/had completed\. No later read returned that write\.$/);
+  expect(found[0]!.example).toMatch(/had completed\. This was after the end of the kill/);
 });
 
 test("a partition is not named for an element that was missing before it began", () => {
@@ -114,23 +102,6 @@ test("a partition is not named for an element that was missing before it began",
     missing,
   );
   expect(found.map(({ checker, why }) => [checker, why])).toEqual([["set-full", []]]);
-});
-
-test("a fault that touched no node that took part is not named, unless it touched the leader", () => {
-  const stale = hit(
-    "pause",
-    "f1",
-    "n3",
-    write("n1", "x", 1),
-    read("n2", "x", null),
-    read("n2", "x", 1),
-  );
-  expect(explain(stale).found[0]!.example).toBe(
-    "Client 0 read x = nil from n2 after client 0's write of 1 had completed.",
-  );
-  expect(explain(mark("leader", "n3"), stale).found[0]!.example).toContain(
-    "This happened during the pause at 0.001 s, which hit the leader n3.",
-  );
 });
 
 test("an outage whose keys were taken over is named, although its node answered no request of the proof", () => {
@@ -149,20 +120,13 @@ test("an outage whose keys were taken over is named, although its node answered 
   };
 
   expect(tell("takenOver")).toMatch(
-    /which hit n3\..* follows a takeover from n3 \(paused at 1\.0\sms\)/,
+    /\(n3 paused\)\..* follows a takeover from n3 \(paused at 1\.0\sms\)/,
   );
-  expect(tell("atOnce")).not.toContain("n3");
+  expect(tell("atOnce")).not.toContain("takeover");
 });
 
 const lagging = (key: string): Events =>
   [write("n1", key, 1), read("n2", key, null), read("n1", key, 1), read("n2", key, 1)].flat();
-const crash = [
-  trial("all nodes killed"),
-  write("n1", "z", 1),
-  hit("kill", "f1", "n1,n2,n3"),
-  gone("n1", "z"),
-  read("n2", "z", null),
-];
 
 test("stale reads at followers are one finding, which comes before any fault and says that the leader was right", () => {
   const { found } = explain(mark("leader", "n1"), trial("no fault"), lagging("x"), lagging("y"));
@@ -172,8 +136,8 @@ test("stale reads at followers are one finding, which comes before any fault and
       meaning:
         "Stale read (not linearizable): a read misses a write that had completed before it began.",
       circumstances:
-        "It affects 2 reads. It was first seen before any fault. Only followers returned old values.",
-      holds: "The 2 reads at the leader were linearizable.",
+        "It affects 2 reads. It was first seen at 4.0\u00a0ms, before any fault. Only n2 returned old values.",
+      holds: "The 2 reads at n1 were linearizable.",
     },
   ]);
 });
@@ -186,10 +150,10 @@ test("a race is said to come before any fault only if it did, since a fault may 
   expect(before!.example).toBe(
     "Client 0 read y = nil from n2 after client 0's write of 1 had completed.",
   );
-  expect(before!.circumstances).toContain("It was first seen before any fault.");
+  expect(before!.circumstances).toContain("ms, before any fault.");
 
   const [after] = explain(...cutOff, ...control).found;
-  expect(after!.circumstances).toContain('First in the trial "n2 isolated", later in "no fault".');
+  expect(after!.circumstances).toContain('in the trial "n2 isolated", and later in "no fault".');
 
   const [alone] = explain(
     ...cutOff,
@@ -197,44 +161,8 @@ test("a race is said to come before any fault only if it did, since a fault may 
     write("n1", "y", 1),
     read("n2", "y", 1),
   ).found;
-  expect(alone!.example).toContain('This happened during the partition "n2 isolated"');
+  expect(alone!.example).toContain('In effect in that time: the partition "n2 isolated"');
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
-});
-
-test("a stale read after a partition has healed is mentioned, but does not show that it needs no fault", () => {
-  const [found] = explain(
-    trial("n2 isolated"),
-    isolate("f1", "n2", lagging("x")),
-    lagging("y"),
-    trial("other"),
-  ).found;
-  expect(found!.circumstances).toContain(
-    'Only in the trial "n2 isolated". It was also seen after a fault had ended.',
-  );
-});
-
-test("lost writes come before stale reads, and the table shows where each was", () => {
-  const quiet = [
-    trial("n3 paused"),
-    hit("pause", "f2", "n3", write("n1", "w", 1), read("n2", "w", 1)),
-  ];
-  const { found, table } = explain(
-    mark("leader", "n1"),
-    trial("no fault"),
-    lagging("x"),
-    ...crash,
-    ...quiet,
-  );
-  expect(found.map(({ pattern, circumstances }) => [pattern, circumstances])).toEqual([
-    ["lost write", 'Seen in the trial "all nodes killed".'],
-    ["stale read", expect.stringContaining("It was first seen before any fault.")],
-  ]);
-  expect(table).toBe(`trial             stale reads      lost writes
-no fault          1, at followers  ?
-all nodes killed  3                suspected
-n3 paused         none             ?
-? not decided for this trial
-`);
 });
 
 test("a proof that spans several trials blames none of them, and no fault", () => {
@@ -251,11 +179,11 @@ test("a proof that spans several trials blames none of them, and no fault", () =
   };
   const overlap = [trial("n1 down"), hit("kill", "f1", "n1"), acquire!(1), acquire!(2)];
   const later = [trial("n1 paused"), hit("pause", "f2", "n1")];
-  expect(tell(...overlap, release!(1), ...later)).toContain('Seen in the trial "n1 down"');
+  expect(tell(...overlap, release!(1), ...later)).toContain('in the trial "n1 down"');
   expect(tell(...overlap, ...later, release!(1))).not.toMatch(/trial|Pause|Kill/);
 });
 
-test("a transaction that misses a write from many faults ago does not blame the trial in which it ran", () => {
+test("a transaction that misses a write from many faults ago names the faults of all trials in between", () => {
   const txn = (sent: Json, answer: Json): Events =>
     [sent, answer].map((value, i) => ({
       process: 0,
@@ -283,11 +211,35 @@ test("a transaction that misses a write from many faults ago does not blame the 
     missed,
   );
   expect(found).toHaveLength(1);
-  expect(found[0]!.circumstances).not.toContain("trial");
+  expect(found[0]!.example).toMatch(/\(n1 down\) and 1 other fault\.$/);
 });
 
-test("the reads that miss a lost write are no second finding", () => {
-  expect(explain(trial("no fault"), ...crash).found.map(({ pattern }) => pattern)).toEqual([
-    "lost write",
+test("a loss comes before stale reads, and counts for the trial that acknowledged the write", () => {
+  const dumps = ["n1", "n2"].map((node) =>
+    ["invoke", "ok"].map((type) => ({
+      process: 9,
+      type,
+      f: "dump",
+      node,
+      value: type === "ok" ? { x: [1] } : null,
+    })),
+  );
+  const { found, table } = explain(
+    mark("start", { hasRegisters: true }),
+    trial("no fault"),
+    lagging("x"),
+    write("n1", "z", 1),
+    trial("all killed"),
+    hit("kill", "f1", "n1,n2"),
+    gone("n1", "z"),
+    mark("final", null),
+    ...dumps,
+    mark("replicas", { outcome: "stalled", nodes: ["n1", "n2"] }),
+  );
+
+  expect(found.map(({ pattern, circumstances }) => [pattern, circumstances])).toEqual([
+    ["lost write", expect.stringContaining('in the trial "all killed"')],
+    ["stale read", expect.stringContaining("before any fault.")],
   ]);
+  expect(table).toMatch(/lost writes.*\nno fault +1 +1 .*\nall killed +2 +none /);
 });

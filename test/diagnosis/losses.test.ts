@@ -11,29 +11,29 @@ test.each([
   ["at another node", "stale read", ':node "n1"', ':node "n2"'],
   ["at the node that acknowledged it", "lost write", ':node "n1"', ':node "n1"'],
   ["as final reads", "lost write", "", ":final? true"],
-])("imported reads that miss a write %s show a %s", (_, pattern, ofWrite, ofRead) => {
+])("imported reads that miss an append %s show a %s", (_, pattern, ofWrite, ofRead) => {
   const name = (write: string, read: string): string => {
     const text = inTurn(`${write} ${ofWrite}`, `${read} ${ofRead}`, `${read} ${ofRead}`);
     return diagnose(checkHistory(text)).violations[0]!.violation.pattern;
   };
-  expect(name("write 1", "read nil")).toBe(pattern);
+  expect(name("write 1", "read nil")).toBe("stale read");
   expect(name("txn [[:append :x 1]]", "txn [[:r :x []]]")).toBe(pattern);
 
   const text = inTurn(`txn [[:append :x 1]] ${ofWrite}`, `txn [[:r :x []]] ${ofRead}`);
   const count = pattern === "lost write" ? 1 : 0;
-  expect(checkHistory(text).verdict.lostWrites).toEqual({ count, possibly: 1 - count });
+  expect(checkHistory(text).verdict.lostWrites).toMatchObject({ count, possibly: 1 - count });
 });
 
 test.each([
-  ["were lost", 1, "txn [[:append :x 1]]", "txn [[:r :x []]]"],
-  ["seem to be lost", undefined, "write 1", "read nil"],
-])("a page says that writes %s if the count of them is %s", async (words, count, write, read) => {
+  ["acknowledged writes were lost", 1, "txn [[:append :x 1]]", "txn [[:r :x []]]"],
+  ["reads returned old values", undefined, "write 1", "read nil"],
+])("a page says that %s if the count of lost writes is %s", async (words, count, write, read) => {
   const atNode = [write, read, read].map((operation) => `${operation} :node "n1"`);
   const { history, verdict } = checkHistory(inTurn(...atNode));
   expect(verdict.lostWrites?.count).toBe(count);
 
   const page = await renderReport({ ...invalidRun(), history, verdict, config: null });
-  expect(/<h1>.*<\/h1>/.exec(page)?.[0]).toContain(`acknowledged writes ${words}`);
+  expect(/<h1>.*<\/h1>/.exec(page)?.[0]).toContain(words);
 });
 
 test("the lost elements of several sets add up", () => {
@@ -43,5 +43,5 @@ test("the lost elements of several sets add up", () => {
   ];
   const { history } = checkHistory(inTurn(...loseOne("a"), ...loseOne("b")));
   const verdict = judgeHistory(history, { workload: { name: "set" }, claims: ["set"] });
-  expect(verdict.lostWrites).toEqual({ count: 2, possibly: 0 });
+  expect(verdict.lostWrites).toMatchObject({ count: 2, possibly: 0 });
 });

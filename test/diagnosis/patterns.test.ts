@@ -8,7 +8,6 @@ import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
 import { call, COMPLETE, exit, note, toHistory } from "../checker/run/complete-run.js";
-import { CONFIG } from "../report/sample-runs.js";
 import { findDetails } from "../../checker/details.js";
 
 /** Operations in turn, separated by semicolons. One that begins with a client is a single event. */
@@ -274,10 +273,6 @@ const giveUpOn = (kind: string): Changes => ({
     ...COMPLETE.final,
   ],
 });
-const readOldValueAt = (node: string): Changes => ({
-  readN1: [...call(node, "read", 1), ...COMPLETE.readN1],
-});
-
 /** The changes to a correct run that show the pattern, and similar ones that do not. */
 const TWINS_OF_RUNS: readonly (readonly [string, Changes, Changes])[] = [
   ["changed data", preflight("changed"), preflight("harmful")],
@@ -288,15 +283,13 @@ const TWINS_OF_RUNS: readonly (readonly [string, Changes, Changes])[] = [
   ["no restart", exitWhile("starting"), exitWhile("running")],
   ["logged failure", logPanic(true), logPanic(false)],
   ["no service", giveUpOn("write"), giveUpOn("read")],
-  ["split brain", readOldValueAt("n2"), readOldValueAt("n1")],
 ];
 
 test.each(TWINS_OF_RUNS)("%s is found in a run, and not in its twin", (pattern, shown, other) => {
-  const config = { ...CONFIG, database: { ...CONFIG.database, onlyLeaderAnswers: true } };
   const listPatterns = (changes: Changes): readonly string[] => {
     const history = toHistory(...Object.values({ ...COMPLETE, ...changes }));
     const checked = checkHistory(history, { claims: ["linearizable", "durable"] });
-    return diagnose({ ...checked, config }).violations.map(({ violation }) => violation.pattern);
+    return diagnose(checked).violations.map(({ violation }) => violation.pattern);
   };
   expect(listPatterns(shown)).toEqual([pattern]);
   expect(listPatterns(other)).not.toContain(pattern);
@@ -305,5 +298,7 @@ test.each(TWINS_OF_RUNS)("%s is found in a run, and not in its twin", (pattern, 
 test("every pattern has a case", () => {
   const tested = new Set([...OPPOSITES, ...TWINS, ...TWINS_OF_RUNS].map(([pattern]) => pattern));
   tested.add("dependency cycle");
+  // It needs a whole run; see ../run/takeovers.test.ts.
+  tested.add("split brain");
   expect(PATTERN_NAMES.filter((name) => !tested.has(name))).toEqual([]);
 });

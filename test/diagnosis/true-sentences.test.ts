@@ -317,7 +317,7 @@ test("an append that no read shows is missing, and final reads refute durability
   const appends = [1, 2, 3].map((n) => `txn [[:append 7 ${n}]]`);
   expect(summarize(inTurn(...appends, "txn [[:r 7 [1 3]]]"))).toMatchObject({
     patterns: ["lost append"],
-    rows: { "lost writes": "reads missed 1 write that may have been lost" },
+    rows: { "lost writes": "the last reads lack 1 write, but may have been stale" },
   });
   expect(
     summarize(inTurn(...appends, "txn [[:r 7 [1 3]]] :final? true"), { expect: "durable" }),

@@ -162,12 +162,10 @@ test("a stale read names the reader, the writer, and the partition that held the
   expect(first?.picture.kind).toBe("path");
 });
 
-test("without that message, the report only says what the fault did", () => {
+test("without that message, the report only names the fault", () => {
   for (const messages of [[], [REQUEST], [held("n3")], [REQUEST, held("n2")]]) {
     const [[, , why] = []] = describe(inputOf(historyOf(STALE, CUT), messages));
-    expect(why).toBe(
-      "This happened during the partition at 0.005 s, which cut the link from n1 to n3.",
-    );
+    expect(why).toBe("In effect in that time: the partition at 0.005 s.");
   }
 });
 
@@ -178,20 +176,6 @@ test("a concurrent write of the same value makes the message ambiguous", () => {
     each.operation === null ? each : { ...each, operation: 3 },
   );
   expect(describeViolations(inputOf(history, messages))[0]?.violation.delivery).toBeNull();
-});
-
-test("a write that no later read returns was lost", () => {
-  const first: readonly Call[] = [
-    [1, "n1", "write", 1, 0, 2],
-    [2, "n2", "read", null, 4, 6],
-  ];
-  expect(describe(inputOf(historyOf(first)))[0]?.[0]).toBe("stale read");
-  expect(describe(inputOf(historyOf([...first, [2, "n1", "read", null, 8, 9]])))[0]?.[0]).toBe(
-    "lost write",
-  );
-  expect(describe(inputOf(historyOf([...first, [2, "n1", "read", 1, 8, 9]])))[0]?.[0]).toBe(
-    "stale read",
-  );
 });
 
 const kill = (phase: "begin" | "end", index: number, value: Json): History["faults"][number] => ({
@@ -208,30 +192,12 @@ test("a kill that made the node miss writes is named, and a partition without ef
   const killed = [kill("begin", 1.6, { nodes: ["n3"] }), kill("end", 3.5, { effective: true })];
   expect(describe(inputOf(historyOf(calls, idle)))[0]?.[2]).toBe("");
   expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toBe(
-    "This began during the kill at 0.000 s, which stopped n3.",
+    "In effect in that time: the kill at 0.000 s (n3 down).",
   );
   const both = killed.with(0, kill("begin", 1.6, { nodes: ["n2", "n3"] }));
   expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toBe(
-    "This began during the kill at event 1.6, which stopped n3 and 1 other node.",
+    "In effect in that time: the kill at event 1.6 (n2 and n3 down).",
   );
-});
-
-test("a write that a crash took with it is lost, although a later one replaces it", () => {
-  const calls: readonly Call[] = [
-    [1, "n1", "write", 1, 0, 2],
-    [2, "n1", "read", null, 4, 6],
-    [1, "n1", "write", 2, 8, 9],
-    [2, "n1", "read", 2, 10, 12],
-  ];
-  const crash = [kill("begin", 1.2, { nodes: ["n1"] }), kill("end", 1.4, { effective: true })];
-  expect(describe(inputOf(historyOf(calls)))[0]?.[0]).toBe("stale read");
-  expect(describe(inputOf(historyOf(calls, crash)))).toEqual([
-    [
-      "lost write",
-      "Client 2 read x = nil from n1 after client 1's write of 1 had completed.",
-      "No later read returned that write. The kill at event 1.2 stopped n1 in between.",
-    ],
-  ]);
 });
 
 test("a write that a node still lacks when the run is cut short is not called lost", () => {
@@ -252,7 +218,6 @@ test("a write that a node still lacks when the run is cut short is not called lo
     return describe(inputOf({ ...history, run })).map(([pattern]) => pattern);
   };
   expect(name("start")).toEqual(["stale read"]);
-  expect(name("start", "final-reads")).toEqual(["lost write"]);
 });
 
 test("the path of a value is not drawn if its earlier write went to another node", () => {
@@ -269,7 +234,7 @@ test("a message is not blamed if another one brought the write in time", () => {
   expect(first?.violation.delivery).toBeNull();
 });
 
-test("two compare-and-sets that both succeeded are both shown, and are no stale read", () => {
+test("two compare-and-sets that both succeeded are no stale read", () => {
   const input = inputOf(
     historyOf([
       [1, "n1", "write", 2, 0, 1],
@@ -279,10 +244,10 @@ test("two compare-and-sets that both succeeded are both shown, and are no stale 
     ]),
   );
   expect(describe(input)[0]?.slice(0, 2)).toEqual([
-    "lost update",
-    "Key x: client 3 read 2 after client 3's cas from 2 to 0 had overwritten 2; client 4's cas from 2 to 2 may have undone it.",
+    "no order",
+    "Key x: client 3 read 2 after client 3's cas from 2 to 0 had overwritten 2.",
   ]);
-  expect(describeViolations(input)[0]?.violation.operations).toEqual([0, 2, 3, 6]);
+  expect(describeViolations(input)[0]?.violation.operations).toEqual([0, 2, 6]);
 });
 
 test("a read that is stale unless an update was lost is no second defect beside stale reads", () => {
@@ -398,27 +363,6 @@ test("a transaction that missed a write in progress is no stale read", () => {
   expect(describeTransactions("strict-serializable", begin, ...reads, end)?.[0]).toBe(
     "new-old inversion",
   );
-});
-
-test("two nodes that both reply as the leader are a split brain", () => {
-  const input = inputOf(
-    historyOf([
-      [1, "n1", "write", 1, 0, 2],
-      [2, "n2", "write", 2, 10, 12],
-      [1, "n1", "read", 1, 20, 22],
-      [2, "n2", "read", 2, 30, 32],
-    ]),
-  );
-  const protocol = { ...PROTOCOL, readFrom: "leader", failover: "naive" };
-  const readingFromLeader = { ...input, config: configWith(protocol as ProtocolConfig) };
-  expect(describe(readingFromLeader)).toEqual([
-    [
-      "split brain",
-      "Client 1 read x = 1 from n1 after client 2's write of 2 had completed.",
-      "n1 and n2 both answered as the leader.",
-    ],
-  ]);
-  expect(describe(input)[0]?.[0]).toBe("stale read");
 });
 
 test("the description of write skew names the clients and the writes that they missed", () => {

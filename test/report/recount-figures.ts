@@ -540,8 +540,13 @@ function recountStaleness({ all, calls }: Run) {
       ({ invocation }) => invocation.index > (source === undefined ? -1 : seen.get(source)!),
     );
     if (newer.some((write) => done(write) < read.invocation.index)) counts.stale++;
-    else if (newer.some((write) => seen.get(write)! < read.invocation.index)) counts.inversions++;
-    else if (!calls.includes(read)) counts.reads--;
+    else if (
+      calls.includes(read) &&
+      newer.some((write) => seen.get(write)! < read.invocation.index)
+    ) {
+      counts.inversions++;
+    }
+    if (!calls.includes(read)) counts.reads--;
   }
   return counts;
 }
@@ -573,12 +578,17 @@ export function recountScores(history: string) {
     );
 
   const writes = succeeded(run.all, "write");
+  const damaged = writes.filter(isLost).map(({ invocation }) => invocation.key);
+  const kept = writes.filter(
+    ({ invocation: { key, value } }) =>
+      !damaged.includes(key) && replicas.some((held) => (held[key!] ?? [null]).includes(value)),
+  );
   return {
     stale: { count: stale, total: reads, ofClients: succeeded(run.calls, "read").length },
     lost: {
       count: writes.filter(isLost).length,
-      total: writes.length,
-      ofClients: succeeded(run.calls, "write").length,
+      total:
+        writes.filter(isLost).length + new Set(kept.map(({ invocation }) => invocation.key)).size,
     },
   };
 }

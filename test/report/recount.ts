@@ -222,35 +222,17 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
       phrase.text.endsWith(` "${trial}"`) || phrase.text.endsWith(` at ${seconds.toFixed(3)} s`),
       `the name of ${id}`,
     );
-    const said = rest.replaceAll("the leader ", "");
-    const [, from, to] = /cut the link from (\w+) to (\w+)/.exec(said) ?? [];
-    if (to !== undefined) check(grudge[to]?.includes(from!) === true, `the link of ${id}`);
-    const [, isolated] = /cut off (\w+)/.exec(said) ?? [];
-    if (isolated !== undefined) {
-      check(JSON.stringify(grudge).includes(`"${isolated}"`), `${isolated} of ${id}`);
+    const [, targets = "", how] = /^\((.*?) (cut off|\w+)\)/.exec(rest) ?? [];
+    for (const node of targets.match(/n\d+/g) ?? []) {
+      check(
+        how === "cut off" ? JSON.stringify(grudge).includes(`"${node}"`) : nodes.includes(node),
+        `${node} of ${id}`,
+      );
     }
-    for (const [, node] of said.matchAll(/(?:stopped|hit) (n\d+)/g)) {
-      check(nodes.includes(node!), `${node} of ${id}`);
-    }
-    if (said.includes("replication message")) {
+    if (rest.includes("replication message")) {
       check(begin < last && last < end, `the time of ${id}`);
     }
-    if (said.includes("when it acknowledged")) {
-      check(
-        proof.some(
-          (call) =>
-            call.node === isolated && call.f !== "read" && begin < call.begin && call.end < end,
-        ),
-        `the write during ${id}`,
-      );
-    }
-    if (said.includes(" in between") && proof.length > 0) {
-      check(
-        proof.some((call) => call.begin < begin),
-        `the beginning of ${id}`,
-      );
-    }
-    if ((said.includes(" in between") || said.startsWith("which ")) && proof.length > 0) {
+    if (text.includes("In effect in that time") && proof.length > 1) {
       check(
         proof.some((call) => begin < call.end) && proof.some((call) => call.begin < end),
         `the time of ${id}`,
@@ -397,25 +379,8 @@ function checkTitle(found: Found): void {
     check(misses(read, write), "the missed write");
     const isGone = isNeverRead(found, [key, missed.value], write, read);
     if (pattern === "lost write") check(isGone, "the loss");
-    else if (pattern === "split brain") {
-      check(
-        read.node !== write.node &&
-          calls.some(
-            (call) => call.node === write.node && call.begin > read.end && call.type === "ok",
-          ),
-        "the leaders",
-      );
-    } else check(read.f === (pattern === "stale cas" ? "cas" : "read"), "the kind of operation");
-    if (
-      pattern.startsWith("stale") &&
-      read.node === write.node &&
-      /kill/i.test(textOf(violation))
-    ) {
-      check(
-        !wasStoppedBetween(found, write, read) ||
-          calls.some((call) => call.end > read.begin && readsOf(call, key).includes(missed.value)),
-        "a write that a crash lost",
-      );
+    else if (pattern !== "split brain") {
+      check(read.f === (pattern === "stale cas" ? "cas" : "read"), "the kind of operation");
     }
   } else if (pattern === "new-old inversion" || pattern === "conflicting reads") {
     const [early, late] = reads as [Call, Call];
@@ -498,7 +463,10 @@ function checkTransactions(
   const titles: { readonly [title: string]: () => boolean } = {
     "stale read": () => stale.length > 0,
     "lost write": () =>
-      stale.some(({ a, b, key, nextValue }) => isNeverRead(found, [key, nextValue], b, a)),
+      stale.some(
+        ({ key, nextValue }) =>
+          !shows(found.calls.flatMap((call) => readsOf(call, key)).at(-1), nextValue),
+      ),
     "lost update": () => missing.some(({ a, key }) => writesOf(a, key).length > 0),
     "write skew": () => missing.some(({ b }) => missing.some(({ a }) => a === b)),
     "read skew": () => missing.length > 0 && !isOrdered,

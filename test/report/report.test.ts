@@ -82,7 +82,7 @@ test("convergence is not measured if no replica was read", async () => {
     ...run,
     verdict: { ...run.verdict, status: "unknown", verdicts },
   });
-  expect(page).toMatch(/converges<\/th><td class="unknown">not measured</);
+  expect(page).toMatch(/converges<\/th><td class="unknown">\?</);
 });
 
 test("an inconclusive run reports the reason and what to change", async () => {

@@ -55,19 +55,26 @@ test("a free lock that is refused is not called a lock with two holders", async 
 });
 
 test.each([
-  '"not found" for a delete',
   '"not found" after a delete',
   '"not found" after every delete',
-  '"not found" for every delete',
   "a refusal after a compare-and-set",
-])("a store that wrongly says %s is accused of that only", async (lie) => {
-  const { violations, verdict } = await runService(createLyingStore(lie), {
-    timeLimit: "5",
-    rate: "100",
-  });
-  expect(violations.map(({ violation }) => violation.pattern)).toEqual(["wrong refusal"]);
-  expect(verdict.lostWrites).toEqual({ count: 0, possibly: 0 });
+])("if a store says %s, the example names that request", async (lie) => {
+  const { verdict } = await runService(createLyingStore(lie), { timeLimit: "5", rate: "100" });
+  expect(verdict.status).toBe("invalid");
+  expect(verdict.because).toMatch(/In between, the database refused client \d+'s (delete|cas)/);
 });
+
+test.each(['"not found" for a delete', '"not found" for every delete'])(
+  "a store that wrongly says %s is accused of that only",
+  async (lie) => {
+    const { violations, verdict } = await runService(createLyingStore(lie), {
+      timeLimit: "5",
+      rate: "100",
+    });
+    expect(violations.map(({ violation }) => violation.pattern)).toEqual(["wrong refusal"]);
+    expect(verdict.lostWrites).toMatchObject({ count: 0, possibly: 0 });
+  },
+);
 
 test("where refusals are not checked, a store that refuses every delete has lost that service", async () => {
   const store = createLyingStore('"not found" for every delete');

@@ -64,7 +64,7 @@ describe.concurrent("without a dump, and although later writes use the same slot
     });
     expect(exitCode, output).toBe(1);
     expect(output).toMatch(
-      /New writes reached every replica\. The difference was still there after [\d.]+ s; to wait longer/,
+      /They did not agree within [\d.]+ s \(.*\)\. New writes reached every replica/,
     );
   });
 

@@ -105,12 +105,12 @@ test("a correct lock library passes drawn faults of single clients", async () =>
 test.each<[LibraryBug | ServerBug, RegExp]>([
   [
     "waits for a renewal that hangs",
-    /\d{4} ms later its library had not yet reported.* cut off client 0/,
+    /\d{4} ms later its library had not yet reported.* partition .*\(client 0 hit\)/,
   ],
   ["tells half a lease late", /had not yet reported/],
   [
     "counts the lease from the reply",
-    /\d overlapping.* during the delay "late replies to one client", which hit client 1/,
+    /\d overlapping.* the delay "late replies to one client" \(client 1 hit\)/,
   ],
   ["releases the lease of another", /still held it/],
   ["only pretends to renew", /still held it/],

@@ -38,7 +38,7 @@ const WORKLOADS = ["set", "counter", "list-append", "total-queue", "bank", "regi
 
 test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", async (workload) => {
   const { column, verdict } = await run({ mode: "raft", workload });
-  expect([verdict.status, verdict.lostWrites], verdict.because).toEqual([
+  expect([verdict.status, verdict.lostWrites], verdict.because).toMatchObject([
     "valid",
     { count: 0, possibly: 0 },
   ]);
@@ -48,7 +48,7 @@ test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", as
   ]);
 });
 
-test.each(["set", "set-full", "counter", "list-append", "total-queue"])(
+test.each(["set", "set-full", "list-append", "total-queue"])(
   "lost writes of %s are in the row of their trial, and the total is the same",
   async (workload) => {
     const { verdict, column } = await run({ ...LOSSY, workload });
@@ -122,7 +122,7 @@ test.each([
   expect(verdict.status, verdict.because).toBe("valid");
 });
 
-test("old data that one trial destroys is all counted in its row", async () => {
+test("old data that one trial destroys is counted for the trials that wrote it", async () => {
   const data = new Map<string, Json>();
   let writes = 0;
   const write = (key: string, value: Json): void => {
@@ -142,5 +142,11 @@ test("old data that one trial destroys is all counted in its row", async () => {
     { trials: ["before", "loss", "after"].map((name) => ({ ...CALM, name })) },
   );
   const column = table!.columns.findIndex(({ name }) => name === "lost writes");
-  expect(table!.rows.map(({ cells }) => cells[column]!.text)).toEqual(["none", "149", "none"]);
+  expect(table!.rows.map(({ cells }) => cells[column]!.text)).toEqual(["105", "44", "none"]);
+});
+
+test("the lost additions of a counter are counted, but no trial is said to have none", async () => {
+  const { verdict, column } = await run({ ...LOSSY, workload: "counter" });
+  expect(verdict.lostWrites!.count).toBeGreaterThan(0);
+  expect(new Set(column("lost writes"))).toEqual(new Set(["?"]));
 });

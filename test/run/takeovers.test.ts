@@ -12,6 +12,7 @@ import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
 import { runTest } from "../../src/config/run-test.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
 
 const NODES = ["n1", "n2", "n3"];
 const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;
@@ -90,7 +91,8 @@ async function runShards(
   );
 
   const verdict = judgeHistory(history, createJudgeOptions(planned.test, { allowVacuous: false }));
-  return { history, verdict: `${verdict.status}: ${verdict.because}` };
+  const titles = diagnose({ history, verdict }).violations.map(({ violation }) => violation.title);
+  return { history, titles, verdict: `${verdict.status}: ${verdict.because}` };
 }
 
 test.each([false, true])(
@@ -190,4 +192,19 @@ test("a trial from a file that misses its aim runs once more, and is then no pas
   expect(listTrials(history).map(({ name }) => name)).toEqual(["short pause", "short pause"]);
   expect(verdict.status).toBe("unknown");
   expect(verdict.because).toContain("It never happened that other nodes took over");
+});
+
+test("two sides that acknowledge writes of one key are headed split brain, and one side is not", async () => {
+  const { titles } = await runShards({ takeoverMs: () => 1000, splits: true }, { rate: 200 });
+  expect(titles[0]).toMatch(/^split brain: /);
+
+  const options = { simulate: true, nodes: 3, nemesis: "partition", timeLimit: 1, rate: 100 };
+  const lagging = planReference({
+    ...options,
+    writeQuorum: 0,
+    readFrom: "any",
+    expect: "linearizable",
+  });
+  const { violations } = diagnose(await runTest(lagging, { out: null }));
+  expect(violations.map(({ violation }) => violation.title)).toEqual(["reads returned old values"]);
 });

@@ -21,7 +21,7 @@ test("an acknowledged append that is missing in the last read is counted, even i
     { consistency: ["serializable"] },
   );
   expect(status).toBe("valid");
-  expect(details.lostAppends).toEqual({ judged: 2, lost: 1, proven: 0 });
+  expect(details.lostAppends).toEqual({ judged: 2, lost: 1, proven: [] });
   expect(because).toBe(
     "serializable: an order of all 3 commits explains every read; 1 of 2 acknowledged appends is missing in the last reads",
   );
@@ -49,7 +49,7 @@ test.each([
   );
   const { verdicts } = checkHistory(history).verdict;
   const { lostWrites } = verdicts.find(({ checker }) => checker === "isolation")!;
-  expect(lostWrites).toEqual({ count, possibly: 1 - count });
+  expect(lostWrites).toMatchObject({ count, possibly: 1 - count });
 });
 
 interface Line {
@@ -113,7 +113,7 @@ test("lost appends are exactly those that are missing in all last reads", () => 
     expect(details.lostAppends).toEqual({
       judged: judged.length,
       lost: lost.length,
-      proven: 0,
+      proven: [],
     });
     tally[lost.length > 0 ? "lost" : "kept"]++;
   });

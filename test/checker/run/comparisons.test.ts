@@ -124,7 +124,8 @@ test("dumps measure losses only of registers that have a key", () => {
 
   expect(measure(set)).toBeUndefined();
   expect(measure(withKey(null, vanishing))).toBeUndefined();
-  expect(measure(set, withKey(null, vanishing), vanishing)).toEqual({ count: 0, possibly: 1 });
+  expect(measure(set, withKey(null, vanishing), vanishing)).toBeUndefined();
+  expect(measure(withKey(null, vanishing), vanishing)).toMatchObject({ count: 0, total: 1 });
 });
 
 test("each comparison has its own result, in which a loss counts only the first time", () => {
@@ -161,7 +162,7 @@ test("the claim of durability brings the count of lost writes with it", () => {
     claims: ["durable"],
     informational: [],
   });
-  expect(lostWrites).toEqual({ count: 0, possibly: 0 });
+  expect(lostWrites).toMatchObject({ count: 0, possibly: 0 });
 });
 
 test("the replicas of Maelstrom's nodes are not compared", () => {

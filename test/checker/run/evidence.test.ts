@@ -212,7 +212,7 @@ test("if nothing is expected, the verdict is unknown and says what was observed"
   expect(
     judge({ during: call("n1", "read", null) }, { claims: [], informational: undefined }),
   ).toMatch(
-    /^unknown: .*promises nothing.*Observed: not linearizable, stale reads; lost writes: not measured/,
+    /^unknown: .*promises nothing.*Observed: not linearizable, stale reads; lost writes: \?/,
   );
 });
 

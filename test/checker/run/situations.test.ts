@@ -211,7 +211,7 @@ test("each zero has its reason, and only a possible situation that a trial waite
   };
 
   expect(explain(AIMED)).toEqual(['it did not come about in "churn"', 1]);
-  expect(explain({})).toEqual(["no trial of this test waits for it", 0]);
+  expect(explain({})).toEqual(["no trial of this test waits for it; try --trials all", 0]);
   expect(explain({ ...AIMED, baseline: { canProbeKeys: false } })).toEqual([
     "kvtest cannot send writes of its own to single nodes",
     0,
@@ -288,9 +288,9 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
     `${STORIES.failover[0]}, kill n1, cut n3, back n3, probe atOnce, back n1`,
   ],
   ["second-loss", null, "kill n1, cut n3, back n3, probe atOnce, back n1"],
-  ["failover", "as fast as usual", withoutEach(NODES)],
+  ["failover", "no key had to wait", withoutEach(NODES)],
   ["failover", null, withoutEach(["n1", "n2"])],
-  ["isolated-read", "register workloads", STALLED, { start: { hasRegisters: false } }],
+  ["isolated-read", "has no registers", STALLED, { start: { hasRegisters: false } }],
   ["isolated-read", "do not stay with each node", STALLED, { start: { serving: ["n1"] } }],
   ["far-behind", "no write succeeded", "kill n3, write n1 info, back n3", FIXED],
   ["far-behind", null, "kill n3, write n1 info, back n3"],
@@ -327,7 +327,7 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
     "2 situations seen, with 2 takeovers:",
     "   2  the other nodes served every probe key while a node was away",
     "   2  other nodes took over the keys of a node that was away",
-    "not tested, because no trial of this test waits for it:",
+    "not tested, because no trial of this test waits for it; try --trials all:",
   ]);
 });
 
