@@ -138,7 +138,7 @@ test("a folder gives the history and the workload, but not the verdict", async (
   );
 });
 
-test("an empty history.edn does not hide history.txt, and a fault that touched no known node is not named", async () => {
+test("an empty history.edn does not hide history.txt, and a fault is named only if it came first", async () => {
   const [stale, fault] = [
     txt("0 write 1", "0 write 2", "1 read nil -> 1"),
     ":nemesis\t:info\t:start\tnil\n".repeat(2),
@@ -148,7 +148,7 @@ test("an empty history.edn does not hide history.txt, and a fault that touched n
   const later = await report(`${stale}\n${fault}`);
   expect(later).toMatch(/^INVALID/);
   expect(later.replaceAll("\n", " ")).toContain("It was first seen before any fault.");
-  expect(await report(fault + stale)).not.toMatch(/fault/i);
+  expect(await report(fault + stale)).toContain("In effect in that time: the start fault");
 });
 
 test.each([

@@ -312,11 +312,6 @@ function isNeverRead(
   );
 }
 
-const wasStoppedBetween = ({ faults }: Recorded, write: Call, read: Call): boolean =>
-  faults.some(
-    ({ nodes, begin }) => nodes.includes(write.node!) && write.begin < begin && begin < read.begin,
-  );
-
 function checkTitle(found: Found): void {
   const { violation, proof, calls, check } = found;
   const { pattern, key, checker, observed, missed } = violation;

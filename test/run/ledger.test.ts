@@ -104,6 +104,6 @@ test("a register that is empty has lost its write, and one with an earlier value
   expect([2, 1, null].map((value) => ledger.compare("k", [value]))).toEqual([
     null,
     { lost: 0, isOlder: true },
-    { lost: 1 },
+    { lost: 1, invoked: 2 },
   ]);
 });

@@ -60,7 +60,7 @@ test("a correct log keeps its messages in every trial", async () => {
 test("a log that an earlier read-back still found is reported as lost, in the row of the trial that wrote it", async () => {
   const { column, verdict } = await run(createLogs(true), "log");
   expect(verdict.because).toMatch(/was acknowledged .* but is missing at the end/);
-  expect(column("lost writes").slice(0, 2)).toEqual(["none", `${verdict.lostWrites?.count}`]);
+  expect(column("lost writes").slice(0, 2)).toEqual([`${verdict.lostWrites?.count}`, "none"]);
   expect(column("log").slice(0, 2)).toEqual(["yes", "no"]);
 });
 

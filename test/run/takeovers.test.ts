@@ -205,6 +205,6 @@ test("two sides that acknowledge writes of one key are headed split brain, and o
     readFrom: "any",
     expect: "linearizable",
   });
-  const { violations } = diagnose(await runTest(lagging, { out: null }));
+  const { violations } = diagnose({ ...(await runTest(lagging, { out: null })), config: null });
   expect(violations.map(({ violation }) => violation.title)).toEqual(["reads returned old values"]);
 });

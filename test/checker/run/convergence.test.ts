@@ -151,7 +151,7 @@ test("a key that holds only null equals a key that was never written", () => {
 test("without dumps the verdict is unknown", () => {
   expect(check(w(0, 1, 1), r(2, 3, 1))).toMatchObject({
     status: "unknown",
-    because: "The state of no replica could be read, so convergence cannot be checked.",
+    because: "The state of no replica could be read.",
   });
   expect(check(w(0, 1, 1), dump(2, "n1", null, failed)).status).toBe("unknown");
 });
@@ -397,10 +397,19 @@ test("a lost write that was overwritten later is not counted", () => {
   const lost = checkConvergence(
     history([...rolledBack, dump(10, "n1", { x: [1] }), dump(12, "n2", { x: [1] })]),
   );
-  expect(lost).toMatchObject({ details: { lostCount: 2, keptCount: 1 } });
+  expect(lost).toMatchObject({ details: { lostCount: 2, keptCount: 0 } });
 });
 
 test("equal replicas agree although fewer were read than should hold each key", () => {
   const lines = [w(0, 1, 5), dump(10, "n1", { x: [5] }), dump(12, "n2", { x: [5] })];
   expect(checkConvergence(history(lines), { replicas: 3 }).status).toBe("valid");
+});
+
+test("a value that only a refused write had sent is not said to be never written", () => {
+  const check = (held: number) =>
+    checkConvergence(
+      history([w(0, 1, 1), w(2, 3, 2, { type: "fail" }), dump(4, "n1", { x: [held] })]),
+    ).because;
+  expect(check(2)).toContain("which only a refused write had sent");
+  expect(check(3)).toContain("which was never written");
 });

@@ -213,7 +213,7 @@ test("each zero has its reason, and only a possible situation that a trial waite
   expect(explain(AIMED)).toEqual(['it did not come about in "churn"', 1]);
   expect(explain({})).toEqual(["no trial of this test waits for it; try --trials all", 0]);
   expect(explain({ ...AIMED, baseline: { canProbeKeys: false } })).toEqual([
-    "kvtest cannot send writes of its own to single nodes",
+    "kvtest cannot send writes of its own to single nodes; try --workload register",
     0,
   ]);
   expect(

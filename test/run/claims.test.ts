@@ -1,0 +1,55 @@
+/** What a run asks for and waits for, so that its answers are decided and not guessed. */
+
+import { expect, test } from "vitest";
+import { listTrials } from "../../checker/run/run-record.js";
+import { runTest } from "../../src/config/run-test.js";
+import { planReference } from "../config/plan-test.js";
+
+const simulate = (options: Parameters<typeof planReference>[0]) =>
+  runTest(planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 2, ...options }), {
+    out: null,
+  });
+
+const GOSSIP = { mode: "gossip", faults: "at 500ms kill n1 for 1s", expect: "converges" };
+
+test("by default, a store that repairs itself every 30 s gets the time for that", async () => {
+  const { verdict, history } = await simulate({ ...GOSSIP, set: { "anti-entropy": 30_000 } });
+  expect(verdict.status, verdict.because).toBe("valid");
+  expect(history.run!.at(-1)!.time).toBeGreaterThan(15e9);
+});
+
+test.each([
+  ["converges", /within 6\d\.\d s \(the default; to wait longer, expect "converges within 2m"\)/],
+  ["converges within 20s", /within 2\d\.\d s \(the limit of "converges within"\)/],
+])("with --expect %s, a wait that runs out says whose limit it was", async (expected, words) => {
+  const { verdict } = await simulate({ ...GOSSIP, expect: expected });
+  expect([verdict.status, verdict.because]).toEqual(["invalid", expect.stringMatching(words)]);
+});
+
+test("a workload is judged by its own check, unless the user expects something else", async () => {
+  const weak = {
+    workload: "counter",
+    isolation: "read-committed",
+    rate: 1000,
+    timeLimit: 1,
+    replicationDelay: "5..20",
+  };
+  expect((await simulate(weak)).verdict.status).toBe("invalid");
+  expect((await simulate({ ...weak, expect: "converges" })).verdict.status).toBe("valid");
+});
+
+test("in every trial at an ordinary rate, every node gets writes of keys that nothing overwrites", async () => {
+  const { history } = await simulate({
+    mode: "abd",
+    nemesis: "partition",
+    timeLimit: 4,
+    rate: 400,
+  });
+  const writes = history.operations.filter(({ f, key }) => f !== "read" && key?.startsWith("o"));
+
+  expect(new Set(writes.map(({ key }) => key)).size).toBe(writes.length);
+  for (const { from, to } of listTrials(history)) {
+    const own = writes.filter(({ invoked }) => from < invoked && invoked < to);
+    expect(new Set(own.map(({ node }) => node)).size).toBe(3);
+  }
+});
