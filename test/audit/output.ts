@@ -57,10 +57,13 @@ export function parseCount(text: string): number | null {
 
 /** Reads the duration that follows these words, in ms. Returns null if there is none. */
 export function parseDuration(text: string, words: string): number | null {
+  const long = new RegExp(`${words} (\\d+)\\smin\\s(\\d+)`).exec(text);
+  if (long !== null) return 60_000 * Number(long[1]) + 1000 * Number(long[2]);
+
   const match = new RegExp(`${words} ([\\d.]+)\\s(ms|s)\\b`).exec(text);
   return match && Number(match[1]) * (match[2] === "s" ? 1000 : 1);
 }
 
-/** Durations are printed with three digits. */
+/** Durations are printed with three digits, or from a minute on in whole seconds. */
 export const isRoundedFrom = (printedMs: number, ms: number): boolean =>
-  Math.abs(printedMs - ms) <= 0.5 + 0.005 * ms;
+  Math.abs(printedMs - ms) <= (printedMs < 60_000 ? 0.5 + 0.005 * printedMs : 500);

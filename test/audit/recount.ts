@@ -168,8 +168,14 @@ function listHeld({ replicas }: Snapshot, key: string): readonly Json[] {
 const listKeys = ({ replicas }: Snapshot): readonly string[] =>
   [...new Set(replicas.flatMap(Object.keys))].filter((key) => !key.startsWith("probe"));
 
+/** The keys that differed both before and after kvtest read the replicas for the last time. */
+export function listDiverged(snapshot: Snapshot, truth: Truth): readonly string[] {
+  const before = listDiffering({ ...snapshot, replicas: snapshot.whenAsked }, truth);
+  return listDiffering(snapshot, truth).filter((key) => before.includes(key));
+}
+
 /** The keys whose copies differ, or that have too few copies. */
-export const listDiverged = (snapshot: Snapshot, { scenario, test }: Truth): readonly string[] =>
+const listDiffering = (snapshot: Snapshot, { scenario, test }: Truth): readonly string[] =>
   listKeys(snapshot).filter((key) => {
     const copies = snapshot.replicas
       .map((replica) => replica[key] ?? [])

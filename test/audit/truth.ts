@@ -50,14 +50,16 @@ export interface Trial extends Span {
 export interface Snapshot {
   readonly at: number;
   readonly replicas: readonly { readonly [key: string]: readonly Json[] }[];
+  /** The same, a moment earlier, when kvtest last asked for the state of a node. */
+  readonly whenAsked: Snapshot["replicas"];
 }
 
 interface Observations {
   readonly periods: Period[];
   /** There is a snapshot for each time that kvtest finished a comparison of the replicas. */
   readonly snapshots: Snapshot[];
-  /** Each term of an elected leader, with the first event at which the node led in it. */
-  readonly elections: { readonly node: string; readonly term: number; readonly at: number }[];
+  /** Each time that a node became the leader, with the first event at which it led. */
+  readonly elections: { readonly node: string; readonly at: number }[];
   /** The acknowledged requests that kvtest sent outside of the history. */
   readonly probes: { readonly request: string; readonly node: string; readonly atMs: number }[];
   readonly stall: Pick<Span, "fromMs" | "toMs">;
@@ -149,16 +151,18 @@ function watchNodes({ cluster, history, nodes, seen }: Run, cores: Map<string, C
     return structuredClone(reply.ok && reply.value) as Snapshot["replicas"][number];
   };
 
-  history.listen(({ f, index: at }) => {
+  const terms = new Map<string, number | undefined>();
+  let whenAsked: Snapshot["replicas"] = [];
+  history.listen(({ f, type, index: at }) => {
     const running = nodes.filter((node) => simulation.isUp(node));
-    if (f === "replicas") seen.snapshots.push({ at, replicas: running.map(readData) });
+    if (f === "dump" && type === "invoke") whenAsked = running.map(readData);
+    if (f === "replicas") seen.snapshots.push({ at, whenAsked, replicas: running.map(readData) });
 
-    for (const node of running) {
-      const { role, term } = simulation.health(node) as { role?: string; term?: number };
-      const isKnown = seen.elections.some((one) => one.node === node && one.term === term);
-      if (role === "leader" && term !== undefined && !isKnown) {
-        seen.elections.push({ node, term, at });
-      }
+    for (const node of nodes) {
+      const { role, term } = (simulation.health(node) ?? {}) as { role?: string; term?: number };
+      const led = role === "leader" ? term : undefined;
+      if (led !== undefined && led !== terms.get(node)) seen.elections.push({ node, at });
+      terms.set(node, led);
     }
   });
 }
