@@ -65,12 +65,13 @@ export function findGaps(
  * node leave a gap too, although the other nodes would answer.
  *
  * A node counts as *serving* from a success until one of its operations fails. A gap is an outage
- * in two cases:
+ * in three cases:
  *
  * 1. An operation fails in the gap, and no serving node is left.
  * 2. The gap lasts at least `stallMs`. A database may hold operations without failing them, for
  *    example during an election. This case does not apply if the gap is ended by a serving node
  *    that has kept nobody waiting for that long, or if no client asked the serving nodes.
+ * 3. The gap overlaps one of the `blackouts`, in which no node ran, whether it was asked or not.
  *
  * `rows` must be in order of invocation.
  */
@@ -81,6 +82,7 @@ export function findOutages(
     node,
     stallMs,
     hasFixedNodes,
+    blackouts,
   }: {
     /** The node of each row. */
     readonly node: ArrayLike<number>;
@@ -90,6 +92,7 @@ export function findOutages(
      */
     readonly hasFixedNodes: boolean;
     readonly stallMs: number;
+    readonly blackouts: readonly TimeRange[];
   },
 ): Gap[] {
   const { startMs, endMs, outcome } = samples;
@@ -136,7 +139,8 @@ export function findOutages(
       !stallEnds.has(gap.toMs) && serving.has(node[byEnd[next]!]!);
     const hasStalled = isLong(gap) && !isEndedByPromptNode() && wasTested();
     if (hasStalled) serving.clear();
-    return hasStalled || (gap.hasFailure && serving.size === 0);
+    const isBlackout = blackouts.some(({ fromMs, toMs }) => fromMs < gap.toMs && gap.fromMs < toMs);
+    return hasStalled || isBlackout || (gap.hasFailure && serving.size === 0);
   });
 }
 

@@ -427,9 +427,17 @@ class Selection {
   }
 
   #findOutages(rows: readonly number[]): readonly Gap[] {
-    const { baseline } = readRunRecord(this.#history) ?? {};
+    const { baseline, nodes } = readRunRecord(this.#history) ?? {};
     const hasFixedNodes = baseline?.leader === null && listLeaderships(this.#history).length === 0;
-    const options = { hasFixedNodes, node: columnsOf(this.#history).node, stallMs: this.#stallMs };
+    const blackouts = listOutages(this.#history).filter(
+      (one) => one.nodes.length === nodes?.length,
+    );
+    const options = {
+      hasFixedNodes,
+      blackouts,
+      node: columnsOf(this.#history).node,
+      stallMs: this.#stallMs,
+    };
 
     const parts = this.#splitAtQuiet(rows.filter(this.#isOwn));
     return this.#dropStartUp(parts.flatMap((part) => findOutages(this.#samples, part, options)));

@@ -189,3 +189,22 @@ test("unknown operations do not make a counter wrong", async () => {
     schedules: ["at 338ms isolate n1 for 755ms"],
   });
 });
+
+test("a dead cluster is unavailable, although no client asked one of its nodes", async () => {
+  await expectTruth("availability", {
+    options: {
+      mode: "abd",
+      bug: "abd-no-write-back",
+      workload: "register",
+      seed: 570273900,
+      rate: 5,
+      replicationDelay: "0..0",
+      expect: "linearizable",
+    },
+    routing: "redirect",
+    schedules: [
+      "at 391ms pause all for 855ms; at 301ms isolate n2 for 892ms",
+      "at 663ms delay all latency=40ms for 1280ms",
+    ],
+  });
+});

@@ -153,6 +153,12 @@ function readRun(events: readonly Event[]) {
       time / 1e6,
     ]),
   );
+  const { nodes } = runEvents("start")[0]!.value as { nodes: string[] };
+  const blackouts = runEvents("away").flatMap(({ value, time }): Range[] => {
+    const away = value as { fault: string; nodes: string[] };
+    const { range } = faults.find(({ id }) => id === away.fault)!;
+    return away.nodes.length === nodes.length ? [[time / 1e6, returns.get(range[1])!]] : [];
+  });
   const ready = Math.min(
     ...calls
       .filter(({ kind, result }) => kind === "write" && result === "served")
@@ -177,6 +183,7 @@ function readRun(events: readonly Event[]) {
     span,
     faults,
     returns,
+    blackouts,
     slow: recountSlowServices(
       events,
       all,
@@ -301,7 +308,8 @@ function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: numb
   let stalledUntil = 0;
   for (const { range, hasFailure, isOpen } of gapsOf(asked)) {
     const end = range[1];
-    if (!hasFailure && length([range]) < stallMs) continue;
+    const isBlackout = common([range], run.blackouts).length > 0;
+    if (!isBlackout && !hasFailure && length([range]) < stallMs) continue;
     const listServing = (until: number) =>
       nodes.filter((node) => {
         const ends = (isServed: boolean) =>
@@ -326,7 +334,7 @@ function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: numb
       !wasIdle &&
       (wasKeptWaiting || !serving.includes(ending));
     if (hasStalled) stalledUntil = end;
-    if (hasStalled || (hasFailure && serving.length === 0)) outages.push(range);
+    if (hasStalled || isBlackout || (hasFailure && serving.length === 0)) outages.push(range);
   }
   return common(outages, [[run.span[0], Infinity]]);
 }
