@@ -163,7 +163,12 @@ const SITUATIONS = {
     name: "a read was answered that had arrived before a new leader's first acknowledged write",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn(outage) {
-      const firstWrite = findTakeover(outage);
+      // If no key was served at once, every write of the clients needed the new leader too.
+      const writes = outage.keys.atOnce.length === 0 ? outage.missed : [];
+      const firstWrite = writes.reduce(
+        (first, { ended }) => Math.min(first, ended),
+        findTakeover(outage),
+      );
       const isEarly = ({ sent, type }: Request) =>
         outage.from <= sent && sent < firstWrite && type === "ok";
       return (

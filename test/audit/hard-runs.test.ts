@@ -208,3 +208,19 @@ test("a dead cluster is unavailable, although no client asked one of its nodes",
     ],
   });
 });
+
+test("a read is not early if the new leader has acknowledged the write of a client", async () => {
+  await expectTruth("situation", {
+    options: {
+      mode: "leader",
+      failover: "fenced",
+      workload: "rw-register",
+      seed: 533564156,
+      rate: 20,
+      replicationDelay: "0..0",
+      nemesis: "partition",
+    },
+    routing: "redirect",
+    stall: { afterMs: 0, forMs: 2855 },
+  });
+});
