@@ -118,8 +118,10 @@ export function checkConvergence(
   // This file finds the lost writes of registers. For other objects, the run recorded a shortfall.
   const lostCount =
     lostAt.size + waits.reduce((sum, { shortfall }) => sum + (shortfall?.lost ?? 0), 0);
-  const isMeasured =
-    lostCount > 0 || last.details.lostCount !== null || finalWait?.shortfall !== undefined;
+  // While replicas differ, a write that only one of them has kept may be lost to the clients.
+  const isWhole =
+    finalWait?.shortfall !== undefined && (finalWait.outcome === "agreed" || last.details.agreed);
+  const isMeasured = lostCount > 0 || last.details.lostCount !== null || isWhole;
   const lost = new Map(
     verdicts.flatMap(({ details }) => details.lost).map((write) => [write.invoked, write]),
   );

@@ -224,3 +224,22 @@ test("a read is not early if the new leader has acknowledged the write of a clie
     stall: { afterMs: 0, forMs: 2855 },
   });
 });
+
+test("replicas that differ do not show that no element is lost", async () => {
+  await expectTruth("twin", {
+    options: {
+      mode: "leader",
+      writeQuorum: "all",
+      readFrom: "any",
+      workload: "set-full",
+      seed: 312150628,
+      rate: 5,
+      replicationDelay: "0..0",
+    },
+    routing: "forward",
+    schedules: [
+      "at 356ms wipe n1 for 632ms; at 860ms isolate n3 for 804ms",
+      "at 529ms pause n1 for 1771ms; at 522ms delay all latency=40ms for 1766ms",
+    ],
+  });
+});
