@@ -430,7 +430,9 @@ const detailsOf = ({
   lostAt: lost.map(({ invoked }) => invoked),
   lostCount: isLossMeasured ? lost.length : null,
   keptCount: isLossMeasured ? kept : null,
-  phantoms: phantoms.slice(0, FINDINGS_MAX).map(({ dump: _, ...phantom }) => phantom),
+  phantoms: phantoms
+    .slice(0, FINDINGS_MAX)
+    .map(({ key, value, node, wasRefused }) => ({ key, value, node, wasRefused })),
   phantomCount: phantoms.length,
   finalState: final.keys.slice(0, FINAL_KEYS_MAX).map((key) => tableRow(key, final.states)),
 });
