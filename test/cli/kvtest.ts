@@ -34,6 +34,8 @@ export const kvtest = (args: readonly string[], cwd = repoRoot, input?: string):
   // that tests use.
   execa(process.execPath, [program, ...args], {
     reject: false,
+    // A busy machine may need more than five seconds to end a run in order.
+    forceKillAfterDelay: false,
     cwd,
     ...(input === undefined ? {} : { input }),
   }) as unknown as RunningCommand;
