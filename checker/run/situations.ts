@@ -117,6 +117,31 @@ const follows = (outage: ObservedOutage, earlier: ObservedOutage, end: number): 
 const isReadAfter = (index: number, { key }: Request, { lastReads }: ObservedRun): boolean =>
   key !== null && (lastReads.get(key) ?? -1) > index;
 
+/** The reads that reached the other nodes before their first write of a key that they took over. */
+function listEarlyReads(outage: ObservedOutage): readonly Request[] {
+  if (!hasFailedOver(outage)) return [];
+
+  // If no key was served at once, every write of the clients needed the new leader too.
+  const writes = outage.keys.atOnce.length === 0 ? outage.missed : [];
+  const firstWrite = writes.reduce(
+    (first, { ended }) => Math.min(first, ended),
+    findTakeover(outage),
+  );
+  return outage.during.filter(
+    (one) => !one.isWrite && !isAt(outage, one) && outage.from <= one.sent && one.sent < firstWrite,
+  );
+}
+
+/** A correct database may refuse every read until it has a leader again. */
+const needsEarlyAnswers: Obstacle = ({ outages }) => {
+  const reads = outages.flatMap(listEarlyReads);
+  return (
+    reads.length > 0 &&
+    reads.every(({ type }) => type !== "ok") &&
+    "every such read failed; if they timed out, raise --timeout"
+  );
+};
+
 const SITUATIONS = {
   "all-served": {
     label: "service without a node",
@@ -161,21 +186,8 @@ const SITUATIONS = {
   "early-read": {
     label: "reads during a takeover",
     name: "a read was answered that had arrived before a new leader's first acknowledged write",
-    obstacles: [...OF_ELECTIONS, ...OF_READS],
-    occursIn(outage) {
-      // If no key was served at once, every write of the clients needed the new leader too.
-      const writes = outage.keys.atOnce.length === 0 ? outage.missed : [];
-      const firstWrite = writes.reduce(
-        (first, { ended }) => Math.min(first, ended),
-        findTakeover(outage),
-      );
-      const isEarly = ({ sent, type }: Request) =>
-        outage.from <= sent && sent < firstWrite && type === "ok";
-      return (
-        hasFailedOver(outage) &&
-        outage.during.some((one) => !one.isWrite && !isAt(outage, one) && isEarly(one))
-      );
-    },
+    obstacles: [...OF_ELECTIONS, ...OF_READS, needsEarlyAnswers],
+    occursIn: (outage) => listEarlyReads(outage).some(({ type }) => type === "ok"),
   },
   "behind-votes": {
     label: "elections with a lagging node",
