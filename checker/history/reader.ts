@@ -31,7 +31,6 @@ import { decodeLatin1, encodeUtf8 } from "./utf8.js";
 import { Values } from "./values.js";
 import { formatCount } from "../base/text.js";
 
-
 export const FORMATS = {
   json: "JSON",
   edn: "EDN",
