@@ -9,104 +9,13 @@ import {
   type SituationId,
   sumReached,
   listUnreached,
+  listSituationsByTrial,
+  listSplits,
 } from "../../../checker/run/situations.js";
-import { call, fault, type Line, note, toHistory } from "./complete-run.js";
+import { fault, note, toHistory } from "./complete-run.js";
+import { NODES, recordStory } from "./story.js";
 
-const NODES = ["n1", "n2", "n3"];
-const HOW = { cut: "cut off", pause: "paused", kill: "down" };
-
-/**
- * A history from a story in which n1 leads. `cut n1`, `pause n1` and `kill n1+n2` take nodes away
- * until `back n1`, or `back n1 10` if that was for ten seconds. `write n2`, `delete n2` and
- * `read n2` succeed on one key, unless `fail`, `info` or `elsewhere` follows.
- * The first write of another node while n1 is away takes over a probe key too.
- * With `slowly` they end only at `replies`, and with `keyless` they name no key.
- */
-function tell(
-  story: string,
-  {
-    aims = [],
-    baseline = {},
-    start = {},
-    more = [],
-  }: { aims?: string[]; start?: Line; more?: readonly Line[]; baseline?: Line } = {},
-) {
-  const services = ["write", "delete"].map((kind) => ({ node: "n1", kind }));
-  const lines = [
-    ...note("start", {
-      nodes: NODES,
-      serving: NODES,
-      hasRegisters: true,
-      writesUntilSnapshot: 3,
-      ...start,
-    }),
-    ...note("baseline", {
-      leader: "n1",
-      canProbeKeys: true,
-      services,
-      failed: [],
-      failAbsent: [],
-      ...baseline,
-    }),
-    ...note("trial", { name: "churn", faults: [], aims }),
-  ];
-  const away = new Set<string>();
-  let isTakenOver = false;
-  let longFrom = { index: Infinity, ns: 0 };
-  const replies: Line[] = [];
-
-  for (const [verb = "", who = "", detail] of story.split(", ").map((part) => part.split(" "))) {
-    if (verb === "cut" || verb === "pause" || verb === "kill") {
-      const nodes = who.split("+");
-      const isAfterWrite = detail === "at-once";
-      lines.push(
-        ...fault(who, "begin"),
-        ...note("away", { fault: who, nodes, how: HOW[verb], isAfterWrite }),
-      );
-      away.add(who);
-    } else if (verb === "back") {
-      if (detail !== undefined) longFrom = { index: lines.length, ns: 1e9 * Number(detail) };
-      lines.push(...note("back", { fault: who }), ...fault(who, "end"));
-      away.delete(who);
-      if (who === "n1") isTakenOver = false;
-    } else if (verb === "probe") {
-      const served = [{ key: "p", node: "n2", ms: 5, index: lines.length }];
-      lines.push(...note("keys", { [who]: served, blocked: detail === undefined ? [] : ["q"] }));
-    } else if (verb === "replies") {
-      lines.push(...replies.splice(0));
-    } else if (verb === "trial") {
-      lines.push(...note("trial", { name: "next", faults: [] }));
-    } else if (verb === "leader") {
-      lines.push(...note("leader", who));
-    } else {
-      const key = detail === "keyless" ? null : `k${Number(detail === "elsewhere")}`;
-      const type = detail === "fail" || detail === "info" ? detail : "ok";
-      const events = call(
-        who,
-        verb === "read" ? verb : "write",
-        verb === "delete" ? null : 1,
-        type,
-      );
-      const [invocation, reply] = events.map((event) => ({ ...event, key, process: lines.length }));
-      lines.push(invocation!);
-      (detail === "slowly" ? replies : lines).push(reply!);
-
-      if (verb === "write" && !detail && who !== "n1" && away.has("n1") && !isTakenOver) {
-        isTakenOver = true;
-        lines.push(
-          ...note("keys", { takenOver: [{ key: "p", node: who, ms: 5, index: lines.length }] }),
-        );
-      }
-    }
-  }
-
-  const history = toHistory(lines, more, note("final"), note("final-reads"));
-  const run = history.run!.map((event) => ({
-    ...event,
-    time: event.index < longFrom.index ? 0 : longFrom.ns,
-  }));
-  return countSituations({ ...history, run })!;
-}
+const tell = (...story: Parameters<typeof recordStory>) => countSituations(recordStory(...story))!;
 
 const STORIES: { [id in SituationId]: readonly [has: string, ...nearMisses: string[]] } = {
   "all-served": [
@@ -366,4 +275,108 @@ test("a run on one node does not make a situation impossible for the other runs"
   const single = tell(STALLED, { start: { nodes: ["n1"] } });
 
   expect(sumReached([single, tell(STALLED)])!.situations[1]!.obstacle).toBeNull();
+});
+
+const ELECTIONS = [
+  "failover",
+  "deposed-read",
+  "resumed-read",
+  "open-write",
+  "early-read",
+  "behind-votes",
+  "second-loss",
+];
+const CONFLICTS = ["conflict", "delete-conflict"];
+const MISSED_READS = ["isolated-read", "long-isolated-read", "returning-read"];
+const READS = [
+  "deposed-read",
+  "resumed-read",
+  "open-write",
+  "early-read",
+  ...CONFLICTS,
+  ...MISSED_READS,
+];
+const BLOCKED = { baseline: { failover: { ms: null, blocked: "keys stayed blocked" } } };
+
+test.each<[string, Parameters<typeof tell>[1], string[]]>([
+  ["a database that states no failover", FIXED, ["all-served", ...ELECTIONS]],
+  ["a workload without registers", { start: { hasRegisters: false } }, READS],
+  ["a node without clients", { start: { serving: ["n1", "n2"] } }, READS],
+  ["a test without deletes", { baseline: { services: [] } }, ["delete-conflict"]],
+  [
+    "a single node",
+    { start: { nodes: ["n1"] } },
+    Object.keys(STORIES).filter((id) => id !== "all-down"),
+  ],
+])("%s rules out exactly the situations that need more", (_, options, ids) => {
+  const { situations } = sumReached([tell(STALLED, options)])!;
+
+  expect(situations.filter(({ isRuledOut }) => isRuledOut).map(({ id }) => id)).toEqual(ids);
+});
+
+test("what a run has only seen rules nothing out", () => {
+  for (const { situations } of [tell(STALLED, BLOCKED), tell(withoutEach(NODES))]) {
+    expect(situations.filter(({ isRuledOut }) => isRuledOut !== undefined)).toEqual([]);
+  }
+});
+
+test("what was not tested is listed in a few words, without what happened", () => {
+  expect(listUnreached(tell("kill n1, write n2, back n1", { aims: ["all-down"] }))).toEqual([
+    {
+      why: "no trial of this test waits for it; try --trials all",
+      what: [
+        "reads at a deposed leader",
+        "reads at a resumed leader",
+        "writes during a takeover",
+        "reads during a takeover",
+        "elections with a lagging node",
+        "outages during a takeover",
+        "conflicting writes",
+        "conflicting deletes",
+        "writes at an isolated node",
+        "reads at an isolated node",
+        "reads in a long partition",
+        "reads at a returning node",
+        "a node that is far behind",
+        "writes without a majority",
+      ],
+    },
+    { why: 'it did not come about in "churn"', what: ["a crash of all nodes"] },
+  ]);
+});
+
+test("every situation has a name and a label", () => {
+  const reached = tell(STALLED);
+
+  expect(reached.situations.map(({ name }) => name)).not.toContain("");
+  expect(listUnreached(reached).flatMap(({ what }) => what)).not.toContain("");
+});
+
+test("runs without faults have nothing to add up or to list", () => {
+  expect([sumReached([null]), listUnreached(null), listSituationLines(null)]).toEqual([
+    null,
+    [],
+    [],
+  ]);
+});
+
+test("a situation belongs to the trial in which its outage began", () => {
+  const story =
+    "kill n1, write n2, back n1, cut n2, back n2, trial, trial, cut n3, write n3, back n3";
+
+  expect(listSituationsByTrial(recordStory(story))).toEqual([
+    ["all-served", "failover"],
+    [],
+    ["isolated-write"],
+  ]);
+});
+
+test("a split is a partition in which both sides are known to have acknowledged one key", () => {
+  const split = "cut n2, write n1, back n2, cut n3, write n3, write n2, back n3";
+
+  expect(listSplits(recordStory(split))).toEqual(["n3"]);
+  expect(listSplits(recordStory("pause n3, write n3, write n2, back n3"))).toEqual([]);
+  expect(listSplits(recordStory(split, { baseline: { canProbeKeys: false } }))).toEqual([]);
+  expect(listSplits(toHistory(note("start", {})))).toEqual([]);
+  expect(listSplits(toHistory(fault("f1", "begin")))).toEqual([]);
 });
