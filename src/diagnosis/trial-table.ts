@@ -109,7 +109,7 @@ export function tabulateTrials(
         ? total !== undefined || compared.some(({ lost }) => lost !== null)
         : hasFinalReads;
       const here = runs.length === trials.length ? count : invoked.filter(isWithin).length;
-      return toCount(here, isRead && possibly === 0 && invoked.length === count);
+      return toCount(here, isRead && total !== 0 && possibly === 0 && invoked.length === count);
     };
 
     const judgeCell = ({ name: column, status, verdict }: Column): Cell => {
