@@ -1,0 +1,27 @@
+/** Verdicts in which a test writes only the fields that matter to it. */
+
+import type { RunVerdict } from "../../checker/judge.js";
+import type { Validity } from "../../checker/verdict.js";
+
+export type Check = RunVerdict["verdicts"][number];
+
+export const check = (checker: string, status: Validity, more: Partial<Check> = {}): Check => ({
+  checker,
+  status,
+  because: "It took 1.5 s.",
+  witness: [],
+  ...more,
+});
+
+export const toVerdict = (
+  verdicts: readonly Check[],
+  more: Partial<RunVerdict> = {},
+): RunVerdict => ({
+  format: 1,
+  status: "valid",
+  because: "",
+  claims: [],
+  lostWrites: null,
+  verdicts,
+  ...more,
+});
