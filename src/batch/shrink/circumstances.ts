@@ -18,10 +18,13 @@ const REFUSABLE: readonly SituationId[] = ["early-read", "open-write"];
 /** Where linearizability is expected, these situations are the defect itself. */
 const CONFLICTS: readonly SituationId[] = ["conflict", "delete-conflict"];
 
-/** `trials` are those of the run with this history, up to the one that showed the violation. */
+/**
+ * `trials` are those of the run, up to the one that showed the violation. `failing` is the position
+ * of that trial in the history, where a trial that got a second chance appears twice.
+ */
 export function arrangeCircumstances(
   trials: readonly Trial[],
-  history: History,
+  { history, failing }: { readonly history: History; readonly failing: number },
   planned: Pick<PlannedTest, "test" | "database">,
 ): Pick<AttemptsInput, "trials" | "prelude" | "situations"> {
   const optional = [
@@ -30,7 +33,7 @@ export function arrangeCircumstances(
   ];
 
   // The search may keep earlier trials, so their situations count too.
-  const seen = listSituationsByTrial(history).slice(0, trials.length);
+  const seen = listSituationsByTrial(history).slice(0, failing + 1);
   const situations = [...new Set(seen.flat())].filter((id) => !optional.includes(id));
 
   const record = readRunRecord(history)!;
@@ -39,38 +42,39 @@ export function arrangeCircumstances(
     return { trials, situations };
   }
 
-  // Load alone can cause a takeover. If the database does not report its leader, one may have gone
-  // unseen, so the search for the shortest series tries both with and without it.
+  // Load alone can cause a takeover. If one came before the outages of the failing trial, which the
+  // attempts repeat anyway, every attempt begins with one.
   const withTakeover = [...new Set([...situations, "failover" as const])];
-  if (listLeaderships(history).length === 0) {
-    return { trials: trials.toSpliced(-1, 0, takeover), situations: withTakeover };
+  const { from, to } = record.trials[failing]!;
+  const changes = listLeaderChanges(history).filter((change) => change.from < to);
+  const firstOutage = listOutages(history).find((outage) => outage.from > from)?.from ?? Infinity;
+  if (changes.some((change) => from < change.from && change.from < firstOutage)) {
+    return { trials, prelude: [takeover], situations: withTakeover };
   }
 
-  // The attempts repeat the outages anyway, and with them the changes that they cause.
-  const { from, to } = record.trials[trials.length - 1]!;
-  const firstOutage = listOutages(history).find((outage) => outage.from > from)?.from ?? Infinity;
-  const hasChanged = listLeaderChanges(history).some(
-    (change) => from < change.from && change.from < Math.min(to, firstOutage),
-  );
-  return hasChanged
-    ? { trials, prelude: [takeover], situations: withTakeover }
+  // Any other change may have mattered too, and so may one that the database does not report. The
+  // search for the shortest series then tries both with and without a takeover.
+  const mayHaveChanged = changes.length > 0 || listLeaderships(history).length === 0;
+  return mayHaveChanged
+    ? { trials: trials.toSpliced(-1, 0, takeover), situations: withTakeover }
     : { trials, situations };
 }
 
 /**
- * A trial that pauses the leader until it is replaced, at the speed of the failing trial. Returns
- * null if the database has no takeovers, or promises nothing under faults.
+ * A trial that keeps the leader away until it is replaced, at the speed of the failing trial.
+ * Returns null if the database has no takeovers, or promises nothing under faults.
  */
 function createTakeover(
   failing: Trial,
   { baseline, failover }: RunRecord,
   planned: Pick<PlannedTest, "test" | "database">,
 ): Trial | null {
-  const { support, promises } = planned.database;
+  const { support, promises, campaign } = planned.database;
   if (!baseline?.leader || failover?.ms === null || !promises.underFaults) return null;
 
   const cast = createCast(planned, { leader: baseline.leader, failover });
-  const trial = measureFailover(cast, support.faults.kinds);
+  const kinds = support.faults.kinds.filter((kind) => !campaign.withoutFaults?.includes(kind));
+  const trial = measureFailover(cast, kinds);
   if (trial === null) return null;
 
   const isBusy = hasLoad(failing, "max") || hasLoad(failing, "fill");

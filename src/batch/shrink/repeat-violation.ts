@@ -75,7 +75,8 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   const trials = planned
     .written!.slice(0, violation.trial + 1)
     .map((trial) => addWaitingClients(trial, planned.test));
-  const series = arrangeCircumstances(trials, run.history, planned);
+  const failed = { history: run.history, failing: violation.trial };
+  const series = arrangeCircumstances(trials, failed, planned);
 
   // Limits are about the whole run, so an attempt, which is only a part of the run, has no limits.
   // A store that serves nobody has no violation either, so an attempt must not pass without
