@@ -154,12 +154,13 @@ export function judgeAttempt(
   if (status === "unknown") return { result: "unknown", text: because };
 
   const idle = Object.keys(exercised.idle).filter((kind) => !(kind in exercised.faults));
+  if (idle.length > 0) return { result: "missed", text: `The fault ${idle[0]} had no effect.` };
+
   // What the database did may explain why a situation was missed, but that makes it no test.
   const missed = (exercised.reached?.situations ?? []).filter(
     ({ count, trials, isRuledOut }) => count === 0 && trials.length > 0 && !isRuledOut,
   );
-  const obstacle = idle.length > 0 ? `The fault ${idle[0]} had no effect.` : describeMissed(missed);
-  return { result: obstacle === "" ? "passed" : "missed", text: obstacle };
+  return { result: missed.length === 0 ? "passed" : "missed", text: describeMissed(missed) };
 }
 
 /**

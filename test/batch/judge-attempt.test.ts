@@ -1,0 +1,72 @@
+/** What an attempt counts as, given the outcome of its run. */
+
+import { expect, test } from "vitest";
+import type { SituationCount } from "../../checker/run/situations.js";
+import type { FoundViolation, RunOutcome } from "../../src/batch/campaign/run-outcome.js";
+import { judgeAttempt } from "../../src/batch/shrink/repeat-test.js";
+
+const found = (...symptoms: string[]) => ({ title: symptoms[0], symptoms }) as FoundViolation;
+const violation = found("lost write", "stale read");
+
+function judge(
+  outcome: Partial<RunOutcome>,
+  exercised: Partial<RunOutcome["exercised"]> = {},
+): string {
+  const run = {
+    status: "valid",
+    because: "a reason",
+    violations: [],
+    exercised: { idle: {}, faults: {}, reached: null, ...exercised },
+    ...outcome,
+  };
+  const { result, text } = judgeAttempt({ result: run as RunOutcome, error: null }, { violation });
+  return `${result}: ${text}`;
+}
+
+test("a violation is the same if the first symptom of either is a symptom of the other", () => {
+  const judgeFound = (...violations: FoundViolation[]) => judge({ status: "invalid", violations });
+
+  expect(judgeFound(found("crash"), found("stale read"))).toBe("same: stale read");
+  expect(judgeFound(found("divergence", "lost write"))).toBe("same: divergence");
+  expect(judgeFound(found("divergence", "stale read"))).toBe("other: divergence");
+  expect(judgeFound()).toBe("other: a reason");
+});
+
+test("a run that failed or has no verdict does not pass", () => {
+  expect(judge({ status: "unknown" })).toBe("unknown: a reason");
+  expect(judgeAttempt({ result: null, error: "no port" }, { violation })).toEqual({
+    result: "unknown",
+    text: "the run failed: no port",
+  });
+});
+
+test("each kind of fault must have had an effect at least once", () => {
+  expect(judge({}, { idle: { pause: 1 }, faults: { kill: 1 } })).toBe(
+    "missed: The fault pause had no effect.",
+  );
+  expect(judge({}, { idle: { pause: 1 }, faults: { pause: 1 } })).toBe("passed: ");
+});
+
+const MISSED = "missed: It never happened that others took over (tried by: churn).";
+
+test.each<[string, Partial<SituationCount>, string]>([
+  ["passes if it reached its aim", { count: 1 }, "passed: "],
+  ["passes without a situation that is no aim", { trials: [] }, "passed: "],
+  ["passes without an aim that the definition rules out", { isRuledOut: true }, "passed: "],
+  ["does not count without its aim", {}, MISSED],
+  [
+    "does not count if the database kept it from its aim",
+    { obstacle: "keys stayed blocked" },
+    MISSED,
+  ],
+])("an attempt %s", (_, change, expected) => {
+  const aim = {
+    id: "failover",
+    name: "others took over",
+    count: 0,
+    obstacle: null,
+    trials: ["churn"],
+  };
+
+  expect(judge({}, { reached: { situations: [{ ...aim, ...change }] } })).toBe(expected);
+});
