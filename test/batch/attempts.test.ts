@@ -1,42 +1,13 @@
 /** How often a violation is repeated, and when it counts as fixed. */
 
 import { expect, test } from "vitest";
-import { draw } from "../../checker/base/random.js";
-import {
-  type AttemptsInput,
-  countConfirmations,
-  makeAttempts,
-} from "../../src/batch/shrink/attempts.js";
-import { type Attempt, countResults } from "../../src/batch/shrink/repeat-test.js";
+import { countConfirmations } from "../../src/batch/shrink/attempts.js";
 import type { Trial } from "../../src/core/trial.js";
-import { wait } from "../../src/plan/cast.js";
+import { type AttemptResult, play, type Script, TRIALS } from "./play-attempts.js";
 
-const TRIALS = ["a", "b", "c", "d"].map((name): Trial => ({ name, actions: [wait(9)] }));
 const BEFORE = { trials: TRIALS.slice(-1), hits: 7, attempts: 10, missed: 0 };
-const RESULTS = { s: "same", o: "other", p: "passed", m: "missed", u: "unknown" } as const;
 
 const nameTrials = (series: readonly Trial[]): string => series.map(({ name }) => name).join("");
-
-type AttemptResult = Attempt["result"];
-type Script = Partial<AttemptsInput> & {
-  readonly attempt?: (series: readonly Trial[]) => Promise<AttemptResult>;
-};
-
-/** The attempts end as these letters say, again and again. "!" is an interruption. */
-function play(letters: string, { attempt, ...input }: Script = {}) {
-  let count = 0;
-  const repeat: AttemptsInput["repeat"] = async (series, { earlier, isEnough }) => {
-    const attempts = [...earlier];
-    while (!isEnough(countResults(attempts))) {
-      const letter = letters[count++ % letters.length] as keyof typeof RESULTS;
-      const result = (await attempt?.(series)) ?? RESULTS[letter];
-      if (result === undefined) break;
-      attempts.push({ result, text: "", seed: 0, dir: null });
-    }
-    return attempts;
-  };
-  return makeAttempts({ trials: TRIALS, before: null, failFast: false, repeat, ...input });
-}
 
 test("the rarer a violation was, the more attempts it takes to confirm its fix", () => {
   const count = ([hits, attempts]: [number, number]) => countConfirmations({ hits, attempts });
@@ -122,24 +93,61 @@ test("an interruption erases no violation, and replaces no earlier rate", async 
   });
 });
 
-test.each([0.02, 0.1, 0.2, 0.4, 0.7])(
-  "a defect that shows in a share of %d of the attempts is called fixed in at most 1 of 50 tries, even if a change hides it",
-  async (share) => {
-    let count = 0;
-    const attempt = async (): Promise<AttemptResult> =>
-      draw(1, count++, "attempt") < share ? "same" : "passed";
+test("a situation that every hit went through becomes an aim, and passes without it do not count", async () => {
+  const { measured } = await play("SPpSm", { situations: ["failover", "conflict", "all-down"] });
+  expect(measured).toMatchObject({
+    trials: [{ name: "d", aims: ["failover", "conflict"] }],
+    hits: 5,
+    attempts: 8,
+    missed: 4,
+  });
+});
 
-    const hidden = async () => ((await attempt()) === "same" ? "missed" : "passed");
+test("a situation is no aim if a single hit did without it", async () => {
+  const { measured } = await play("SSsp", { situations: ["failover", "conflict"] });
+  expect(measured).toMatchObject({ trials: [{ aims: ["conflict"] }], attempts: 10, missed: 0 });
+});
 
-    const statuses = { unchanged: [] as string[], hidden: [] as string[] };
-    for (let i = 0; i < 1000; i++) {
-      const { measured: before } = await play("", { attempt });
-      statuses.unchanged.push((await play("", { attempt, before })).status);
-      statuses.hidden.push((await play("", { attempt: hidden, before })).status);
-    }
-    expect(statuses.unchanged).toContain("invalid");
-    for (const all of Object.values(statuses)) {
-      expect(all.filter((status) => status === "valid").length).toBeLessThanOrEqual(20);
-    }
-  },
-);
+test("what the failing trial aimed at does not count", async () => {
+  const { series, measured } = await play("S", { trials: [{ ...TRIALS[0]!, aims: ["all-down"] }] });
+  expect([series[0]!.aims, measured!.trials[0]!.aims]).toEqual([undefined, []]);
+});
+
+test("the prelude comes once before every attempt, also after the fix", async () => {
+  const [prelude, trials] = [TRIALS.slice(0, 2), TRIALS.slice(2)];
+  const ran: string[] = [];
+  const endAs = (result: AttemptResult) => async (series: readonly Trial[]) => {
+    ran.push(nameTrials(series));
+    return result;
+  };
+
+  const { measured: before } = await play("", { prelude, trials, attempt: endAs("same") });
+  const { status } = await play("", { prelude, trials, before, attempt: endAs("passed") });
+
+  expect([status, ran]).toEqual(["valid", Array(20).fill("abd")]);
+});
+
+const ALONE = { trials: TRIALS.slice(-1) };
+
+test.each<[string, string, Script, string]>([
+  ["one trial never shows it", "p", ALONE, "unknown after 66"],
+  ["two trials never show it", "p", { trials: TRIALS.slice(-2) }, "unknown after 53"],
+  ["it shows only once", `s${"p".repeat(99)}`, ALONE, "invalid after 66"],
+  ["it was too rare", "p", { before: { ...BEFORE, hits: 1 } }, "unknown after 66"],
+  ["it is gone", "p", { before: BEFORE, failFast: true }, "valid after 10"],
+  ["every attempt misses", "m", {}, "unknown after 10"],
+  ["every other attempt misses", "pm", { before: BEFORE }, "unknown after 199"],
+  ["no attempt has a verdict", "u", {}, "unknown after 10"],
+  ["every other attempt has no verdict", "pu", { before: BEFORE }, "unknown after 10"],
+  ["any violation is enough", "po", { before: BEFORE, failFast: true }, "invalid after 2"],
+  ["only three are allowed", "s", { attemptsMax: 3 }, "invalid after 3"],
+  ["the search is interrupted", "pp!", {}, "unknown after 2"],
+])("the attempts end in time if %s", async (_, letters, script, expected) => {
+  const { status, tally } = await play(letters, script);
+  expect(`${status} after ${tally.all}`).toBe(expected);
+});
+
+test("a whole measurement replaces the earlier rate, and a part of one is better than none", async () => {
+  expect((await play("s", { before: BEFORE })).measured).toMatchObject({ hits: 10, attempts: 10 });
+  expect((await play("ps!")).measured).toMatchObject({ hits: 1, attempts: 2 });
+});
