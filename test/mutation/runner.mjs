@@ -1,6 +1,7 @@
 /**
  * Runs the tests of the verdict for Stryker. Its own runner starts vitest and loads all modules
- * again for each mutant, which takes far longer than these tests. This one loads them once.
+ * again for each mutant, which takes far longer than these tests. This one loads them once, and
+ * again only for a mutant in code that runs while they load, such as a table.
  */
 
 import { resolve } from "node:path";
@@ -10,6 +11,13 @@ import { build } from "esbuild";
 /** They use no process and no hook. The quickest come first. */
 const TEST_FILES = [
   "checker/history/outcome",
+  "checker/run/lost-writes",
+  "diagnosis/scorecard",
+  "diagnosis/trial-cells",
+  "diagnosis/trial-table",
+  "batch/judge-attempt",
+  "batch/attempts",
+  "batch/circumstances",
   "checker/run/vacuity",
   "checker/run/rules",
   "checker/run/proofs",
@@ -31,9 +39,11 @@ const TEST_FILES = [
   "checker/budgets",
 ];
 
-async function loadTests() {
-  const outfile = resolve("dist/test/mutation/tests.mjs");
-  const imports = TEST_FILES.map((file) => `import "./test/${file}.test.ts";`);
+const BUNDLE = "dist/test/mutation/tests.mjs";
+
+async function bundleTests() {
+  const files = TEST_FILES.filter((file) => new RegExp(process.env.TESTS ?? "").test(file));
+  const imports = files.map((file) => `import "./test/${file}.test.ts";`);
   await build({
     stdin: {
       contents: [...imports, 'export { tests } from "vitest";'].join("\n"),
@@ -46,11 +56,13 @@ async function loadTests() {
     packages: "external",
     platform: "node",
     format: "esm",
-    sourcemap: true,
-    outfile,
+    outfile: resolve(BUNDLE),
   });
-  process.setSourceMapsEnabled(true);
-  const { tests } = await import(pathToFileURL(outfile).href);
+}
+
+/** Node.js evaluates the bundle anew for each `version`. */
+async function loadTests(version) {
+  const { tests } = await import(`${pathToFileURL(BUNDLE).href}?${version}`);
   return tests;
 }
 
@@ -76,12 +88,13 @@ class BundledRunner {
   #tests = [];
 
   capabilities() {
-    // With `ignoreStatic`, no mutant needs a new process.
+    // No mutant needs a new process.
     return { reloadEnvironment: true };
   }
 
   async init() {
-    this.#tests = await loadTests();
+    await bundleTests();
+    this.#tests = await loadTests("original");
   }
 
   async dryRun() {
@@ -94,10 +107,16 @@ class BundledRunner {
     return { status: "complete", tests, mutantCoverage: stryker.mutantCoverage };
   }
 
-  async mutantRun({ activeMutant, testFilter, hitLimit }) {
+  async mutantRun({ activeMutant, mutantActivation, testFilter, hitLimit }) {
     // A mutant that is reached more often than `hitLimit` throws, which ends an endless loop.
     Object.assign(stryker, { activeMutant: activeMutant.id, hitCount: 0, hitLimit });
-    const covering = this.#tests.filter(({ id }) => testFilter?.includes(id) ?? true);
+    let tests = this.#tests;
+    try {
+      if (mutantActivation === "static") tests = await loadTests(activeMutant.id);
+    } catch (error) {
+      return { status: "killed", killedBy: [], failureMessage: String(error), nrOfTests: 0 };
+    }
+    const covering = tests.filter(({ id }) => testFilter?.includes(id) ?? true);
 
     for (const [i, test] of covering.entries()) {
       const { status, failureMessage } = await runTest(test);

@@ -1,26 +1,42 @@
-/** Keeps Stryker to the code that decides a verdict. */
+/** Keeps Stryker to the code that decides a verdict, a cell, or whether a fix is confirmed. */
+
+import { readFileSync } from "node:fs";
 
 /** Functions and fields that only put a verdict into words, or choose the number of clusters. */
 const UNDECISIVE =
-  /^(?:(?:describe|name|quote)[A-Z].*|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
+  /^(?:(?:describe|name(?!Column)|quote)[A-Z].*|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
 
-/** Of the run loop, only these functions record evidence: who was hit, and what is a failover. */
-const EVIDENCE = ["assignRoles", "watchWrites", "countWrite", "finish", "recordFailover"];
+/** These files mostly act. Only the listed functions record evidence, or judge it. */
+const EVIDENCE = {
+  "src/batch/shrink/repeat-test.ts": ["countResults", "judgeAttempt", "isSameViolation"],
+  "src/run/probe-keys.ts": ["probe"],
+  "src/run/run-plan.ts": ["findBlocked", "noteFailover"],
+  "src/run/run-trial.ts": ["assignRoles"],
+  "src/run/trial-faults.ts": ["hold"],
+};
+
+// A function that was renamed would otherwise lose its mutants unnoticed.
+for (const [file, names] of Object.entries(EVIDENCE)) {
+  const source = readFileSync(file, "utf8");
+  const gone = names.find((name) => !new RegExp(`(function |const |#)${name}\\b`).test(source));
+  if (gone !== undefined) throw new Error(`${file} has no function ${gone}; update scope.mjs`);
+}
 
 const nameOf = ({ node }) => node.id?.name ?? node.key?.name ?? node.key?.id?.name ?? "";
 
-function hasEvidence(path) {
-  const isEvidence = (one) => EVIDENCE.includes(nameOf(one));
+/** Whether this code is part of a function with one of the names, or contains such a function. */
+function hasEvidence(path, names) {
+  const isEvidence = (one) => names.includes(nameOf(one));
   let isFound = path.find(isEvidence) !== null;
-  path.traverse({ Function: (inner) => void (isFound ||= isEvidence(inner)) });
+  path.traverse({ "Function|VariableDeclarator": (inner) => void (isFound ||= isEvidence(inner)) });
   return isFound;
 }
 
 function shouldIgnore(path) {
   if (UNDECISIVE.test(nameOf(path)) || path.isTemplateLiteral()) return "It decides nothing.";
 
-  const isRunLoop = path.hub.file.opts.filename.includes("src/run/");
-  return isRunLoop && !hasEvidence(path) ? "It only acts." : undefined;
+  const file = Object.keys(EVIDENCE).find((one) => path.hub.file.opts.filename.endsWith(one));
+  return file !== undefined && !hasEvidence(path, EVIDENCE[file]) ? "It only acts." : undefined;
 }
 
 export const strykerPlugins = [{ kind: "Ignore", name: "scope", value: { shouldIgnore } }];
