@@ -108,6 +108,11 @@ test("a situation is no aim if a single hit did without it", async () => {
   expect(measured).toMatchObject({ trials: [{ aims: ["conflict"] }], attempts: 10, missed: 0 });
 });
 
+test("a split brain needs a takeover to be confirmed as fixed, even if its hits saw none", async () => {
+  const { measured } = await play("s", { situations: ["failover", "all-down"] });
+  expect(measured!.trials[0]!.aims).toEqual(["failover"]);
+});
+
 test("what the failing trial aimed at does not count", async () => {
   const { series, measured } = await play("S", { trials: [{ ...TRIALS[0]!, aims: ["all-down"] }] });
   expect([series[0]!.aims, measured!.trials[0]!.aims]).toEqual([undefined, []]);

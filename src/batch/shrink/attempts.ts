@@ -153,7 +153,12 @@ function measureRate(
   situations: readonly SituationId[],
 ): MeasuredRate {
   const hits = attempts.filter(({ result }) => result === "same");
-  const aims = situations.filter((id) => hits.every((hit) => hit.situations?.includes(id)));
+  // A takeover may be too quick for the probes. If both sides wrote where they must not, there was one.
+  const isSplit =
+    !situations.includes("conflict") && hits.some((hit) => hit.situations?.includes("conflict"));
+  const aims = situations.filter(
+    (id) => (id === "failover" && isSplit) || hits.every((hit) => hit.situations?.includes(id)),
+  );
   const lacking = attempts.filter(
     (one) => one.result === "passed" && !aims.every((id) => one.situations?.includes(id)),
   ).length;
