@@ -26,15 +26,18 @@ export function countLostWrites(
 export function scoreLostWrites(lost: LostWrites | null): Row & Pick<Result, "status"> {
   if (lost === null) return { status: "unknown", detail: "the final state was not read" };
 
-  const { count, possibly, total } = lost;
+  const { count, possibly, total, invoked } = lost;
   const open = `the last reads lack ${formatCount(possibly, count === 0 ? "write" : "more write")}, but may have been stale`;
   if (count === 0 && possibly > 0) return { status: "unknown", detail: open };
   if (total === 0) return { status: "unknown", detail: "no acknowledged write was read back" };
 
-  const checked =
-    total === undefined
-      ? "of the acknowledged writes"
-      : `of ${formatCount(total, "write")} that nothing overwrote`;
+  let checked = "of the acknowledged writes";
+  if (total !== undefined) {
+    // A lost write may have been overwritten by another that is lost too.
+    checked = `of ${formatCount(total, "write")} that ${count === 0 ? "nothing" : "no surviving write"} overwrote`;
+  } else if (invoked !== undefined && invoked.length < count) {
+    checked = "or more; the final values do not show each write";
+  }
   const detail = possibly === 0 ? checked : `${checked}; ${open}`;
   return { status: count === 0 ? "valid" : "invalid", detail, count, among: count, total };
 }

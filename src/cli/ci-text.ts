@@ -106,7 +106,7 @@ export function formatSuiteNotes(
     .flatMap(({ attempts }) => attempts.slice(-1))
     .filter(({ verdict }) => verdict === "valid");
   const unreached = passed.flatMap(({ outline }) => listUnreached(outline?.reached ?? null));
-  for (const { what, why } of [...outlines.flatMap(({ untested }) => untested), ...unreached]) {
+  for (const { what, why } of [...unreached, ...outlines.flatMap(({ untested }) => untested)]) {
     for (const item of what) addTo(byReason, why, item);
   }
   const untested = [...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] }));

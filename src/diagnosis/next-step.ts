@@ -22,7 +22,7 @@ export const ADVICE = {
   "the-replicas-could-not-be-compared":
     'Make sure that every node can be read at the end. If the replicas need more time, expect "converges within 2m".',
   "a-limit-could-not-be-measured":
-    "Raise --time-limit or --rate, so that there are more operations to measure. If the expectation is about a fault, inject that too.",
+    "Raise --time-limit or --rate, so that there are more operations to measure. If the expectation is about a fault, inject that too. If kvtest was stalled, use a quieter machine instead.",
   "a-check-could-not-decide":
     "Add the option that the reason names, if it names one. If a search was too long, use fewer clients or more keys, or raise --steps-max of kvtest check. If there was too little to check, raise --time-limit.",
   "a-history-from-elsewhere-is-undecided":

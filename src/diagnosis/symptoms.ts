@@ -283,7 +283,7 @@ function locateLoss(miss: Miss): Occurrence {
     count: 1,
     show: () => ({
       ...occurrence.show(),
-      why: ["No node returned that write when all were read."],
+      why: ["When all nodes were read, none had that write or a later one."],
     }),
   };
 }

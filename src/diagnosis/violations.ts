@@ -10,7 +10,6 @@ import type { Json } from "../../checker/history/event.js";
 import {
   clientOf,
   findAnsweringNode,
-  findOperation,
   type History,
   type Operation,
   endOf,
@@ -289,7 +288,7 @@ const CANDIDATES_MAX = 30;
 function describeDefect(defect: Defect, context: Context): IllustratedViolation {
   const { history, verdict, config } = context;
   const { symptom } = defect;
-  const { condition, simplest } = findCondition(symptom, context);
+  const { condition, simplest } = findCondition(defect, context);
 
   // Where both sides of a partition took writes, the example is from that partition.
   const isLinear =
@@ -306,8 +305,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;
-  const { title } = explainPattern(symptom.pattern);
-  const { definition } = explainPattern(pattern);
+  const { title, definition } = explainPattern(symptom.pattern);
   const property = describeViolatedLevel(defect, verdict);
 
   // Say how often and where it happened.
@@ -315,6 +313,9 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const circumstances = [
     describeCount(symptom),
     condition,
+    isSplit
+      ? "Split brain: both sides of a partition in that time acknowledged writes of some key."
+      : "",
     at === null ? "" : describeTakeover(at, history),
     nodes,
     describeSharedShape(symptom, history),
@@ -333,7 +334,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     checker: symptom.checker,
     pattern,
     title: isSplit ? `${pattern}: ${title}` : title,
-    meaning: definition === null ? "" : `${capitalize(pattern)}${property}: ${definition}.`,
+    meaning: definition === null ? "" : `${capitalize(symptom.pattern)}${property}: ${definition}.`,
     circumstances: circumstances.filter((text) => text !== "").join(" "),
     holds,
     key,
@@ -444,9 +445,12 @@ const TRIALS_NAMED = 3;
  * Says when a symptom was seen, and returns the occurrences from which to take the example. What
  * was in effect then need not be what the defect needs.
  */
-function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context: Context) {
+function findCondition(
+  { symptom: { occurrences: all, isComplete }, effects }: Defect,
+  context: Context,
+) {
   const { history, faults } = context;
-  const occurrences = all.toSorted((a, b) => (a.at ?? 0) - (b.at ?? 0));
+  const occurrences = all.toSorted((a, b) => a.to - b.to);
   const located = occurrences.filter(({ at }) => at !== null);
 
   // Other tools may have injected faults without recording them.
@@ -455,12 +459,14 @@ function findCondition({ occurrences: all, isComplete }: PlacedSymptom, context:
   }
 
   // Some checkers do not list every violation. A history may have no times.
-  const { at } = located[0]!;
+  const { at, to } = located[0]!;
   const time =
-    findOperation(history, at)?.invokedTime ??
+    history.operations.find(({ completed }) => completed === to)?.completedTime ??
     history.run?.find(({ index }) => index === at)?.time ??
     0;
-  const seen = `It was ${isComplete ? "first " : ""}seen`;
+  const isFirst =
+    isComplete && effects.every((one) => one.occurrences.every((effect) => effect.to >= to));
+  const seen = `It was ${isFirst ? "first " : ""}seen`;
   const when = time === 0 ? "" : ` at ${formatDuration(time / 1e6)}`;
   const beforeFaults = located.filter(({ to }) => history.faults.every(({ index }) => index > to));
   if (beforeFaults.length > 0) {
@@ -563,7 +569,7 @@ function describeRefusal({ read, write }: Miss, { operations }: History): Senten
   if (refused === undefined) return [];
 
   const request = refused.f === "cas" ? "cas to the value that was read" : "delete";
-  return [`In between, the database refused client ${clientOf(refused)}'s ${request}.`];
+  return [`Meanwhile, the database refused client ${clientOf(refused)}'s ${request}.`];
 }
 
 /** How to find the key in the database and its logs. */

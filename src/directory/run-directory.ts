@@ -14,12 +14,13 @@ import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig, ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import type { Subject } from "../diagnosis/describe.js";
-import type { Scorecard } from "../diagnosis/scorecard.js";
+import type { Scorecard, Score } from "../diagnosis/scorecard.js";
 import { LINE_KINDS, type Trace } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { Violation } from "../diagnosis/violations.js";
 import { parseConfigFile, parseTrials } from "./config-file.js";
 import { recordRunAsInput, RUN_FILES } from "./files.js";
+import type { FieldsOf } from "../core/fields-of.js";
 
 /** The largest size that is accepted for each file. No real run reaches these sizes. */
 const BYTES_MAX = {
@@ -195,6 +196,17 @@ function explain(error: unknown): string {
 }
 
 const validity = z.enum(["valid", "unknown", "invalid"]);
+
+export const scoreSchema = z.object({
+  name: z.string(),
+  status: validity,
+  answer: z.string(),
+  detail: z.string(),
+  isExpected: z.boolean(),
+  count: z.int().optional(),
+  among: z.int().optional(),
+  total: z.int().optional(),
+} satisfies FieldsOf<Score>);
 
 // Whoever needs the details of a checker judges the history again.
 export const storedVerdict = z.object({

@@ -4,7 +4,7 @@ import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
 import { databaseDefinition, launchTemplate } from "../database/definition-schema.js";
 import { DATABASES } from "../database/known/catalogue.js";
-import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
+import { type StoredVerdict, storedVerdict, scoreSchema } from "../directory/run-directory.js";
 import { readMeta } from "../option.js";
 import { TEST_OPTIONS } from "../config/options.js";
 import { MISPLACED, SHARED_FIELDS, suiteSchema } from "../config/suite.js";
@@ -42,16 +42,6 @@ const subject = z.object({
   expected: z.array(z.string()),
 });
 
-const score = z.object({
-  name: z.string(),
-  status: read.status,
-  answer: z.string(),
-  detail: z.string(),
-  isExpected: z.boolean(),
-  count: z.int().optional(),
-  total: z.int().optional(),
-});
-
 const violation = z.object({
   checker: z.string(),
   pattern: z.string(),
@@ -76,7 +66,7 @@ const writtenVerdict = z.object({
   lostWrites: read.lostWrites.describe("The acknowledged writes that are missing, if counted."),
   history: read.history.describe("The length and the hash of the history that was checked."),
   subject: subject.describe("What was tested."),
-  scorecard: z.array(score).describe("The rows of the scorecard."),
+  scorecard: z.array(scoreSchema).describe("The rows of the scorecard."),
   violations: z.array(violation).describe("The distinct defects, the most harmful first."),
   table: table.nullable().describe("The result of each trial, with a cell for each property."),
 } satisfies Record<keyof StoredVerdict, z.ZodType>);

@@ -136,7 +136,7 @@ test("stale reads at followers are one finding, which comes before any fault and
       meaning:
         "Stale read (not linearizable): a read misses a write that had completed before it began.",
       circumstances:
-        "It affects 2 reads. It was first seen at 4.0\u00a0ms, before any fault. Only n2 returned old values.",
+        "It affects 2 reads. It was first seen at 5.0\u00a0ms, before any fault. Only n2 returned old values.",
       holds: "The 2 reads at n1 were linearizable.",
     },
   ]);

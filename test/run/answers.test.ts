@@ -61,7 +61,7 @@ test.each([
 ])("if a store says %s, the example names that request", async (lie) => {
   const { verdict } = await runService(createLyingStore(lie), { timeLimit: "5", rate: "100" });
   expect(verdict.status).toBe("invalid");
-  expect(verdict.because).toMatch(/In between, the database refused client \d+'s (delete|cas)/);
+  expect(verdict.because).toMatch(/Meanwhile, the database refused client \d+'s (delete|cas)/);
 });
 
 test.each(['"not found" for a delete', '"not found" for every delete'])(

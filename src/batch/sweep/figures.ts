@@ -16,6 +16,7 @@ import { findReached } from "../../diagnosis/outline.js";
 import { scoreVerdict } from "../../diagnosis/scorecard.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { reachedSchema } from "../results-file.js";
+import { scoreSchema } from "../../directory/run-directory.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
 const latencyValue = z.object({
@@ -50,20 +51,7 @@ const kindFigures = z.object({
 /** The figures of a run. They are validated because a sweep's folder may come from anyone. */
 export const runFigures = z.object({
   status,
-  scorecard: z
-    .array(
-      z.object({
-        name: z.string(),
-        status,
-        answer: z.string(),
-        detail: z.string(),
-        isExpected: z.boolean(),
-        count: z.number().optional(),
-        among: z.number().optional(),
-        total: z.number().optional(),
-      }),
-    )
-    .readonly(),
+  scorecard: z.array(scoreSchema).readonly(),
   /**
    * Why the run is no evidence, such as a fault without effect, or null if it is evidence.
    * `isFailure` says that a node crashed.
