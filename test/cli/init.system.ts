@@ -62,7 +62,7 @@ test.runIf(HAS_NAMESPACES)(
       expect.stringMatching(/^no fault +[\d,]+ /m),
     ]);
     // The store does not report its leader, so the nodes are named.
-    expect(run.stdout.replaceAll("\n", " ")).toMatch(
+    expect(run.stdout.replaceAll(/\s+/g, " ")).toMatch(
       /Only copy\d( and copy2)? returned old values/,
     );
     expect(run.stdout).toContain("WRITE_QUORUM=1");
