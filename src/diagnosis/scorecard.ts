@@ -68,17 +68,14 @@ export function scoreVerdict({ status, verdicts, claims, lostWrites }: RunVerdic
     ...ran.filter((checker) => claims.includes(checker)),
   ];
 
-  // Every property holds where nothing was read or written, which only a test can allow.
-  const load = findDetails(verdicts, "not-vacuous");
-  const isIdle = status !== "valid" && (load?.okReads === 0 || load?.okWrites === 0);
-
   const scores = shown.map((checker): Score => {
     const check = verdicts.find((one) => one.checker === checker);
     let row = check ? scoreCheck(check) : leaveOpen("it was not checked");
     if (checker === "durable" && !check?.isCustom && check?.status !== "unknown") {
       row = scoreLostWrites(lostWrites);
     }
-    if (isIdle && row.status === "valid") row = leaveOpen("that needs successful reads and writes");
+    if (isIdle({ status, verdicts }) && row.status === "valid")
+      row = leaveOpen("that needs successful reads and writes");
     return {
       name: check?.properties?.join(", ") ?? STANDARD.get(checker) ?? checker,
       ...row,
@@ -89,6 +86,12 @@ export function scoreVerdict({ status, verdicts, claims, lostWrites }: RunVerdic
   });
   // Two checkers decide linearizability if the test expects it as a model.
   return [...new Map(scores.map((score) => [score.name, score])).values()];
+}
+
+/** Every property holds where nothing was read or written, which only a test can allow. */
+export function isIdle({ status, verdicts }: Pick<RunVerdict, "status" | "verdicts">): boolean {
+  const load = findDetails(verdicts, "not-vacuous");
+  return status !== "valid" && (load?.okReads === 0 || load?.okWrites === 0);
 }
 
 type Decided = Row & Pick<Score, "status">;

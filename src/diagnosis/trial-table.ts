@@ -14,7 +14,7 @@ import {
   toValidity,
   type LostWrites,
 } from "../../checker/verdict.js";
-import { LOST, STALE } from "./scorecard.js";
+import { LOST, STALE, isIdle } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 import { findDetails } from "../../checker/details.js";
 import { READS_AGREE } from "../../checker/run/convergence.js";
@@ -149,7 +149,9 @@ export function tabulateTrials(
     return {
       name,
       trial: remarks.length === 0 ? name : `${name} (${remarks.join(", ")})`,
-      cells: columns.map(judgeCell),
+      cells: columns
+        .map(judgeCell)
+        .map((cell) => (cell.status === "valid" && isIdle(evidence.verdict) ? UNDECIDED : cell)),
       available: isMeasured
         ? describeTrialService(listServices("read"), listServices("write"))
         : "",

@@ -251,3 +251,12 @@ test("only the marks that a table has are explained", () => {
   expect(explainTable(stopped)).toMatch(/^available: /);
   expect([explainTable(stopped, false), explainTable(withAvailability("yes"))]).toEqual(["", ""]);
 });
+
+test("in a run without a successful write, no trial gets a good answer", () => {
+  const checks = [
+    fresh("invalid", [1, 9], [0, 9]),
+    check("not-vacuous", "unknown", { details: { okWrites: 0 } }),
+  ];
+
+  expect(read(checks, { status: "invalid" })).toEqual(["stale reads*: 1 ?"]);
+});

@@ -29,6 +29,16 @@ test.each<[string, string, LostWrites | null]>([
   ["? no acknowledged write was read back", "unknown", { count: 0, possibly: 0, total: 0 }],
   ["? the last reads lack 2 writes, but may have been stale", "unknown", { count: 0, possibly: 2 }],
   ["none of 9 writes that nothing overwrote", "valid", { count: 0, possibly: 0, total: 9 }],
+  [
+    "2 of 9 writes that no surviving write overwrote",
+    "invalid",
+    { count: 2, possibly: 0, total: 9 },
+  ],
+  [
+    "2 or more; the final values do not show each write",
+    "invalid",
+    { count: 2, possibly: 0, invoked: [] },
+  ],
   ["1,204 of the acknowledged writes", "invalid", { count: 1204, possibly: 0 }],
   [
     "1 of the acknowledged writes; the last reads lack 2 more writes, but may have been stale",
