@@ -2,7 +2,6 @@
 
 import type { Json } from "../history/event.js";
 import type { Validity } from "../verdict.js";
-import type { PhantomValue } from "./written.js";
 
 /** One dump of one replica. */
 interface ReplicaState {
@@ -23,6 +22,14 @@ export interface LostWrite {
   readonly value: Json;
   /** Event index of the write's invocation. */
   readonly invoked: number;
+}
+
+export interface Phantom {
+  readonly key: string;
+  readonly value: Json;
+  readonly node: string;
+  /** Set if a write that failed has sent this value. */
+  readonly wasRefused?: true;
 }
 
 /** What one read-back of a run found. */
@@ -81,7 +88,7 @@ export interface ConvergenceDetails {
    * Phantom values: held by a replica, but never written, or only by writes that failed. The first
    * fifty.
    */
-  readonly phantoms: readonly Omit<PhantomValue, "dump">[];
+  readonly phantoms: readonly Phantom[];
   readonly phantomCount?: number;
   /** The final state of every replica for the first hundred keys. */
   readonly finalState: readonly Disagreement[];

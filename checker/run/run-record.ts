@@ -222,7 +222,6 @@ const dataCoverage = z.object({
 });
 
 /** What the clients are asked to do in the trials. */
-export type Load = Parsed<typeof load>;
 const load = z.object({
   clients: count.check(z.positive()),
   /** The clients and their stand-ins, which send while a client waits. Absent: there are none. */

@@ -3,11 +3,10 @@
  */
 
 import { canonical } from "../history/canonical.js";
-import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { endOf } from "../history/operation.js";
 import { type Register, registersOf } from "../history/registers.js";
-import type { LostWrite } from "./convergence-details.js";
+import type { LostWrite, Phantom } from "./convergence-details.js";
 import type { Dump } from "./rounds.js";
 import { valueWritten } from "../model/register.js";
 
@@ -69,13 +68,8 @@ const writersOf = ({ values, writes, written }: Register): ReadonlyMap<string, W
   return writers;
 };
 
-export interface PhantomValue {
-  readonly key: string;
-  readonly value: Json;
-  readonly node: string;
+export interface PhantomValue extends Phantom {
   readonly dump: Operation;
-  /** Set if a write that failed has sent this value. */
-  readonly wasRefused?: true;
 }
 
 /**

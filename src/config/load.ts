@@ -109,7 +109,7 @@ export async function loadDatabase(
     if (isObject && "configure" in given) return succeed(given as Database, null);
 
     const isPreset = typeof given === "function" && "create" in given;
-    if (!isPreset && !isObject) {
+    if (!isPreset && (typeof given !== "object" || given === null)) {
       return refuse(
         invalidValue("database", String(given), `expected a definition, or one of ${NAMES}`),
       );

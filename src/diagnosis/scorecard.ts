@@ -74,8 +74,9 @@ export function scoreVerdict({ status, verdicts, claims, lostWrites }: RunVerdic
     if (checker === "durable" && !check?.isCustom && check?.status !== "unknown") {
       row = scoreLostWrites(lostWrites);
     }
-    if (isIdle({ status, verdicts }) && row.status === "valid")
+    if (isIdle({ status, verdicts }) && row.status === "valid") {
       row = leaveOpen("that needs successful reads and writes");
+    }
     return {
       name: check?.properties?.join(", ") ?? STANDARD.get(checker) ?? checker,
       ...row,

@@ -78,7 +78,7 @@ export interface AttemptsResult {
 export async function makeAttempts(input: AttemptsInput): Promise<AttemptsResult> {
   const { before, prelude = [], situations = [], failFast, attemptsMax = Infinity } = input;
   // What counts is what the trials went through, and not what they aimed at.
-  const trials: readonly Trial[] = input.trials.map(({ aims: _, ...trial }) => trial);
+  const trials: readonly Trial[] = input.trials.map((trial) => ({ ...trial, aims: undefined }));
   const attemptsBySeries = new Map<readonly Trial[], readonly Attempt[]>();
   const addPrelude = memoize((series: readonly Trial[]) => [...prelude, ...series]);
   const countAll = (): Tally => countResults([...attemptsBySeries.values()].flat());
@@ -164,7 +164,7 @@ function measureRate(
   ).length;
 
   const { counted, missed } = countResults(attempts);
-  const trials = series.with(-1, { ...series.at(-1)!, aims });
+  const trials = series.with(series.length - 1, { ...series.at(-1)!, aims });
   return { trials, hits: hits.length, attempts: counted - lacking, missed: missed + lacking };
 }
 

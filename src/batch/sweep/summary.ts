@@ -18,7 +18,7 @@ import type { SweepPlan } from "./sweep-plan.js";
 import { hideInOptions } from "../../core/secrets.js";
 
 /** The percentiles of the runs of a setting, averaged by their numbers of samples. */
-export interface MeanLatency {
+interface MeanLatency {
   readonly p50: LatencyValue;
   readonly p99: LatencyValue;
   /** The number of samples in all runs together. */
