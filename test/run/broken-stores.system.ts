@@ -17,7 +17,8 @@ import {
 } from "./broken-stores.js";
 
 describe.concurrent("with the suite of kvtest init", () => {
-  test("the store without a defect passes", async () => {
+  // The whole gate on one cluster takes ten minutes on a busy machine. The limit only catches a hang.
+  test("the store without a defect passes", { timeout: 1_200_000 }, async () => {
     const { exitCode, output } = await runInProject(await createProject(), [
       "ci",
       "--quiet",
