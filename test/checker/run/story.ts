@@ -1,4 +1,4 @@
-/** Histories of outages, told in a few words. */
+/** Builds histories of outages from short descriptions. */
 
 import { call, fault, type Line, note, toHistory } from "./complete-run.js";
 
