@@ -11,9 +11,9 @@ const log = `${data}/log`;
 const lines = existsSync(log) ? readFileSync(log, "utf8").split("\n").slice(0, -1) : [];
 const values = new Map(lines.map((line) => JSON.parse(line)));
 if (order === "rewrites" || order === "syncs") {
-  // A slow disk takes a moment to find a new process. The last start has none.
+  // A slow disk takes a moment to find a new process. 
   const isSlow = () => !/TracerPid:\s0/.test(readFileSync("/proc/self/status", "utf8"));
-  for (let i = 0; i < 100 && lines.length > 0 && !isSlow(); i++) await sleep(50);
+  while (lines.length > 0 && !isSlow()) await sleep(50);
   fsyncSync(openSync(log, order === "rewrites" ? "w" : "a"));
   appendFileSync(log, lines.map((line) => `${line}\n`).join(""));
 }

@@ -77,10 +77,27 @@ test.runIf(canRun).each([
 ] as const)(
   "a crash at the first sync of a store that %s its log as it starts gives the exit code %i",
   async (order, code) => {
-    const faults =
-      "at 2s disk n1 slow=fsync/2s for 8s; at 2s crash-loop n1 at-slow-calls up=6s down=1ms for 3s";
-    const flags = ["--set", "workload.ops-per-key=1", "--time-limit", "11", "--faults", faults];
-    const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...flags], defineStore(order));
+    // A start under strace takes many seconds on a busy machine, so nothing here ends by the clock.
+    // Reverting the crash loop waits for the crash that is under way.
+    const who = ["n1"];
+    const actions = [
+      { until: "writes", count: 50 },
+      {
+        inject: { f: "disk", who, failure: { kind: "slow", on: "fsync", delayMs: 2000 } },
+        as: "disk",
+      },
+      { inject: { f: "crash-loop", who, upMs: 60_000, downMs: 1, atSlowCalls: true }, as: "crash" },
+      { until: "time", limitMs: 50 },
+      { revert: "crash" },
+    ];
+    const dir = defineStore(order);
+    writeFileSync(
+      join(dir, "faults.json"),
+      JSON.stringify({ trials: [{ name: "crash", actions }] }),
+    );
+
+    const flags = ["--set", "workload.ops-per-key=1", "--faults", "faults.json"];
+    const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...flags], dir);
     expect(exitCode, stdout + stderr).toBe(code);
   },
 );
