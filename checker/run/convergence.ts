@@ -530,6 +530,7 @@ export function describeStall({
   const whose = {
     default: `the default; ${ALLOW_MORE}`,
     expected: 'the limit of "converges within"',
+    recovery: "the time that a recovery may take; --recovery-timeout sets it",
     shortened: "kvtest waited no longer, because the verdict did not depend on it",
   }[limit];
   return `They did not agree within ${formatSeconds(waitedMs)} (${whose}). ${what}.`;

@@ -333,7 +333,7 @@ const replicaWait = z.object({
   outcome: z.enum(["agreed", "stalled", "not-replicating", "changing", "abandoned"]),
   waitedMs: amount,
   /** Whose limit ended the wait. */
-  limit: maybe(z.enum(["default", "expected", "shortened"])),
+  limit: maybe(z.enum(["default", "expected", "recovery", "shortened"])),
   /** The nodes that were asked for their state. */
   nodes: texts,
   /** The nodes that cannot be asked. */

@@ -165,7 +165,7 @@ export async function compareReplicas(
   history.record("replicas", {
     outcome,
     waitedMs: outcome === "stalled" ? waitedMs : Math.round(time.nowMs() - startMs),
-    limit,
+    limit: outcome === "stalled" && !comparison.isReplicating ? "recovery" : limit,
     nodes: replicas.readers.map(({ node }) => node),
     skipped: replicas.skipped,
     behind: outcome === "stalled" ? comparison.listBehind() : [],
