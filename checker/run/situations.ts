@@ -331,7 +331,9 @@ export function countSituations(history: History): Reached | null {
       const obstacle =
         obstacles.map((find) => find(observed)).find((why) => why !== false) ??
         remark?.why ??
-        (isUnseen ? "keys were served too quickly to show a takeover" : null);
+        (isUnseen
+          ? "keys were served too quickly to show a takeover; try a longer election timeout"
+          : null);
       return {
         id,
         name,
@@ -400,7 +402,7 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
   if (obstacle !== null) return obstacle;
   return trials.length === 0
     ? "no trial of this test waits for it; try --trials all"
-    : `it did not come about in ${trials.map((name) => `"${name}"`).join(", ")}`;
+    : `it did not come about in ${trials.map((name) => `"${name}"`).join(", ")}; try a higher --rate or another --seed`;
 }
 
 /** Such as `12 situations seen, with 26 takeovers`. */

@@ -119,7 +119,10 @@ test("each zero has its reason, and only a possible situation that a trial waite
     return [explainZero(reached.situations[1]!), listMissed(reached).length];
   };
 
-  expect(explain(AIMED)).toEqual(['it did not come about in "churn"', 1]);
+  expect(explain(AIMED)).toEqual([
+    'it did not come about in "churn"; try a higher --rate or another --seed',
+    1,
+  ]);
   expect(explain({})).toEqual(["no trial of this test waits for it; try --trials all", 0]);
   expect(explain({ ...AIMED, baseline: { canProbeKeys: false } })).toEqual([
     "kvtest cannot send writes of its own to single nodes; try --workload register",
@@ -345,7 +348,10 @@ test("what was not tested is listed in a few words, without what happened", () =
         "writes without a majority",
       ],
     },
-    { why: 'it did not come about in "churn"', what: ["a crash of all nodes"] },
+    {
+      why: 'it did not come about in "churn"; try a higher --rate or another --seed',
+      what: ["a crash of all nodes"],
+    },
   ]);
 });
 
