@@ -368,9 +368,18 @@ class Selection {
       faults.some((fault) => ranges.some((outage) => lastsThrough(outage, fault)));
     const { seen, possible } = this.#bound(outages, periods);
 
+    // At a low rate, no outage may show although nothing was served while the nodes were away.
+    const { startMs, endMs } = this.#samples;
+    const { type } = columnsOf(this.#history);
+    const away = intersectRanges(mergeRanges(listOutages(this.#history)), [trial]);
+    const isServedMeanwhile = (row: number): boolean =>
+      this.#isOwn(row) &&
+      type[row] === OK &&
+      away.some(({ fromMs, toMs }) => fromMs <= startMs[row]! && endMs[row]! <= toMs);
+    const isMeasured = away.length === 0 || possible.length > 0 || rows.some(isServedMeanwhile);
     return {
       name: trial.name,
-      ...this.#measureService(rows.filter(counts), outages, periods),
+      ...this.#measureService(isMeasured ? rows.filter(counts) : [], outages, periods),
       hasStopped: stops(seen) === stops(possible) ? stops(seen) : null,
       nodes: this.#measurePlaces([rows], this.#nameNode, { counts, periods }),
     };

@@ -123,7 +123,7 @@ const isWithin = ({ comparison, bound }: Limit, value: number): boolean =>
   })[comparison];
 
 function countLostWrites(limit: Limit, { lostWrites }: Judged): number | string {
-  if (lostWrites === null) return "lost writes were not measured";
+  if (lostWrites === null || lostWrites.total === 0) return "lost writes were not measured";
   const least = lostWrites.count;
   const most = least + lostWrites.possibly;
   return isWithin(limit, least) === isWithin(limit, most)

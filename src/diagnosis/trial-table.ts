@@ -153,7 +153,8 @@ export function tabulateTrials(
         .map(judgeCell)
         .map((cell) => (cell.status === "valid" && isIdle(evidence.verdict) ? UNDECIDED : cell)),
       available: isMeasured
-        ? describeTrialService(listServices("read"), listServices("write"))
+        ? describeTrialService(listServices("read"), listServices("write")) ||
+          "? (too few requests; raise --rate)"
         : "",
     };
   });

@@ -4,6 +4,8 @@ import { expect, test } from "vitest";
 import { listTrials } from "../../checker/run/run-record.js";
 import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";
+import { measurePerformance } from "../../checker/run/performance.js";
+import { describeTrialService } from "../../checker/run/performance-text.js";
 
 const simulate = (options: Parameters<typeof planReference>[0]) =>
   runTest(planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 2, ...options }), {
@@ -53,3 +55,27 @@ test("in every trial at an ordinary rate, every node gets writes of keys that no
     expect(new Set(own.map(({ node }) => node)).size).toBe(3);
   }
 });
+
+test.each([1, 2, 3, 4])(
+  "at a low rate, a dead majority is never called available (seed %i)",
+  async (seed) => {
+    const faults = "at 4s kill n1,n2 for 700ms";
+    const { history } = await simulate({ mode: "abd", rate: 3, timeLimit: 8, faults, seed });
+    const { read, write } = measurePerformance(history);
+    expect(describeTrialService(read!.trials, write!.trials)).not.toContain("yes");
+  },
+);
+
+test.each([10, 100])(
+  "at %i operations a second, writes that only a wiped node had count as lost",
+  async (rate) => {
+    const { verdict } = await simulate({
+      mode: "gossip",
+      rate,
+      timeLimit: 8,
+      faults: "at 1s isolate n1 for 5s; at 5s wipe n1 for 500ms",
+      expect: "lost writes = 0",
+    });
+    expect(verdict.lostWrites!.count).toBeGreaterThan(0);
+  },
+);
