@@ -1,19 +1,8 @@
 /** Data centres: which nodes they have, and how long messages take between them. */
 
-export interface DatacenterConfig {
-  /** The nodes of each data centre. */
-  readonly nodes: { readonly [name: string]: readonly string[] };
-  /**
-   * Round trips between data centres, ms. Pairs that are not listed are as close as nodes of one
-   * data centre.
-   */
-  readonly roundTrips: readonly {
-    readonly between: readonly [string, string];
-    readonly ms: number;
-  }[];
-  /** Maximum deviation of each delay, as a share of that delay. */
-  readonly jitter: number;
-}
+import type { TestSpec } from "./test-spec.js";
+
+export type DatacenterConfig = NonNullable<TestSpec["datacenters"]>;
 
 export const datacenterOf = ({ nodes }: DatacenterConfig, node: string): string | null =>
   Object.keys(nodes).find((name) => nodes[name]?.includes(node)) ?? null;

@@ -3,44 +3,69 @@
  * says which trials there are.
  */
 
+import * as z from "zod";
 import type { Baseline, Failover, Remark } from "../../checker/run/run-record.js";
-import { type FaultKind, listClients, type TimedFault, type Fault } from "../../nemesis/fault.js";
+import { type FaultKind, listClients, type TimedFault, TRIGGERS } from "../../nemesis/fault.js";
+import { oneOf } from "../../nemesis/schedule/fault-params.js";
+import { describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS } from "../../nemesis/system.js";
-import type { SituationId } from "../../checker/run/situations.js";
+import { SITUATION_IDS } from "../../checker/run/situations.js";
 import type { Outage } from "../../checker/run/outages.js";
 
+export const DAY_MS = 86_400_000;
+const NUMBER = "a positive number";
+
+const milliseconds = z.number(NUMBER).nonnegative(NUMBER).max(DAY_MS, "at most a day");
+const faultName = z.string("a name").min(1, "a name");
+
 /** One experiment of a run, as plain data. `faults.json` has the trials in this form. */
-export interface Trial {
-  /** In the user's words, such as "leader isolated". */
-  readonly name: string;
-  /**
-   * The name of all trials that differ from this trial only in the node that they hit, such as "one
-   * node isolated". The default is `name`.
-   */
-  readonly family?: string;
-  /** What is done, in order, while the clients work. Afterwards all faults are reverted. */
-  readonly actions: readonly Action[];
-  /** The situations that the trial is to bring about. Default: none. */
-  readonly aims?: readonly SituationId[];
-  /**
-   * Set if the actions name roles (see `listRoles`) instead of nodes. The roles get their nodes when
-   * the trial starts, and anew after each recovery.
-   */
-  readonly hasRoles?: true;
-  /** The role or the node that the trial is about, if it is about a single node. */
-  readonly subject?: string;
-  /**
-   * Where several clusters share the trials, every cluster runs this trial after its other trials.
-   * By default only one cluster runs a trial.
-   */
-  readonly isOnEveryCluster?: true;
-  /**
-   * The family of other trials that have the outage of this trial too. If `kvtest ci` runs that
-   * family, it skips this trial.
-   */
-  readonly repeatedIn?: string;
-  /** Set if the trial measures the failover. The rest of the plan depends on its result. */
-  readonly measuresFailover?: true;
+export type Trial = Described<typeof describeTrial>;
+
+/** The values of the schemas that a function makes. */
+type Described<Describe extends (names: string[]) => unknown> = Readonly<
+  z.output<ReturnType<Describe>>
+>;
+
+/** The schema of a trial that may name these nodes or roles. */
+export function describeTrial(names: readonly string[]) {
+  return z.strictObject(
+    {
+      /** In the user's words, such as "leader isolated". */
+      name: z.string("a name").max(10_000, "a short name"),
+      /** What is done, in order, while the clients work. Afterwards all faults are reverted. */
+      actions: z
+        .array(describeAction(names), "a list of actions")
+        .min(1, "a list of actions")
+        .readonly(),
+      /**
+       * The name of all trials that differ from this trial only in the node that they hit, such as
+       * "one node isolated". The default is `name`.
+       */
+      family: z.string("a name").max(10_000, "a short name").exactOptional(),
+      /**
+       * The family of other trials that have the outage of this trial too. If `kvtest ci` runs that
+       * family, it skips this trial.
+       */
+      repeatedIn: z.string("a name").max(10_000, "a short name").exactOptional(),
+      /**
+       * Set if the actions name roles (see `listRoles`) instead of nodes. The roles get their
+       * nodes when the trial starts, and anew after each recovery.
+       */
+      hasRoles: z.literal(true, "true").exactOptional(),
+      /** The role or the node that the trial is about, if it is about a single node. */
+      subject: z.string().max(100).exactOptional(),
+      /**
+       * Where several clusters share the trials, every cluster runs this trial after its other
+       * trials. By default only one cluster runs a trial.
+       */
+      isOnEveryCluster: z.literal(true, "true").exactOptional(),
+      /** Set if the trial measures the failover. The rest of the plan depends on its result. */
+      measuresFailover: z.literal(true, "true").exactOptional(),
+      /** The situations that the trial is to bring about. Default: none. */
+      aims: z.array(oneOf(SITUATION_IDS), "a list of situations").readonly().exactOptional(),
+    },
+    "a trial",
+  );
 }
 
 export type Action =
@@ -51,15 +76,40 @@ export type Action =
   /** Replaces the load. A trial begins with `{}`, which is the load of the test. */
   | { readonly load: Load };
 
+function describeAction(names: readonly string[]) {
+  const byVerb = {
+    inject: describeInjection(names),
+    revert: z.strictObject({ revert: faultName }),
+    until: wait,
+    load: z.strictObject({ load: describeLoad(names) }),
+  };
+
+  // A union would not say which field of an action is wrong.
+  return z.custom<Action>().superRefine((action, context) => {
+    const [, schema] = Object.entries(byVerb).find(([verb]) => verb in Object(action)) ?? [];
+    if (schema === undefined) context.addIssue(`expected one of ${Object.keys(byVerb).join(", ")}`);
+    for (const issue of schema?.safeParse(action).error?.issues ?? []) {
+      context.addIssue({ ...issue });
+    }
+  });
+}
+
 /**
  * Injects a fault. The next action follows when the fault is in effect. With `forMs`, it follows at
  * once, and the fault ends by itself.
  */
-export interface Injection extends Partial<Pick<TimedFault, "forMs" | "after" | "withinMs">> {
-  readonly inject: Fault;
-  /** The name by which `revert` and the history know the fault. */
-  readonly as: string;
-}
+export type Injection = Described<typeof describeInjection>;
+
+const describeInjection = (names: readonly string[]) =>
+  z.strictObject({
+    inject: describeFault(names),
+    /** The name by which `revert` and the history know the fault. */
+    as: faultName,
+    // These fields mean the same as in `TimedFault`.
+    forMs: milliseconds.exactOptional(),
+    after: oneOf(TRIGGERS).exactOptional(),
+    withinMs: milliseconds.exactOptional(),
+  });
 
 /**
  * What a trial can wait for.
@@ -71,34 +121,46 @@ export interface Injection extends Partial<Pick<TimedFault, "forMs" | "after" | 
  * - recovery: every probe key is served, and the roles have their nodes. The trial ends here if
  *   that does not happen, or if keys stayed blocked earlier in the trial.
  */
-export const CONDITIONS = ["time", "asked", "writes", "election", "takeover", "recovery"] as const;
+const CONDITIONS = ["time", "asked", "writes", "election", "takeover", "recovery"] as const;
 
-export interface Wait {
-  readonly until: (typeof CONDITIONS)[number];
-  /** Default: 1. */
-  readonly count?: number;
-  /** The longest wait. Default: as long as the database may take to recover. */
-  readonly limitMs?: number;
-}
+const wait = z
+  .strictObject({
+    until: oneOf(CONDITIONS),
+    /** Default: 1. */
+    count: z.int("a count").nonnegative("a count").exactOptional(),
+    /** The longest wait. Default: as long as the database may take to recover. */
+    limitMs: milliseconds.exactOptional(),
+  })
+  .refine(({ until, limitMs }) => until !== "time" || limitMs !== undefined, "needs limitMs");
+
+export type Wait = Readonly<z.output<typeof wait>>;
 
 /** How the load differs from that of the test. */
-export interface Load {
-  /**
-   * - max: the clients do not wait between operations.
-   * - fill: likewise, and they write new objects.
-   * - reads: they leave out their writes.
-   * - none: they send nothing.
-   */
-  readonly requests?: "max" | "fill" | "reads" | "none";
-  /** Only the clients of these nodes send requests. */
-  readonly nodes?: readonly string[];
-  /** How long clients wait for a reply: all of them, those `at` one node, or those listed. */
-  readonly timeout?: {
-    readonly ms: number;
-    readonly at?: string;
-    readonly clients?: readonly number[];
-  };
-}
+export type Load = Described<typeof describeLoad>;
+
+const describeLoad = (names: readonly string[]) =>
+  z.strictObject(
+    {
+      /**
+       * - max: the clients do not wait between operations.
+       * - fill: likewise, and they write new objects.
+       * - reads: they leave out their writes.
+       * - none: they send nothing.
+       */
+      requests: oneOf(["max", "fill", "reads", "none"]).exactOptional(),
+      /** Only the clients of these nodes send requests. */
+      nodes: z.array(oneOf(names), "a list of nodes").readonly().exactOptional(),
+      /** How long clients wait for a reply: all of them, those `at` one node, or those listed. */
+      timeout: z
+        .strictObject({
+          ms: milliseconds.positive(NUMBER),
+          at: oneOf(names).exactOptional(),
+          clients: z.array(z.int("a client"), "a list of clients").readonly().exactOptional(),
+        })
+        .exactOptional(),
+    },
+    "an object",
+  );
 
 export const NO_FAULT = "no fault";
 
