@@ -28,21 +28,29 @@ import { parseJson } from "../../checker/base/json.js";
 import type { ProcessId } from "../system.js";
 import { readProcessId } from "./processes.js";
 
+const processId = z.object({ pid: z.int().min(2), startTicks: z.int().nonnegative() });
+const processes = z.array(processId).readonly();
+const path = z.string().startsWith("/");
+
+// Every kind of undo with what kvtest writes for it: `heal` must not do anything else.
+const undo = z.discriminatedUnion("undo", [
+  /** Sends SIGCONT to those processes that are still the original ones, and to their groups. */
+  z.object({ undo: z.literal("continue"), processes }),
+  /** Sends SIGKILL to programs that were started only for the run. */
+  z.object({ undo: z.literal("end"), processes }),
+  /** Deletes the packet filters of kvtest from the network namespace of this process. */
+  z.object({ undo: z.literal("firewall") }),
+  /** Removes the queueing discipline of kvtest from a network device. */
+  z.object({ undo: z.literal("traffic-control"), device: z.string().regex(/^[^\s/]{1,15}$/) }),
+  /** Restores the file from `copy`. */
+  z.object({ undo: z.literal("file"), path, copy: path }),
+]);
+
 /**
  * How to undo one operation, by any process that reads it. Processes are identified by their number
  * and start time, so that no other process is hit.
  */
-export type Undo =
-  /** Sends SIGCONT to those processes that are still the original ones, and to their groups. */
-  | { readonly undo: "continue"; readonly processes: readonly ProcessId[] }
-  /** Sends SIGKILL to programs that were started only for the run. */
-  | { readonly undo: "end"; readonly processes: readonly ProcessId[] }
-  /** Deletes the packet filters of kvtest from the network namespace of this process. */
-  | { readonly undo: "firewall" }
-  /** Removes the queueing discipline of kvtest from a network device. */
-  | { readonly undo: "traffic-control"; readonly device: string }
-  /** Restores the file from `copy`. */
-  | { readonly undo: "file"; readonly path: string; readonly copy: string };
+export type Undo = Readonly<z.output<typeof undo>>;
 
 /** Records how to revert each change, so that `heal` can do it after a crash. */
 export interface UndoJournal {
@@ -158,19 +166,6 @@ export function readUndoJournal(file: string): UndoJournalContents {
   });
   return { owner, run, open: [...open].map(([n, undo]) => ({ n, undo })), last, isComplete };
 }
-
-const processId = z.object({ pid: z.int().min(2), startTicks: z.int().nonnegative() });
-const processes = z.array(processId).readonly();
-const path = z.string().startsWith("/");
-
-// Every kind of undo with what kvtest writes for it: `heal` must not do anything else.
-const undo = z.discriminatedUnion("undo", [
-  z.object({ undo: z.literal("continue"), processes }),
-  z.object({ undo: z.literal("end"), processes }),
-  z.object({ undo: z.literal("firewall") }),
-  z.object({ undo: z.literal("traffic-control"), device: z.string().regex(/^[^\s/]{1,15}$/) }),
-  z.object({ undo: z.literal("file"), path, copy: path }),
-]) satisfies z.ZodType<Undo>;
 
 const line = z.object({
   owner: processId.nullish(),
