@@ -10,31 +10,11 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod";
-import type { Control, ControlRequest, ClusterStatus } from "./control.js";
+import { type Control, type ClusterStatus, requestSchema, statusSchema } from "./control.js";
 import { errorMessage } from "../../../checker/base/text.js";
 
-const name = z.string();
-const requestSchema = z.discriminatedUnion("do", [
-  z.object({ do: z.enum(["nodes", "heal"]) }),
-  z.object({ do: z.enum(["kill", "start", "pause", "resume"]), node: name }),
-  z.object({ do: z.literal("partition"), groups: z.array(z.array(name)) }),
-  z.object({ do: z.literal("latency"), ms: z.number().nonnegative() }),
-]) satisfies z.ZodType<ControlRequest>;
-const status = z.object({
-  title: z.string(),
-  nodes: z.array(
-    z.object({
-      name,
-      host: z.string(),
-      port: z.number(),
-      state: z.enum(["running", "stopped", "gone"]),
-    }),
-  ),
-  groups: z.array(z.array(name)),
-  delayMs: z.number(),
-}) satisfies z.ZodType<ClusterStatus>;
 const replySchema = z.union([
-  z.object({ ok: z.literal(true), status }),
+  z.object({ ok: z.literal(true), status: statusSchema }),
   z.object({ ok: z.literal(false), why: z.string() }),
 ]);
 
@@ -81,7 +61,7 @@ async function execute(control: Control, line: string): Promise<z.infer<typeof r
     const parsed = requestSchema.safeParse(JSON.parse(line));
     if (!parsed.success) return { ok: false, why: "invalid request" };
     // `ClusterStatus` has the type of the schema, except for `readonly`.
-    return { ok: true, status: (await control.request(parsed.data)) as z.infer<typeof status> };
+    return { ok: true, status: await control.request(parsed.data) };
   } catch (error) {
     return { ok: false, why: errorMessage(error) };
   }

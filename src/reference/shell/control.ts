@@ -1,30 +1,39 @@
 /** Operations of the shell on the cluster, besides requests to its nodes: faults and status. */
 
+import * as z from "zod";
 import type { Network } from "../../../nemesis/index.js";
 import type { Cluster } from "../../cluster/cluster.js";
 
-export type ControlRequest =
-  | { readonly do: "nodes" | "heal" }
-  | { readonly do: "kill" | "start" | "pause" | "resume"; readonly node: string }
-  | { readonly do: "partition"; readonly groups: readonly (readonly string[])[] }
-  | { readonly do: "latency"; readonly ms: number };
+const name = z.string();
+const groups = z.array(z.array(name).readonly()).readonly();
 
-interface NodeStatus {
-  readonly name: string;
-  readonly host: string;
+export const requestSchema = z.discriminatedUnion("do", [
+  z.object({ do: z.enum(["nodes", "heal"]) }),
+  z.object({ do: z.enum(["kill", "start", "pause", "resume"]), node: name }),
+  z.object({ do: z.literal("partition"), groups }),
+  z.object({ do: z.literal("latency"), ms: z.number().nonnegative() }),
+]);
+
+export type ControlRequest = Readonly<z.output<typeof requestSchema>>;
+
+const nodeStatus = z.object({
+  name,
+  host: z.string(),
   /** The port for clients. It does not change when the node restarts. */
-  readonly port: number;
-  readonly state: "running" | "stopped" | "gone";
-}
+  port: z.number(),
+  state: z.enum(["running", "stopped", "gone"]),
+});
 
-export interface ClusterStatus {
+export const statusSchema = z.object({
   /** Describes the cluster. */
-  readonly title: string;
-  readonly nodes: readonly NodeStatus[];
+  title: z.string(),
+  nodes: z.array(nodeStatus).readonly(),
   /** Groups of nodes that are cut off from each other; empty if there is no partition. */
-  readonly groups: readonly (readonly string[])[];
-  readonly delayMs: number;
-}
+  groups,
+  delayMs: z.number(),
+});
+
+export type ClusterStatus = Readonly<z.output<typeof statusSchema>>;
 
 /** Controls a cluster. A request returns the resulting state, or rejects with an explanation. */
 export interface Control {
