@@ -13,10 +13,7 @@ import { exercised, violation } from "./run-outcome.js";
 export const SHARDS_MAX = 100_000;
 
 /** Shard `index` (from 0) of `count`. */
-export interface Shard {
-  readonly index: number;
-  readonly count: number;
-}
+export type Shard = Readonly<CampaignHeader["shard"]>;
 
 const countSchema = z.int().nonnegative();
 

@@ -24,71 +24,58 @@ export const SWEEP_FILES = {
   page: "sweep.html",
 } as const;
 
-export interface SweepPlan {
-  readonly format: 1;
-  readonly id: string;
-  readonly version: string;
-  readonly startedAt: string;
-  /** The command line that repeats the sweep. */
-  readonly command: string;
-  /** The flags of all runs. */
-  readonly fixed: Setting;
-  /** The flags with several values. */
-  readonly axes: readonly string[];
-  readonly settings: readonly Setting[];
-  /** For each setting, the option that gives it the same trials as the others. Default: none. */
-  readonly trials?: readonly Setting[];
-  /**
-   * Runs per setting. Run n of every setting uses seed + n, so that settings are compared with the
-   * same random draws.
-   */
-  readonly repeat: number;
-  readonly seed: number;
-}
-
-/** One run of the plan. */
-export interface SweepTask {
-  /** The index of its setting in the plan. */
-  readonly setting: number;
-  /** Which of the runs of that setting it is, from 0. */
-  readonly repeat: number;
-}
-
-export interface FinishedTask<Result = unknown> extends SweepTask {
-  /** The run's folder within `runs/`; null if the run was simulated, or its folder was not kept. */
-  readonly dir: string | null;
-  readonly tookMs: number;
-  /** What was kept of the run; null if it failed, for the reason in `error`. */
-  readonly result: Result | null;
-  readonly error?: string;
-}
-
 const settingSchema = z.record(z.string().regex(/^(?:[A-Za-z]+|set [\w.-]+)$/), z.string());
+
 const planSchema = z.object({
   format: z.literal(1),
   id: z.string(),
   version: z.string(),
   startedAt: z.string(),
+  /** The command line that repeats the sweep. */
   command: z.string(),
+  /** The flags of all runs. */
   fixed: settingSchema,
-  axes: z.array(z.string()),
-  settings: z.array(settingSchema).min(1),
-  trials: z.array(settingSchema).optional(),
+  /** The flags with several values. */
+  axes: z.array(z.string()).readonly(),
+  settings: z.array(settingSchema).min(1).readonly(),
+  /** For each setting, the option that gives it the same trials as the others. Default: none. */
+  trials: z.array(settingSchema).readonly().optional(),
+  /**
+   * Runs per setting. Run n of every setting uses seed + n, so that settings are compared with the
+   * same random draws.
+   */
   repeat: z.int().positive(),
   seed: z.int().nonnegative(),
 });
+
+export type SweepPlan = Readonly<z.output<typeof planSchema>>;
+
+const taskSchema = z.object({
+  /** The index of its setting in the plan. */
+  setting: z.int().nonnegative(),
+  /** Which of the runs of that setting it is, from 0. */
+  repeat: z.int().nonnegative(),
+});
+
+/** One run of the plan. */
+export type SweepTask = Readonly<z.output<typeof taskSchema>>;
+
 const finishedTask = <Result>(result: z.ZodType<Result>) =>
-  z.object({
-    setting: z.int().nonnegative(),
-    repeat: z.int().nonnegative(),
+  taskSchema.extend({
+    /** Its folder within `runs/`; null if the run was simulated, or the folder was not kept. */
     dir: z
       .string()
       .regex(/^[\w+][\w.+-]*$/)
       .nullable(),
     tookMs: z.number(),
+    /** What was kept of the run; null if it failed, for the reason in `error`. */
     result: result.nullable(),
     error: z.string().exactOptional(),
   });
+
+export type FinishedTask<Result = unknown> = Readonly<
+  z.output<ReturnType<typeof finishedTask<Result>>>
+>;
 
 /** Creates the folder of a new sweep in `out`, and writes its plan. */
 export function createSweep(
