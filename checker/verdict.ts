@@ -2,6 +2,7 @@
 
 import type { Json } from "./history/event.js";
 import { formatNumber } from "./base/text.js";
+import type { Row } from "./row.js";
 
 /**
  * Combined verdicts take the highest severity: unknown never hides invalid and never counts as
@@ -63,17 +64,7 @@ export interface Result {
   readonly lostWrites?: LostWrites;
 }
 
-/** The figures and words of a row of the scorecard. */
-export interface Row {
-  /** Continues the answer, such as `of 5,754 reads`. After "?", it is the reason. */
-  readonly detail: string;
-  /** The number of stale reads or lost writes. It takes the place of yes or no. */
-  readonly count?: number;
-  /** The number of operations of which a share is given. */
-  readonly total?: number;
-  /** How many of `count` are among those operations. */
-  readonly among?: number;
-}
+export type { Row };
 
 export interface LostWrites {
   /** Acknowledged writes that are proven to be missing at the end. */

@@ -7,6 +7,7 @@
  * An *obstacle* is a reason why a situation was not tested.
  */
 
+import * as z from "zod/mini";
 import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatNumber } from "../base/text.js";
@@ -287,23 +288,25 @@ export type SituationId = keyof typeof SITUATIONS;
 // The object above has no other keys.
 export const SITUATION_IDS = Object.keys(SITUATIONS) as readonly SituationId[];
 
-/** How often a situation happened in one or more runs. */
-export interface SituationCount {
-  readonly id: string;
-  readonly name: string;
-  readonly count: number;
+const situationCount = z.object({
+  id: z.string(),
+  name: z.string(),
+  count: z.int().check(z.nonnegative()),
   /** What stood in the way of the situation; null if nothing is known to. */
-  readonly obstacle: string | null;
+  obstacle: z.nullable(z.string()),
   /** Set if the definition or the test rules the situation out. */
-  readonly isRuledOut?: true;
+  isRuledOut: z.optional(z.literal(true)),
   /** The names of the trials that ran in order to bring the situation about. */
-  readonly trials: readonly string[];
-}
+  trials: z.readonly(z.array(z.string())),
+});
+
+/** How often a situation happened in one or more runs. */
+export type SituationCount = Readonly<z.output<typeof situationCount>>;
+
+export const reachedSchema = z.object({ situations: z.readonly(z.array(situationCount)) });
 
 /** What the database went through. */
-export interface Reached {
-  readonly situations: readonly SituationCount[];
-}
+export type Reached = Readonly<z.output<typeof reachedSchema>>;
 
 /**
  * Counts how often each situation happened. Returns null if kvtest did not record the history, or

@@ -8,7 +8,7 @@
 import { createHash } from "node:crypto";
 import { appendFileSync, existsSync, mkdirSync, readFileSync, truncateSync } from "node:fs";
 import { dirname } from "node:path";
-import * as z from "zod";
+import type * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { readInput } from "../core/inputs.js";
 import { hideInOptions } from "../core/secrets.js";
@@ -57,24 +57,3 @@ function splitLine(text: string): { readonly json: string; readonly sum: string 
   const [, start, sum = ""] = /^(.*),"sum":"(\w+)"}\r?$/s.exec(text) ?? [];
   return { json: start === undefined ? text : `${start}}`, sum };
 }
-
-/**
- * The situations that some runs have reached, as the files of sweeps and campaigns record them. It
- * is null if there were no faults.
- */
-export const reachedSchema = z
-  .object({
-    situations: z
-      .array(
-        z.object({
-          id: z.string(),
-          name: z.string(),
-          count: z.int().nonnegative(),
-          obstacle: z.string().nullable(),
-          isRuledOut: z.literal(true).optional(),
-          trials: z.array(z.string()).readonly(),
-        }),
-      )
-      .readonly(),
-  })
-  .nullable();

@@ -1,25 +1,30 @@
 /** A message between two nodes, or between a client and a node, as a link recorded it. */
 
-export interface RecordedMessage {
+import * as z from "zod";
+
+export const messageSchema = z.object({
   /** Name of a node, or `clients`. */
-  readonly from: string;
-  readonly to: string;
+  from: z.string(),
+  to: z.string(),
   /** When the link received it, ns since the start of the run. */
-  readonly sent: number;
+  sent: z.number(),
   /** When the link delivered it; null: it was not delivered before the end of the run. */
-  readonly arrived: number | null;
+  arrived: z.number().nullable(),
   /**
    * Identifies the connection. Both directions have the same number. In Maelstrom tests: 1 + the
    * client's latest invocation.
    */
-  readonly connection: number;
+  connection: z.number(),
+  // Absent in files of earlier versions.
   /**
    * Index of the invocation to which a request or reply belongs; null: nodes among themselves, or
    * unknown.
    */
-  readonly operation: number | null;
+  operation: z.number().nullable().default(null),
   /** Length of the whole message. */
-  readonly bytes: number;
+  bytes: z.number(),
   /** The beginning of the message. */
-  readonly text: string;
-}
+  text: z.string(),
+});
+
+export type RecordedMessage = Readonly<z.output<typeof messageSchema>>;

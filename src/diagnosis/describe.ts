@@ -1,9 +1,11 @@
 /** Describes the tested configuration as text. */
 
+import type * as z from "zod";
 import { formatCount } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { formatDuration, formatList } from "./format.js";
+import type { subjectSchema } from "./result-schemas.js";
 
 /** Describes the database and its settings, as in `etcd 3.4.23; reads=linearizable`. */
 export const describeStore = ({
@@ -33,16 +35,7 @@ export const describeNemesis = (config: RunConfig): string => {
 };
 
 /** What a verdict is about. */
-export interface Subject {
-  readonly database: string;
-  /** The version of the database, or null if it is not known. */
-  readonly version: string | null;
-  readonly nodes: number;
-  /** Set if the nodes were simulated instead of being real processes. */
-  readonly simulated?: true;
-  readonly settings: readonly string[];
-  readonly expected: readonly string[];
-}
+export type Subject = Readonly<z.output<typeof subjectSchema>>;
 
 /** Says what was tested, and what was expected of it. */
 export function describeSubject(config: RunConfig, verdict: RunVerdict | null = null): Subject {

@@ -171,3 +171,16 @@ export const escapeInvisible = (text: string): string =>
     UNSEEN,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
+
+/**
+ * Matches the places that name the key or one of the values, as its only group. k1 is not named in
+ * k12, and 5 is not named in n5 or in 12:05:5.3.
+ */
+export function matchNames(key: string | null, values: readonly string[]): RegExp {
+  const escape = (text: string): string => text.replaceAll(/\W/g, "\\$&");
+  const patterns = [
+    ...(key === null ? [] : [String.raw`${escape(key)}(?![A-Za-z0-9])`]),
+    ...values.map((value) => String.raw`(?<!\w|\w[.-]|\d:)${escape(value)}(?!\w|[.:-]\d)`),
+  ];
+  return new RegExp(`(${patterns.join("|") || "(?!)"})`);
+}

@@ -3,36 +3,23 @@
  * terminal, the pages, sweeps and JSON all show this one value.
  */
 
+import type * as z from "zod";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
-import {
-  SEVERITY,
-  type Validity,
-  type Result,
-  type Row,
-  formatAnswer,
-} from "../../checker/verdict.js";
+import { SEVERITY, type Result, type Row, formatAnswer } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { truncate } from "./format.js";
 import { explainProperty } from "./meanings.js";
 import { explainPattern } from "./patterns.js";
 import { findDetails } from "../../checker/details.js";
 import { scoreLostWrites } from "../../checker/run/lost-writes.js";
+import type { scoreSchema } from "./result-schemas.js";
 
 export const STALE = "stale reads";
 export const LOST = "lost writes";
 
 /** One row of the scorecard. */
-export interface Score extends Row {
-  /** Such as `linearizable`, `stale reads`, `converges`, `serializable` or `p99 < 50ms`. */
-  readonly name: string;
-  /** Valid is the good answer, whether that is `yes` or `none`. */
-  readonly status: Validity;
-  /** `yes`, `no`, `none`, a number such as `1,204`, or `?`. */
-  readonly answer: string;
-  /** Whether the test expects it by name, so that it decides the exit code. */
-  readonly isExpected: boolean;
-}
+export type Score = Readonly<z.output<typeof scoreSchema>>;
 
 export type Scorecard = readonly Score[];
 

@@ -1,5 +1,6 @@
 /** The table with which a result opens: a row for each trial, and a column for each property. */
 
+import type * as z from "zod";
 import { nameProperty } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";
@@ -18,20 +19,9 @@ import { LOST, STALE, isIdle } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 import { findDetails } from "../../checker/details.js";
 import { READS_AGREE } from "../../checker/run/convergence.js";
+import type { tableSchema } from "./result-schemas.js";
 
-export interface TrialTable {
-  /** The properties. A property is required if the verdict depends on it. */
-  readonly columns: readonly { readonly name: string; readonly isRequired: boolean }[];
-  readonly rows: readonly {
-    /** The name of the trial. */
-    readonly name: string;
-    /** That name with remarks, such as the node that the trial hit. */
-    readonly trial: string;
-    readonly cells: readonly { readonly text: string; readonly status: Validity }[];
-    /** Such as `yes` or `writes stop`; empty if that was not measured. */
-    readonly available: string;
-  }[];
-}
+export type TrialTable = Readonly<z.output<typeof tableSchema>>;
 
 /** The column is not named `converges`, which also says that the replicas have lost nothing. */
 const AGREEMENT = "replicas agree";

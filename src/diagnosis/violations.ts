@@ -4,6 +4,7 @@
  * messages, and every output shows its words.
  */
 
+import * as z from "zod";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
@@ -63,13 +64,21 @@ interface Access {
   readonly value: Json;
 }
 
-/** A distinct defect. */
-export interface Violation {
-  readonly checker: string;
+/** The fields of a violation that the JSON Schema of `verdict.json` promises. */
+export const violationSchema = z.object({
+  checker: z.string(),
   /** Its name in the field: `stale read`, `lost write`, `write skew`. */
-  readonly pattern: string;
+  pattern: z.string(),
   /** In everyday words: `reads returned old values`. */
-  readonly title: string;
+  title: z.string(),
+  /** The key of one counterexample. */
+  key: z.string().nullable(),
+  /** Indexes of the invocations that prove that counterexample. */
+  operations: z.array(z.int()).readonly(),
+});
+
+/** A distinct defect. */
+export interface Violation extends Readonly<z.output<typeof violationSchema>> {
   /** The name with its definition, and the property that it violates. It may be empty. */
   readonly meaning: string;
   /** How often it occurred, when it was seen, and what followed from it. It may be empty. */
@@ -77,10 +86,7 @@ export interface Violation {
   /** What holds in spite of the defect. It may be empty. */
   readonly holds: string;
 
-  // The remaining fields are about one counterexample.
-  readonly key: string | null;
-  /** Indexes of the invocations that prove it. */
-  readonly operations: readonly number[];
+  // The remaining fields are about the counterexample in `operations`.
   /** When it became visible, in nanoseconds since the start of the run. */
   readonly time: number;
   /** What the operations show. */

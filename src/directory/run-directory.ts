@@ -10,17 +10,17 @@ import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { RecordedMessage } from "../core/message.js";
+import { messageSchema, type RecordedMessage } from "../core/message.js";
 import type { RunConfig, ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import type { Subject } from "../diagnosis/describe.js";
-import type { Scorecard, Score } from "../diagnosis/scorecard.js";
-import { LINE_KINDS, type Trace } from "../diagnosis/trace.js";
+import { validity } from "../diagnosis/result-schemas.js";
+import type { Scorecard } from "../diagnosis/scorecard.js";
+import { type Trace, traceSchema } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { Violation } from "../diagnosis/violations.js";
 import { parseConfigFile, parseTrials } from "./config-file.js";
 import { recordRunAsInput, RUN_FILES } from "./files.js";
-import type { FieldsOf } from "../core/fields-of.js";
 
 /** The largest size that is accepted for each file. No real run reaches these sizes. */
 const BYTES_MAX = {
@@ -33,18 +33,18 @@ const BYTES_MAX = {
 } as const;
 
 /** Identifies the history that a verdict is about, so that a changed file is noticed. */
-interface HistoryFingerprint {
-  readonly events: number;
+const fingerprint = z.object({
+  events: z.int().nonnegative(),
   /** The hash of the bytes of the file, in hexadecimal. */
-  readonly sha256: string;
-}
+  sha256: z.string().regex(/^[0-9a-f]{64}$/),
+});
 
 /** The content of `verdict.json`. */
 export interface StoredVerdict extends RunVerdict {
   /** What was tested. Absent in files of earlier versions. */
   readonly subject?: Subject;
   /** The history that was checked. Absent in files of earlier versions. */
-  readonly history?: HistoryFingerprint;
+  readonly history?: Readonly<z.output<typeof fingerprint>>;
   /** The distinct defects, the most harmful first. Absent in files of earlier versions. */
   readonly violations?: readonly Violation[];
   readonly table?: TrialTable | null;
@@ -68,16 +68,17 @@ export function readTrials(
 /**
  * The content of `rate.json`: in how many attempts these trials showed the violation of the run.
  */
-export interface MeasuredRate {
+export interface MeasuredRate extends Readonly<z.output<typeof rate>> {
   readonly trials: readonly Trial[];
-  readonly hits: number;
-  readonly attempts: number;
-  /** The further attempts that did not reach the situation. */
-  readonly missed: number;
 }
 
 const rate = z
-  .object({ hits: z.int().positive(), attempts: z.int(), missed: z.int().nonnegative().default(0) })
+  .object({
+    hits: z.int().positive(),
+    attempts: z.int(),
+    /** The further attempts that did not reach the situation. */
+    missed: z.int().nonnegative().default(0),
+  })
   .refine(({ hits, attempts }) => hits <= attempts);
 
 /** Reads `rate.json`. Returns null if no rate was measured, or the file is invalid. */
@@ -112,7 +113,7 @@ export function readMessages(dir: string): readonly RecordedMessage[] {
   const read = parse(dir, "messages", (text) => ({
     ok: true,
     value: text.split("\n").flatMap((line) => {
-      const parsed = message.safeParse(parseJson(line));
+      const parsed = messageSchema.safeParse(parseJson(line));
       return parsed.success ? [parsed.data] : [];
     }),
   }));
@@ -123,7 +124,7 @@ export function readMessages(dir: string): readonly RecordedMessage[] {
 export function readTraces(dir: string): readonly Trace[] {
   const read = parse(dir, "traces", (text) => ({
     ok: true,
-    value: z.array(trace).parse(JSON.parse(text)),
+    value: z.array(traceSchema).parse(JSON.parse(text)),
   }));
   return read.ok ? read.value : [];
 }
@@ -195,19 +196,6 @@ function explain(error: unknown): string {
   return errorMessage(error);
 }
 
-const validity = z.enum(["valid", "unknown", "invalid"]);
-
-export const scoreSchema = z.object({
-  name: z.string(),
-  status: validity,
-  answer: z.string(),
-  detail: z.string(),
-  isExpected: z.boolean(),
-  count: z.int().optional(),
-  among: z.int().optional(),
-  total: z.int().optional(),
-} satisfies FieldsOf<Score>);
-
 // Whoever needs the details of a checker judges the history again.
 export const storedVerdict = z.object({
   format: z.literal(1),
@@ -227,37 +215,5 @@ export const storedVerdict = z.object({
     .object({ count: z.int().nonnegative(), possibly: z.int().nonnegative() })
     .nullable()
     .default(null),
-  history: z
-    .object({ events: z.int().nonnegative(), sha256: z.string().regex(/^[0-9a-f]{64}$/) })
-    .exactOptional(),
+  history: fingerprint.exactOptional(),
 }) satisfies z.ZodType<StoredVerdict>;
-
-const trace = z.object({
-  operations: z.array(z.int()),
-  key: z.string().min(1).max(1000).nullable(),
-  // The fields with defaults are absent in files of earlier versions.
-  values: z.array(z.string().min(1).max(1000)).max(100).default([]),
-  lines: z
-    .array(
-      z.object({
-        time: z.number(),
-        source: z.string().max(1000),
-        text: z.string().max(2000),
-        kind: z.enum(LINE_KINDS).default("other"),
-      }),
-    )
-    .max(10_000),
-  omitted: z.int().nonnegative().default(0),
-}) satisfies z.ZodType<Trace>;
-
-const message = z.object({
-  from: z.string(),
-  to: z.string(),
-  sent: z.number(),
-  arrived: z.number().nullable(),
-  connection: z.number(),
-  // Absent in files of earlier versions.
-  operation: z.number().nullable().default(null),
-  bytes: z.number(),
-  text: z.string(),
-}) satisfies z.ZodType<RecordedMessage>;

@@ -4,8 +4,8 @@
  */
 
 import { formatCount } from "../../checker/base/text.js";
-import { capitalize, formatTime } from "../diagnosis/format.js";
-import { matchNames, type Trace, type TraceLine } from "../diagnosis/trace.js";
+import { capitalize, formatTime, matchNames } from "../diagnosis/format.js";
+import type { Trace, TraceLine } from "../diagnosis/trace.js";
 import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
 import type { Payload } from "./payload.js";
 import { drawCut } from "./reach.js";

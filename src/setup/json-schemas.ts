@@ -4,7 +4,14 @@ import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
 import { databaseDefinition, launchTemplate } from "../database/definition-schema.js";
 import { DATABASES } from "../database/known/catalogue.js";
-import { type StoredVerdict, storedVerdict, scoreSchema } from "../directory/run-directory.js";
+import {
+  scoreSchema,
+  subjectSchema,
+  tableRowSchema,
+  tableSchema,
+} from "../diagnosis/result-schemas.js";
+import { violationSchema } from "../diagnosis/violations.js";
+import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
 import { readMeta } from "../option.js";
 import { TEST_OPTIONS } from "../config/options.js";
 import { MISPLACED, SHARED_FIELDS, suiteSchema } from "../config/suite.js";
@@ -33,28 +40,7 @@ const SECOND_STEPS = new Map<unknown, z.ZodType>([
 
 const { shape: read } = storedVerdict;
 
-const subject = z.object({
-  database: z.string(),
-  version: z.string().nullable(),
-  nodes: z.int(),
-  simulated: z.literal(true).optional(),
-  settings: z.array(z.string()),
-  expected: z.array(z.string()),
-});
-
-const violation = z.object({
-  checker: z.string(),
-  pattern: z.string(),
-  title: z.string(),
-  key: z.string().nullable(),
-  operations: z.array(z.int()),
-});
-
-const cell = z.object({ text: z.string(), status: read.status });
-const table = z.object({
-  columns: z.array(z.object({ name: z.string(), isRequired: z.boolean() })),
-  rows: z.array(z.object({ name: z.string(), cells: z.array(cell), available: z.string() })),
-});
+const table = tableSchema.extend({ rows: z.array(tableRowSchema.omit({ trial: true })) });
 
 /** kvtest writes more fields than it reads back. The objects within them may have further fields. */
 const writtenVerdict = z.object({
@@ -65,9 +51,9 @@ const writtenVerdict = z.object({
   verdicts: read.verdicts.describe("The result of each checker."),
   lostWrites: read.lostWrites.describe("The acknowledged writes that are missing, if counted."),
   history: read.history.describe("The length and the hash of the history that was checked."),
-  subject: subject.describe("What was tested."),
+  subject: subjectSchema.describe("What was tested."),
   scorecard: z.array(scoreSchema).describe("The rows of the scorecard."),
-  violations: z.array(violation).describe("The distinct defects, the most harmful first."),
+  violations: z.array(violationSchema).describe("The distinct defects, the most harmful first."),
   table: table.nullable().describe("The result of each trial, with a cell for each property."),
 } satisfies Record<keyof StoredVerdict, z.ZodType>);
 
@@ -79,6 +65,8 @@ function convert(schema: z.ZodType): object {
     override({ zodSchema, jsonSchema }) {
       const second = SECOND_STEPS.get(zodSchema);
       if (second !== undefined) Object.assign(jsonSchema, convert(second));
+      // `readonly()` is meant for the compiler, and says nothing about a file.
+      delete jsonSchema.readOnly;
       // YAML has no functions.
       if (zodSchema instanceof z.ZodCustom) jsonSchema.not = {};
       // A node that is listed without fields is null.

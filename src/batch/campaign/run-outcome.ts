@@ -10,7 +10,7 @@ import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
 import { findProofBefore, isEvidence, type RunVerdict } from "../../../checker/judge.js";
 import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
-import { sumReached } from "../../../checker/run/situations.js";
+import { sumReached, reachedSchema } from "../../../checker/run/situations.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
 import { findReached } from "../../diagnosis/outline.js";
 import { explainPattern } from "../../diagnosis/patterns.js";
@@ -18,7 +18,6 @@ import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
 import { HAZARDOUS } from "../../config/possible-faults.js";
-import { reachedSchema } from "../results-file.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
 import { stopsNodes } from "../../../nemesis/schedule/draw-faults.js";
 import { findDetails } from "../../../checker/details.js";
@@ -51,7 +50,8 @@ export const exercised = z.object({
   idle: counts,
   /** Nodes that were stopped by a fault and started again. */
   restarts: z.int().nonnegative(),
-  reached: reachedSchema,
+  /** Null if there were no faults. */
+  reached: z.nullable(reachedSchema),
   trials: z.int().nonnegative(),
   /** Trials in which the cluster went on without a node that it had lost. */
   failovers: z.int().nonnegative(),

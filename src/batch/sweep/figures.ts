@@ -15,8 +15,8 @@ import { ADVICE, findNextStep } from "../../diagnosis/next-step.js";
 import { findReached } from "../../diagnosis/outline.js";
 import { scoreVerdict } from "../../diagnosis/scorecard.js";
 import type { JudgedHistory } from "../../run/result.js";
-import { reachedSchema } from "../results-file.js";
-import { scoreSchema } from "../../directory/run-directory.js";
+import { scoreSchema } from "../../diagnosis/result-schemas.js";
+import { reachedSchema } from "../../../checker/run/situations.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
 const latencyValue = z.object({
@@ -60,7 +60,8 @@ export const runFigures = z.object({
   /** What to do about an unknown verdict. Absent for others. */
   advice: z.string().optional(),
   faults: z.number(),
-  reached: reachedSchema,
+  /** Null if there were no faults. */
+  reached: z.nullable(reachedSchema),
   /** The figures of reads. Within them too, null means "not measured". */
   read: kindFigures.nullable(),
   /** The figures of writes. */
