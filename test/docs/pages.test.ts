@@ -29,8 +29,8 @@ test("commands stand in console blocks, which a test runs, unless their page has
   // .ci/run and workflow.system.ts, campaign-slurm.soak.ts, maelstrom-tutorial.soak.ts.
   expect(others.toSorted()).toEqual([
     "README.md",
+    "src/docs/course/maelstrom.md",
     "src/docs/guide/8-campaigns.md",
-    "src/docs/guide/maelstrom.md",
   ]);
 });
 

@@ -10,7 +10,7 @@ import type { ReportInput } from "../../src/report/report.js";
 
 type Settings = Partial<Test<never>>;
 
-/** The failing run of the guide's first chapter. */
+/** The failing run of the guide's second chapter. */
 export const STALE_FOLLOWERS: Settings = {
   nemesis: ["partition"],
   writeQuorum: 0,

@@ -1,4 +1,4 @@
-/** The reference lists what each answer claims. These tests are generated from that list. */
+/** `checker/answers.md` lists what each answer claims. These tests are generated from that list. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,7 +8,7 @@ import { repoRoot } from "../cli/kvtest.js";
 import { createLyingStore } from "./lying-store.js";
 import { runService } from "./virtual-service.js";
 
-const page = readFileSync(join(repoRoot, "src/docs/reference/answers.md"), "utf8");
+const page = readFileSync(join(repoRoot, "checker/answers.md"), "utf8");
 const CHECKED = [...page.matchAll(/^\| (`.*?`) \| (.*?) \| .* \|$/gm)].flatMap(
   ([, workloads, answer]) =>
     workloads!

@@ -10,7 +10,7 @@ const HONEST_MS = 2000;
 /** Of the answers in which it could lie, one in so many is a lie. */
 const LIE_EVERY = 3;
 
-/** `lie`: an answer as `src/docs/reference/answers.md` names it. Null: the store never lies. */
+/** `lie`: an answer as `checker/answers.md` names it. Null: the store never lies. */
 export function createLyingStore(lie: string | null) {
   const values = new Map<string, Json>();
   const previous = new Map<string, Json>();

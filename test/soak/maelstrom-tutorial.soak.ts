@@ -12,7 +12,7 @@ import {
   repoRoot,
 } from "../cli/kvtest.js";
 
-const readme = readFileSync(join(repoRoot, "src/docs/guide/maelstrom.md"), "utf8");
+const readme = readFileSync(join(repoRoot, "src/docs/course/maelstrom.md"), "utf8");
 const tutorial = readme.slice(readme.indexOf("## Tutorial"), readme.indexOf("## Differences"));
 const blocks = [...tutorial.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(
   ([, kind = "", text = ""]) => ({ kind, text }),

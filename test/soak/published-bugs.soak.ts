@@ -140,11 +140,11 @@ async function search(options: string, version: Version | null, symptom: RegExp,
 }
 
 /** Replaces the last cell of the row. */
-function updateGuide(name: string, cell: string): void {
-  const file = join(repoRoot, "src/docs/guide/8-campaigns.md");
+function updateTable(name: string, cell: string): void {
+  const file = join(repoRoot, "test/soak/published-bugs.md");
   const lines = readFileSync(file, "utf8").split("\n");
   const row = lines.findIndex((line) => line.startsWith(`| ${name}`));
-  expect(row, `the guide has a row for ${name}`).not.toBe(-1);
+  expect(row, `the table has a row for ${name}`).not.toBe(-1);
   writeFileSync(file, lines.with(row, lines[row]!.replace(/[^|]*\|$/, ` ${cell} |`)).join("\n"));
 }
 
@@ -156,7 +156,7 @@ describe.each(ROWS.map((row) => [row.name, row] as const))("%s", (name, row) => 
     if (foundMs !== null) expect(exitCode).toBe(1);
     const time = foundMs === null ? "missed" : `${Math.round(foundMs / 1000)} s`;
     console.log(`${name}: ${time}`);
-    if (process.env["UPDATE"] === "1") updateGuide(name, time);
+    if (process.env["UPDATE"] === "1") updateTable(name, time);
   });
 
   if (control !== null) {
