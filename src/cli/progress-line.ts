@@ -35,6 +35,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned" | "
   readonly #active = new Map<string, string>();
   readonly #notes = new Set<string>();
   #phase: keyof typeof PHASES = "start";
+  #trial = "";
   #counts: Counts | null = null;
   #summary: string | null = null;
   /** The time and the number of answered operations from which the current rate is measured. */
@@ -66,6 +67,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned" | "
     detail: string,
   ): void {
     this.#phase = name;
+    this.#trial = name === "run" && detail !== "" ? `: ${escapeInvisible(detail)}` : "";
     // One line may show several runs in turn, and each counts from zero.
     if (name === "start") this.#last = { at: performance.now(), answered: 0 };
     if (name !== "done") this.#log(`${PHASES[name]}${detail === "" ? "" : ` (${detail})`}`);
@@ -130,7 +132,7 @@ export class ProgressLine implements Omit<RunObserver, "cluster" | "learned" | "
   #draw(): void {
     if (this.#timer === null || (this.#phase === "done" && this.#summary === null)) return;
 
-    const parts = [`${this.#clock()}  ${this.#summary ?? PHASES[this.#phase]}`];
+    const parts = [`${this.#clock()}  ${this.#summary ?? PHASES[this.#phase] + this.#trial}`];
     if (this.#summary === null && this.#counts !== null && this.#phase === "run") {
       const { ok, fail, info } = this.#counts;
       const now = performance.now();

@@ -28,13 +28,17 @@ export class TimeEstimate {
   }
 }
 
-/** Such as `12 of 31 trials done, 3 clusters, about 40 s left`. */
-export function describeTrials({ done, all, leftMs }: TrialProgress, clusters: number): string {
+/** Such as `12 of 31 trials done, about 40 s left; running: leader down, churn`. */
+export function describeTrials(
+  { done, all, leftMs, running }: TrialProgress,
+  clusters: number,
+): string {
   const left =
     leftMs === null || done === all
       ? ""
       : `, about ${formatRoughly(leftMs / Math.min(clusters, all - done))} left`;
-  return `${done} of ${formatCount(all, "trial")} done, ${formatCount(clusters, "cluster")}${left}`;
+  const names = running.length === 0 ? "" : `; running: ${running.join(", ")}`;
+  return `${done} of ${formatCount(all, "trial")} done${left}${names}`;
 }
 
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";

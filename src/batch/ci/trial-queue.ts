@@ -13,6 +13,8 @@ export interface TrialProgress {
   readonly leftMs: number | null;
   /** The names of the trials that are not done. */
   readonly remaining: readonly string[];
+  /** The names of those that some cluster runs now. */
+  readonly running: readonly string[];
 }
 
 /** A trial that a cluster has taken. */
@@ -111,6 +113,7 @@ export class TrialQueue<Cluster> {
       meanMs: times.length === 0 ? null : tookMs / times.length,
       leftMs: times.length === 0 ? null : leftMs,
       remaining: remaining.map(nameOf),
+      running: taken.filter((one) => one.tookMs === null).map(({ trial }) => trial.name),
     };
   }
 

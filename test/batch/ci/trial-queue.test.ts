@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { TrialQueue } from "../../../src/batch/ci/trial-queue.js";
 import type { Trial } from "../../../src/core/trial.js";
 import { wait } from "../../../src/plan/cast.js";
+import { describeTrials } from "../../../src/cli/progress-text.js";
 
 const plan = (...names: readonly string[]): readonly Trial[] =>
   names.map((name) => ({ name, actions: [] }));
@@ -61,7 +62,11 @@ test("a trial is done when its cluster asks for the next one", () => {
     meanMs: 5000,
     leftMs: 20_000,
     remaining: TRIALS.slice(2).map(({ name }) => name),
+    running: [TRIALS[2]!.name, TRIALS[3]!.name],
   });
+  expect(describeTrials(queue.progress, 2)).toBe(
+    `2 of 6 trials done, about 10 s left; running: ${TRIALS[2]!.name}, ${TRIALS[3]!.name}`,
+  );
 });
 
 test("a trial is skipped only if the one that repeats its outage runs in the same shard", () => {
