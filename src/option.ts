@@ -339,7 +339,11 @@ export const someOf = <const Word extends string>(among: readonly Word[], note =
     "<names>",
     (text) => {
       const unknown = splitList(text).filter((part) => !among.some((word) => word === part));
-      return `unknown: ${unknown.map((part) => JSON.stringify(part)).join(", ")}; expected some of ${among.join(", ")} ${note}`.trim();
+      const which =
+        unknown.join() === text
+          ? ""
+          : `unknown: ${unknown.map((part) => JSON.stringify(part)).join(", ")}; `;
+      return `${which}expected some of ${among.join(", ")} ${note}`.trim();
     },
     (text) => {
       const words = splitList(text).map((part) => among.find((word) => word === part));

@@ -154,6 +154,7 @@ export const checkStrongest = (
     properties: claimed,
     status: toValidity({ isViolated: broken !== undefined, isUndecided: open !== undefined }),
     because: describeStrongest(found, broken?.model),
+    row: broken && { detail: `the weakest violated model is ${explained}` },
     // The witness must match the model whose violation the sentence explains.
     witness:
       broken === undefined

@@ -223,11 +223,16 @@ const compareStates = (
   const agreed = hasDumps
     ? `replicas agreed within ${time} of the last fault and write`
     : `within ${time} of the last fault and write; the replicas were not read`;
+  const differed =
+    settled && differing.length > 0
+      ? `the nodes still differed in ${formatCount(differing.length, "key")} after ${formatDuration(waitedMs)}`
+      : undefined;
+  const detail = status === "valid" ? agreed : differed;
   return {
     checker: "converges",
     status,
     properties: [hasDumps ? "converges" : READS_AGREE],
-    row: status === "valid" ? { detail: agreed } : undefined,
+    row: detail === undefined ? undefined : { detail },
     because: describe[status](comparison),
     witness: status === "invalid" ? collectWitness(comparison) : [],
     details: detailsOf(comparison),
@@ -503,7 +508,7 @@ const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Compari
   if (phantom !== undefined) {
     const more = phantoms.length > 1 ? ` (and ${phantoms.length - 1} more)` : "";
     sentences.push(
-      `Node ${phantom.node} held ${formatValue(phantom.key)} = ${formatValue(phantom.value)} (#${phantom.dump.invoked}), which ${describePhantom(phantom)}${more}.`,
+      `The state of ${phantom.node} held ${formatValue(phantom.key)} = ${formatValue(phantom.value)} (#${phantom.dump.invoked}), which ${describePhantom(phantom)}${more}.`,
     );
   }
   return sentences.join(" ");

@@ -162,7 +162,8 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
   if (paused.length === 2) parts.push(after);
   if (parts.length > 0) return parts.join(", ");
 
-  return kinds.length === 2 ? "yes" : `yes, for ${kinds[0]!.name}`;
+  if (kinds.length === 2) return "yes";
+  return kinds[0]!.name === "reads" ? "reads yes, writes ?" : "reads ?, writes yes";
 }
 
 /** The trial of the longest outage, or in a single trial the faults that it overlaps. */

@@ -376,7 +376,13 @@ class Selection {
       this.#isOwn(row) &&
       type[row] === OK &&
       away.some(({ fromMs, toMs }) => fromMs <= startMs[row]! && endMs[row]! <= toMs);
-    const isMeasured = away.length === 0 || possible.length > 0 || rows.some(isServedMeanwhile);
+    const hasServedProbes =
+      this.#kind === "write" &&
+      listOutages(this.#history).some(
+        ({ from, keys }) => trial.from < from && from < trial.to && keys.atOnce.length > 0,
+      );
+    const isMeasured =
+      away.length === 0 || hasServedProbes || possible.length > 0 || rows.some(isServedMeanwhile);
     return {
       name: trial.name,
       ...this.#measureService(isMeasured ? rows.filter(counts) : [], outages, periods),

@@ -10,7 +10,7 @@
 import * as z from "zod/mini";
 import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
-import { formatCount, formatNumber } from "../base/text.js";
+import { formatCount, formatNumber, formatList } from "../base/text.js";
 import type { History } from "../history/operation.js";
 import {
   observeOutages,
@@ -63,7 +63,7 @@ const needsOwners: Obstacle = ({ record, outages }) => {
 };
 
 const needsKeys: Obstacle = ({ record }) =>
-  !record.hasRegisters && "the workload has no registers; try --workload register";
+  !record.hasRegisters && "a run had no registers; try --workload register";
 
 const needsClientsEverywhere: Obstacle = ({ record: { serving, nodes } }) =>
   serving.length < nodes.length &&
@@ -393,10 +393,13 @@ export const listMissed = (reached: Reached | null): readonly SituationCount[] =
     ({ count, obstacle, trials }) => count === 0 && obstacle === null && trials.length > 0,
   ) ?? [];
 
+const quoteTrials = (names: readonly string[]): string =>
+  formatList(names.map((name) => `"${name}"`));
+
 /** A sentence for each situation that was missed. */
 export const describeMissed = (missed: readonly SituationCount[]): string =>
   missed
-    .map(({ name, trials }) => `It never happened that ${name} (tried by: ${trials.join(", ")}).`)
+    .map(({ name, trials }) => `In ${quoteTrials(trials)}, it never happened that ${name}.`)
     .join(" ");
 
 /** Why a situation did not happen. Empty if it did happen. */
@@ -405,7 +408,7 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
   if (obstacle !== null) return obstacle;
   return trials.length === 0
     ? "no trial of this test waits for it; try --trials all"
-    : `it did not come about in ${trials.map((name) => `"${name}"`).join(", ")}; try a higher --rate or another --seed`;
+    : `it did not come about in ${quoteTrials(trials)}; try a higher --rate or another --seed`;
 }
 
 /** Such as `12 situations seen, with 26 takeovers`. */

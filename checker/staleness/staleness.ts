@@ -151,13 +151,14 @@ function scoreStaleReads({ found, reads, compares, readBacks }: Tally): Row {
   let detail = `of ${formatCount(reads - compares, "read")}`;
   if (compares > 0) detail += ` and ${formatCount(compares, "compare-and-set")}`;
   if (among > 0) detail += ` (${formatShare(among / reads)})`;
-  if (readBacks > 0) {
-    detail = `in all: ${formatNumber(among)} ${detail}, and ${formatNumber(readBacks)} between or after the trials`;
-  }
 
   // In a history without times, every age is 0.
   const ageMs = found[0]?.stale.staleForMs;
-  if (ageMs) detail += `, up to ${formatDuration(ageMs)} out of date`;
+  const age = ageMs ? `, up to ${formatDuration(ageMs)} out of date` : "";
+  detail =
+    readBacks > 0
+      ? `in all${age}; during the trials, ${formatNumber(among)} ${detail}`
+      : detail + age;
   return { detail, count: found.length, among, total: reads };
 }
 

@@ -7,7 +7,7 @@ import type { Verdict } from "../verdict.js";
 import { countAttemptsBefore, describeElements, type Element, sampleElements } from "./elements.js";
 import { unsupportedHistory, unknownVerdict, collectWitness, listAdditions } from "./evidence.js";
 import { type QueueHistory, parseQueueHistory, type Removal } from "./queue-history.js";
-import { formatCount } from "../base/text.js";
+import { formatCount, formatNumber } from "../base/text.js";
 
 export const DELIVERIES = ["exactly-once", "at-least-once", "at-most-once"] as const;
 
@@ -87,7 +87,7 @@ export const checkTotalQueue = (
   if (errors.length === 0) {
     const again =
       duplicated.length === 0 ? "" : `, ${duplicated.length} more than once (allowed: ${delivery})`;
-    const because = `${formatCount(details.dequeued, "element")} dequeued of ${details.acknowledged} acknowledged${again}; ${details.remaining} may still be in the queue`;
+    const because = `${formatCount(details.dequeued, "element")} dequeued of ${formatNumber(details.acknowledged)} acknowledged${again}; ${details.remaining} may still be in the queue`;
     return { status: "valid", checker, because, witness: [], details };
   }
 

@@ -296,7 +296,7 @@ function describeStart(
   const parts = [describeTests(tests)];
   if (count > 1) parts.push(`shard ${index + 1} of ${count}`);
   if (time !== undefined) parts.push(`for ${time}`);
-  if (runs !== undefined) parts.push(`${runs} runs each`);
+  if (runs !== undefined) parts.push(`${runs} runs${tests.length > 1 ? " of each" : ""}`);
   return [...parts, `results in ${relativePath(out)}`].join(", ");
 }
 

@@ -111,7 +111,7 @@ const WORDS = {
 
 function formatAttempt(number: number, { result, text, dir }: Attempt, series: readonly Trial[]) {
   const what = result === "passed" ? WORDS.passed : `${WORDS[result]}: ${text}`;
-  const report = dir === null ? "" : `; see ${join(dir, RUN_FILES.report)}`;
+  const report = dir === null ? "" : ` (${join(dir, RUN_FILES.report)})`;
   return `attempt ${number} (${nameSeries(series)}): ${what}${report}`;
 }
 

@@ -50,7 +50,7 @@ export function describeCauses(scene: Scene, recording: Recording): Sentence {
 
   const others = causes.length - LISTED_MAX;
   return [
-    "In effect in that time: ",
+    "This was during ",
     ...causes
       .slice(0, LISTED_MAX)
       .flatMap((fault, i) => [i === 0 ? "" : ", ", ...describeCause(fault)]),
@@ -63,7 +63,9 @@ function describeCause(fault: RecordedFault): Sentence {
   const { nodes = readTargets(fault.done), how = "hit" } = fault.away ?? {};
   const { clients = null } = fieldsOf(fault.done);
   const targets = isArray(clients) ? clients.map((client) => `client ${Number(client)}`) : nodes;
-  return [faultPhrase(fault), targets.length === 0 ? "" : ` (${formatList(targets)} ${how})`];
+  const effect = `${formatList(targets)} ${how}`;
+  const isNamed = fault.name.includes(`"${effect}"`);
+  return [faultPhrase(fault), targets.length === 0 || isNamed ? "" : ` (${effect})`];
 }
 
 const faultPhrase = ({ id, name }: Pick<RecordedFault, "id" | "name">): Phrase => ({

@@ -142,7 +142,7 @@ export function abbreviateUntested(
 ): readonly string[] {
   const others = {
     what: untested.slice(linesMax - 1).flatMap(({ what }) => what),
-    why: "the page says why",
+    why: "the report says why",
   };
   const shown =
     untested.length <= linesMax ? untested : [...untested.slice(0, linesMax - 1), others];

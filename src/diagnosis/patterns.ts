@@ -260,7 +260,7 @@ export function explainPattern(pattern: string): {
   if (model !== undefined) {
     return {
       title: "clients saw writes out of order",
-      definition: `it requires that ${MODEL_MEANINGS[model]}`,
+      definition: `in this model, ${MODEL_MEANINGS[model]}`,
     };
   }
 

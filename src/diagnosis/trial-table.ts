@@ -267,10 +267,8 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
   if (rows.some(({ cells }) => cells.some(({ text }) => text === UNDECIDED.text))) {
     notes.push("? the checks do not decide it for this trial");
   }
-  if (showsAvailable && rows.some(({ available }) => available !== "" && available !== "yes")) {
-    notes.push(
-      'available: "after 1 s" is the longest outage, and "stop" means until the fault ended',
-    );
+  if (showsAvailable && rows.some(({ available }) => /after|stop/.test(available))) {
+    notes.push('available: a time is the longest outage, and "stop" means until the fault ended');
   }
   return notes.join("; ");
 }

@@ -401,7 +401,7 @@ function select(
       return { ...script, repeatedIn: wantsAll ? script.repeatedIn : undefined };
     }
     const name = wantsAll ? script.name : "the other trials";
-    return { ...script, name, obstacle: "the test runs only some trials" };
+    return { ...script, name, obstacle: "not selected" };
   });
 
   if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined)) {

@@ -49,7 +49,7 @@ export function* auditAvailability(
       const facts = { name, kind, available, leastMs };
       const afterMs = parseDuration(available, `(?:^|${kind}s resume )after`);
 
-      if (available === "yes" || available === `yes, for ${kind}s`) {
+      if (available === "yes" || available.includes(`${kind}s yes`)) {
         yield state("table: available, yes", leastMs === 0, facts);
       } else if (afterMs !== null) {
         yield state(

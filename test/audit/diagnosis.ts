@@ -18,6 +18,12 @@ export function* auditDiagnosis(truth: Truth, { violations, outages }: Output): 
     const { pattern, title, circumstances, why } = violation;
     const text = `${title}. ${sentenceText(why)} ${circumstances}`;
 
+    yield state(
+      "diagnosis: no doubled word or mark",
+      !/\b([a-z]+) \1\b|\.[;,]|[;,:] [;,.]/i.test(text),
+      { text },
+    );
+
     const exists = hasDefect(truth, pattern);
     if (exists !== null) yield state(`diagnosis: ${pattern}`, exists, { text });
     yield* auditSighting(truth, violation, text);
@@ -139,7 +145,7 @@ function* auditFaults(
     yield state("diagnosis: time of a fault", isInTime, { text, span, seenMs });
 
     // A run ends with the trial from which the database does not recover.
-    if (checker === "recovered" && text.includes("In effect")) {
+    if (checker === "recovered" && text.includes("This was during")) {
       yield state("diagnosis: fault of a recovery", overlap(span, truth.trials.at(-1)!), { text });
     }
 

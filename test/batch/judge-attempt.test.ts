@@ -47,7 +47,7 @@ test("each kind of fault must have had an effect at least once", () => {
   expect(judge({}, { idle: { pause: 1 }, faults: { pause: 1 } })).toBe("passed: ");
 });
 
-const MISSED = "missed: It never happened that others took over (tried by: churn).";
+const MISSED = 'missed: In "churn", it never happened that others took over.';
 
 test.each<[string, Partial<SituationCount>, string]>([
   ["passes if it reached its aim", { count: 1 }, "passed: "],

@@ -138,7 +138,7 @@ test("a long list of what was not tested is shortened, and says how much it leav
     "a and 4 more (no time)",
     "s1 (no s1)",
     "s2 (no s2)",
-    "s3 and 4 more (the page says why)",
+    "s3 and 4 more (the report says why)",
   ]);
 });
 
@@ -203,7 +203,7 @@ test("a pass with many reasons for what was not tested folds them, and fits into
   const verdict = { ...judged, verdicts: [...judged.verdicts, completed] };
   const lines = summarize({ history, verdict }).split("\n");
   expect(lines.length).toBeLessThanOrEqual(13);
-  expect(lines.at(-1)).toBe("             c and 2 more (the page says why)");
+  expect(lines.at(-1)).toBe("             c and 2 more (the report says why)");
 });
 
 test("a pass says that it had no fault, and which anomalies the test has allowed", async () => {

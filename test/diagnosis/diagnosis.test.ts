@@ -161,7 +161,7 @@ test("a race is said to come before any fault only if it did, since a fault may 
     write("n1", "y", 1),
     read("n2", "y", 1),
   ).found;
-  expect(alone!.example).toContain('In effect in that time: the partition "n2 isolated"');
+  expect(alone!.example).toContain('This was during the partition "n2 isolated"');
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
 

@@ -141,9 +141,7 @@ test("users choose trials by name, and leave some out", () => {
   expect(choose("not all nodes")).toEqual(
     choose("all").filter((name) => !name.includes("all nodes")),
   );
-  expect(listUntested(planReference({ trials: "not slow" }))).toContain(
-    "slow links: the test runs only some trials",
-  );
+  expect(listUntested(planReference({ trials: "not slow" }))).toContain("slow links: not selected");
 });
 
 test.each([

@@ -191,7 +191,7 @@ test("a trial from a file that misses its aim runs once more, and is then no pas
 
   expect(listTrials(history).map(({ name }) => name)).toEqual(["short pause", "short pause"]);
   expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toContain("It never happened that other nodes took over");
+  expect(verdict.because).toContain("it never happened that other nodes took over");
 });
 
 test("two sides that acknowledge writes of one key are headed split brain, and one side is not", async () => {

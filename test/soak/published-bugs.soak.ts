@@ -5,7 +5,7 @@
  * chance and on the machine, so that is printed and not asserted.
  *
  * `npm run soak -- published-bugs -t 14370` tests one row. With UPDATE=1 it writes the times into
- * the guide.
+ * `published-bugs.md`.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";

@@ -220,7 +220,7 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
   if (operations === 0) return [["operations", "none"]];
 
   const clusters = Object.entries(nodes).map(
-    ([size, runs]) => `${size} in ${formatCount(runs, "run")}`,
+    ([size, runs]) => `${formatCount(runs, "run")} with ${size}`,
   );
   const successRate = formatPercent(succeeded / operations);
   const rows: (readonly [string, string])[] = [

@@ -272,7 +272,9 @@ test("a value that was never written is a phantom", () => {
     { key: "x", value: 9, node: "n1" },
     { key: "x", value: 9, node: "n2" },
   ]);
-  expect(verdict.because).toBe('Node n1 held "x" = 9 (#4), which was never written (and 1 more).');
+  expect(verdict.because).toBe(
+    'The state of n1 held "x" = 9 (#4), which was never written (and 1 more).',
+  );
   expect(verdict.witness).toEqual([4, 5, 6, 7]);
 });
 

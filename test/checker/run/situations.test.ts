@@ -209,7 +209,7 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
   ["early-read", null, "kill n1, read n2 fail, read n2, write n2, back n1"],
   ["failover", "no key had to wait", withoutEach(NODES)],
   ["failover", null, withoutEach(["n1", "n2"])],
-  ["isolated-read", "has no registers", STALLED, { start: { hasRegisters: false } }],
+  ["isolated-read", "had no registers", STALLED, { start: { hasRegisters: false } }],
   ["isolated-read", "do not stay with each node", STALLED, { start: { serving: ["n1"] } }],
   ["far-behind", "no write succeeded", "kill n3, write n1 info, back n3", FIXED],
   ["far-behind", null, "kill n3, write n1 info, back n3"],
