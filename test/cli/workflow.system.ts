@@ -7,6 +7,7 @@ import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { freshDir, repoRoot } from "./kvtest.js";
 import { HAS_NAMESPACES, shellAsUser } from "./ordinary-user.js";
+import { readPage } from "../docs/pages.js";
 
 interface Workflow {
   readonly jobs: { readonly consistency: { readonly steps: readonly { readonly run?: string }[] } };
@@ -61,7 +62,9 @@ test.runIf(HAS_NAMESPACES).each([
       return stdout;
     };
 
-    const [install] = line.exec(readFileSync(join(repoRoot, "README.md"), "utf8"))!;
+    const [install] = line.exec(
+      readPage("README.md") + readPage("src/docs/reference/machines.md"),
+    )!;
     await shell(`cd kvtest
     ${install}
     cp kvtest-1.0.0.tgz ~ && cd ~/my-store

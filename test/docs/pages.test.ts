@@ -1,7 +1,8 @@
+import { readdirSync } from "node:fs";
 import { posix } from "node:path";
 import { expect, test } from "vitest";
 import { ADVICE } from "../../src/diagnosis/next-step.js";
-import { kvtestHere } from "../cli/kvtest.js";
+import { kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { isShown, listAnchors, listBlocks, listCommands, PAGES, readPage } from "./pages.js";
 
 test("a console block is split into commands, and dots in its output stand for anything", () => {
@@ -26,11 +27,12 @@ test("commands stand in console blocks, which a test runs, unless their page has
         language !== "console" && /^(?:\$ |npx |npm |#!\/bin\/sh)/m.test(text),
     ),
   );
-  // .ci/run and workflow.system.ts, campaign-slurm.soak.ts, maelstrom-tutorial.soak.ts.
+  // .ci/run, maelstrom-tutorial.soak.ts, campaign-slurm.soak.ts and workflow.system.ts run them.
   expect(others.toSorted()).toEqual([
     "README.md",
     "src/docs/course/maelstrom.md",
     "src/docs/guide/8-campaigns.md",
+    "src/docs/reference/machines.md",
   ]);
 });
 
@@ -88,4 +90,12 @@ test("the guide quotes its example as it is", () => {
   for (const { note, text } of quotes) {
     expect(squeeze(readPage(`src/docs/examples/lease/${note}`))).toContain(squeeze(text));
   }
+});
+
+test("the map for contributors has every part of the code", () => {
+  const map = readPage("src/README.md").split("## The map")[1]!.split("## How")[0]!;
+  const parts = readdirSync(posix.join(repoRoot, "src")).filter((name) =>
+    /^[a-z]+(\.ts|\.mjs)?$/.test(name),
+  );
+  expect(parts.filter((name) => !map.includes(`\`${name}\``))).toEqual(["docs"]);
 });
