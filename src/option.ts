@@ -44,8 +44,6 @@ export interface OptionMeta {
    * on request.
    */
   readonly group?: "Test:" | "Faults:" | "Cluster:";
-  /** Another name on the command line. */
-  readonly alias?: string;
   /**
    * The values that `kvtest campaign` draws from, where null stands for the default. What the
    * database promises must not depend on these values. An option without this field is not drawn.
@@ -81,14 +79,12 @@ export const formatValue = (value: unknown): string =>
     : String(value);
 
 /**
- * Finds the name of the option that the user wrote in camel case, in kebab case or by its alias.
+ * Finds the name of the option that the user wrote in camel case or in kebab case.
  */
 export const findOption = (shape: Options, written: string): string | undefined =>
   Object.hasOwn(shape, written)
     ? written
-    : Object.keys(shape).find((name) =>
-        [toKebabCase(name), readMeta(shape[name]!).alias].includes(written),
-      );
+    : Object.keys(shape).find((name) => toKebabCase(name) === written);
 
 /**
  * Validates the values of these options, and ignores other names. An invalid value adds a problem

@@ -47,7 +47,7 @@ interface Flags {
 export function doctorCommand(): Command {
   const doctor = addOptions(new Command(), { ...HOST_OPTIONS, ...DEFINITION_OPTIONS })
     .option(
-      "--database, --db [name]",
+      "--db [name]",
       "a definition file to try out, or a known database to describe; without a name: list all",
     )
     .option("--json", "print the results as JSON")

@@ -115,7 +115,7 @@ export function initCommand(): Command {
     .option("--failover <time>", "how soon it replaces its leader, or never (default: measure it)")
     .option("--client-nodes <nodes>", "if only some serve clients: leader, or n1,n2")
     .option("--write-nodes <nodes>", "if only some take writes: leader, or n1,n2")
-    .option("--database, --db <name>", "test a database that kvtest knows instead")
+    .option("--db <name>", "test a database that kvtest knows instead")
     .option("--install-from <url>", "where the workflow gets the archive of kvtest")
     .option("--no-workflow", `do not write ${WORKFLOW}`)
     .addHelpText(

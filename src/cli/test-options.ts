@@ -29,11 +29,8 @@ const MORE_GROUP = "More options:";
 
 export function addOptions(command: Command, options: Options): Command {
   for (const [name, schema] of Object.entries(options)) {
-    const { alias, placeholder = "", form } = readMeta(schema);
-    const flag = new Option(
-      `${alias === undefined ? "" : `--${alias}, `}--${toKebabCase(name)} ${placeholder}`.trim(),
-      describeOption(schema),
-    );
+    const { placeholder = "", form } = readMeta(schema);
+    const flag = new Option(`--${toKebabCase(name)} ${placeholder}`.trim(), describeOption(schema));
     if (form === "pairs") flag.argParser(collectValues);
     if (form === "list") flag.argParser(joinValues);
     command.addOption(flag);

@@ -96,7 +96,6 @@ export const LOAD_OPTIONS = {
     group: "Test:",
   }),
   timeLimit: option("how long new trials begin", duration({ min: 0.1, max: 86_400 }, "s"), {
-    alias: "duration",
     default: 15,
     group: "Test:",
   }),
@@ -105,7 +104,6 @@ export const LOAD_OPTIONS = {
     integer({ min: 1, max: 1e9 }),
   ),
   concurrency: option("number of clients", integer({ min: 1, max: 10_000 }), {
-    alias: "clients",
     default: 10,
     group: "Test:",
   }),
@@ -204,7 +202,6 @@ export const TEST_OPTIONS = {
 /** On the command line, the database is an option too. */
 export const DB_OPTION = {
   db: option("etcd, redis, ..., ./mydb.ts or reference", text(), {
-    alias: "database",
     placeholder: "<name|file>",
     group: "Cluster:",
   }),

@@ -220,7 +220,7 @@ export function hideInCommand(command: string): string {
 
     // A password may be the name of the database, or of kvtest itself.
     const isProgram = word === "kvtest" && (flag === "" || flag === "npx");
-    const known = isProgram || flag === "--db" || flag === "--database" ? word : hideNamed(word);
+    const known = isProgram || flag === "--db" ? word : hideNamed(word);
     return hideByPattern(
       flag === "--set" ? known.replace(/([\w.-]+)=(?:(?!,[\w.-]+=).)*/gs, hideSetting) : known,
     );

@@ -12,7 +12,6 @@ import {
 } from "../diagnosis/result-schemas.js";
 import { violationSchema } from "../diagnosis/violations.js";
 import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
-import { readMeta } from "../option.js";
 import { TEST_OPTIONS } from "../config/options.js";
 import { MISPLACED, SHARED_FIELDS, suiteSchema } from "../config/suite.js";
 
@@ -22,7 +21,7 @@ function describeOptions(): z.ZodType {
     .filter(([name]) => !MISPLACED.has(name))
     .flatMap(([name, option]) => {
       const field = z.unknown().optional().meta({ description: option.description });
-      const spellings = [name, toKebabCase(name), readMeta(option).alias ?? name];
+      const spellings = [name, toKebabCase(name)];
       return spellings.map((spelling) => [spelling, field] as const);
     });
   return z.strictObject(Object.fromEntries(fields));

@@ -93,7 +93,7 @@ run: { nodes: 5, rate: 100 }
 tests:
   - name: slow
     database: ./mine.yaml
-    run: { trials: no fault, nodes: 3, network: direct, recovery-timeout: 7s, clients: 10 }`;
+    run: { trials: no fault, nodes: 3, network: direct, recovery-timeout: 7s, concurrency: 10 }`;
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   const mine = { name: "mine", start: { command: "mine", args: ["{port}"] }, http };
   writeFileSync(join(dir, "mine.yaml"), JSON.stringify(mine));

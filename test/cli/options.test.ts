@@ -47,7 +47,7 @@ test("leader-follower is the leader mode, and the folder of a run is named after
 
 test.each([
   ["run --nodes 3 --nodes 5", "--nodes 3 contradicts --nodes 5"],
-  ["run --duration 3 --time-limit 5", "--time-limit 3 contradicts --time-limit 5"],
+  ["run --time-limit 3 --time-limit 5", "--time-limit 3 contradicts --time-limit 5"],
   ["run --set workload.cas=on --set workload.cas=off", "workload.cas has several values"],
   ["run --messages all --messages none", "--messages all contradicts --messages none"],
   ["check a.jsonl --model queue --model lock", "--model queue contradicts --model lock"],

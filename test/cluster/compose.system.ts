@@ -23,7 +23,7 @@ function copyStore(name: string): string {
   return dir;
 }
 
-const RUN = ["run", "--db", "db.yaml", "--rate", "50", "--clients", "6", "--time-limit", "4"];
+const RUN = ["run", "--db", "db.yaml", "--rate", "50", "--concurrency", "6", "--time-limit", "4"];
 const runIn = (dir: string, args: readonly string[], isWanted = isDecided) =>
   repeatUntil(
     isWanted,

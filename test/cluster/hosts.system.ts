@@ -100,7 +100,7 @@ test.runIf(can)(
       faults,
       "--time-limit",
       "4",
-      "--clients",
+      "--concurrency",
       "3",
       "--rate",
       "50",

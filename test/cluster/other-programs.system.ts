@@ -27,7 +27,7 @@ const RUN = [
   "db.yaml",
   "--nodes",
   "1",
-  "--clients",
+  "--concurrency",
   "2",
   "--rate",
   "10",

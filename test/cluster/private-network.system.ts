@@ -34,7 +34,7 @@ const RUN = [
   "db.yaml",
   "--rate",
   "60",
-  "--clients",
+  "--concurrency",
   "3",
   "--timeout",
   "300",

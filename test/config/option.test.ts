@@ -85,7 +85,7 @@ test("options from a program or a suite get their names in camel case, or are pr
   const given = {
     nodes: 3,
     "time-limit": "2s",
-    clients: 4,
+    concurrency: 4,
     nemesis: ["kill", "pause"],
     set: { fsync: false },
     simulate: "yes",

@@ -24,15 +24,14 @@ function expectSameNames(
 ): void {
   const names = Object.keys(library).filter((name) => library[name]);
   const expected = [...names.map(toKebabCase), ...others].map((name) => `--${name}`);
-  const flags = command.options.map(({ short = "", long }) =>
-    expected.includes(short) ? short : long,
-  );
+  const flags = command.options.map(({ long }) => long);
   expect(new Set(flags)).toEqual(new Set(expected));
 }
 
 test("kvtest run has the options of a test and of runTest", () => {
   const own: HasFlag<Exclude<keyof Test, keyof TestOptions> | keyof RunTestOptions> = {
-    database: true,
+    // Its flag is --db.
+    database: false,
     out: true,
     failFast: true,
     messages: true,
@@ -48,6 +47,7 @@ test("kvtest run has the options of a test and of runTest", () => {
   };
   const shared = Object.fromEntries(Object.keys(TEST_OPTIONS).map((name) => [name, true]));
   expectSameNames(runCommand(), { ...own, ...shared }, [
+    "db",
     "like",
     "open",
     "verbose",
@@ -74,15 +74,6 @@ test("kvtest check has the options of checkHistory", () => {
   };
   // A program passes the settings of a workload inside `workload`.
   expectSameNames(checkCommand(), library, ["set", "verbose", "json", "html"]);
-});
-
-test("--database is the same option as --db", () => {
-  expect(
-    runCommand()
-      .action(() => undefined)
-      .parse(["--database", "etcd"], { from: "user" })
-      .opts(),
-  ).toMatchObject({ db: "etcd" });
 });
 
 test("expect takes claims, consistency models and isolation levels", () => {

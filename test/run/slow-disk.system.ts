@@ -32,7 +32,7 @@ const RUN = [
   "unique-register",
   "--nodes",
   "1",
-  "--clients",
+  "--concurrency",
   "1",
   "--rate",
   "50",
