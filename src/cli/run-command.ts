@@ -27,7 +27,6 @@ import { handleShutdown } from "./signals.js";
 import { formatSummary } from "./summary.js";
 import {
   addOptions,
-  formatBugs,
   formatWorkloads,
   OUTPUT_GROUP,
   shortenHelp,
@@ -38,8 +37,6 @@ import { readTerminalStyle } from "./verdict-text.js";
 interface Flags {
   readonly db?: string;
   readonly workload?: string | true;
-  readonly bug?: string | true;
-  readonly mode?: string;
   readonly like?: string;
   readonly open?: boolean;
   readonly verbose?: boolean;
@@ -77,11 +74,6 @@ export function runCommand(): Command {
       // Commander passes true for --workload without a name.
       if (flags.workload === true) {
         process.stdout.write(formatWorkloads());
-        return;
-      }
-      if (flags.bug === true) {
-        allowOnly(command, "bug", ["mode"]);
-        process.stdout.write(formatBugs(flags.mode));
         return;
       }
       allowOnly(command, "like", OTHER_FLAGS);

@@ -396,7 +396,7 @@ function resolveSettings(
  * The options that can choose a program. The directory of a sweep may come from somebody else, so
  * the user must repeat these options with --resume.
  */
-const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set", "isolation"];
+const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set"];
 
 /**
  * Checks that the flags repeat every stored option that can run a program, and name no value that
@@ -429,7 +429,7 @@ function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readon
 
     // A user's definition may put a setting into a command. Built-in databases only accept listed
     // values.
-    const isSetting = field.startsWith("set ") || field === "isolation";
+    const isSetting = field.startsWith("set ");
     const risky = tested.filter(({ db = "" }) => !(field === "db" || isSetting) || !isBuiltIn(db));
     const programs = listValues(risky, field).filter(
       (value) => !isSetting || !PLAIN_VALUE.test(value),
@@ -554,7 +554,7 @@ async function planSweep(
  * Chooses the usual settings of the mode if the user names nothing to compare. Given options stay.
  */
 function chooseUsualSweep(flags: Flags): Setting {
-  const { mode = "leader", nodes, datacenters, hosts, set } = flags;
+  const { mode = "leader", nodes, hosts, set } = flags;
   const usual = MODE_NAMES.filter((name) => name === findMode(mode)).map(
     (name) => MODES[name].sweep,
   )[0];
@@ -562,9 +562,8 @@ function chooseUsualSweep(flags: Flags): Setting {
   const count = Number(nodes ?? usual?.nodes);
   if (usual === undefined || isComparing || !(count > 1)) return {};
 
-  const { database } = splitSettings(normalizeOptions({ set }, () => undefined));
-  const isCustomized =
-    datacenters !== undefined || hosts !== undefined || Object.keys(database).length > 0;
+  const { database, placement } = splitSettings(normalizeOptions({ set }, () => undefined));
+  const isCustomized = hosts !== undefined || Object.keys({ ...database, ...placement }).length > 0;
   if (isCustomized) return {};
 
   const axes = usual.axes(count);

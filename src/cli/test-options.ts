@@ -5,10 +5,11 @@
  */
 
 import { type Command, Option } from "commander";
-import { formatTable, toKebabCase, invalidValue } from "../../checker/base/text.js";
+import { formatTable, toKebabCase } from "../../checker/base/text.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { FAULT_SETTINGS } from "../config/faults.js";
 import {
+  DATACENTER_SETTINGS,
   NEMESIS_OPTIONS,
   type GivenOptions,
   TEST_OPTIONS,
@@ -120,6 +121,8 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
     const parts = [
       ...modes.map((mode) => formatSettings(`--mode ${mode}`, MODES[mode].settings)),
       modes.length === 0 ? "" : formatSettings("all modes", SHARED_SETTINGS),
+      formatBugs(modes),
+      isAll() ? formatSettings("data centres", DATACENTER_SETTINGS) : "",
       ...[...WORKLOADS]
         .filter(([name]) => "workload" in specs && (isAll() || valuesOf("workload").includes(name)))
         .map(([name, { options }]) =>
@@ -167,18 +170,9 @@ export function formatWorkloads(): string {
   return `${formatTable([["WORKLOAD", "OPERATIONS", "FINDS"], ...rows]).join("\n")}\n`;
 }
 
-/** Lists the planted bugs, or only those of `mode` if it is given. */
-export function formatBugs(mode: string | undefined): string {
-  const bugs: readonly PlantedBug[] = PLANTED_BUGS.filter(
-    (bug) => mode === undefined || bug.mode === findMode(mode),
-  );
-
-  if (bugs.length === 0) {
-    throw new UsageError("invalid options:", [
-      invalidValue("--mode", mode ?? "", `expected one of ${MODE_NAMES.join(", ")}`),
-    ]);
-  }
-  return bugs.map(describeBug).join("\n");
+function formatBugs(modes: readonly string[]): string {
+  const bugs: readonly PlantedBug[] = PLANTED_BUGS.filter(({ mode }) => modes.includes(mode));
+  return bugs.length === 0 ? "" : `\nPlanted bugs:\n${bugs.map(describeBug).join("\n")}`;
 }
 
 const describeBug = ({
@@ -193,6 +187,6 @@ const describeBug = ({
   [
     `${name} (${mode}): breaks ${breaks}`,
     `  ${description}`,
-    `  kvtest run --mode ${mode} --bug ${name} --workload ${workload} --nemesis ${nemesis} ${flags ?? ""}`.trimEnd(),
+    `  kvtest run --mode ${mode} --set bug=${name} --workload ${workload} --nemesis ${nemesis} ${flags ?? ""}`.trimEnd(),
     "",
   ].join("\n");

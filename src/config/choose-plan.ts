@@ -96,7 +96,7 @@ export function readNemesis(
   // A delayed link would lose its distance when the fault ends.
   if (datacenters !== undefined && faults.includes("delay")) {
     problems.push(
-      "--nemesis delay cannot be combined with --datacenters (use --wan-delay and --wan-jitter)",
+      "--nemesis delay cannot be combined with --set datacenters (use --set wan-delay and --set wan-jitter)",
     );
   }
 
@@ -127,7 +127,7 @@ function findBetweenProblems(between: readonly string[], places: readonly string
   if (between.length === 2 && named.length === 2) return [];
 
   if (places.length < 2) {
-    return [`--set partition.between=${between.join()} requires --datacenters`];
+    return [`--set partition.between=${between.join()} requires --set datacenters`];
   }
   const expected = `expected two of ${places.join(", ")}`;
   return [invalidValue("--set partition.between", between.join(), expected)];

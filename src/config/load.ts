@@ -154,7 +154,6 @@ export async function requireDatabase(db: string = REFERENCE): Promise<LoadedTes
 /** Options of a suite that belong to its database, and not to a test of it. */
 export const DATABASE_OPTIONS = [
   "set",
-  "isolation",
   "dbBin",
   "dbImage",
   "endpoints",

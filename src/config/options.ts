@@ -73,6 +73,10 @@ export const CLUSTER_OPTIONS = {
     { placeholder: "<n>", group: "Cluster:" },
   ),
   ...REFERENCE_OPTIONS,
+};
+
+/** The settings that spread the nodes of any database over data centres. */
+export const DATACENTER_SETTINGS = {
   datacenters: option(
     "places the nodes, such as eu=3,us=3,asia=1; the first one has the leader",
     list(),
@@ -244,10 +248,14 @@ export function normalizeOptions(
 }
 
 /**
- * Splits a value of `--set` into its settings: "a=1,b=2" has two, and "a=1,2" has one. The commands
- * of `--node-command` are never split.
+ * Splits a value of `--set` into its settings: "a=1,b=2" has two, and "a=1,2" has one. A value that
+ * has pairs itself, as in "datacenters=eu=3,us=3", takes the rest of the text.
  */
-const splitPairs = (given: string): readonly string[] => given.split(/, *(?=[\w.-]+=)/);
+function splitPairs(given: string): readonly string[] {
+  const parts = given.split(/, *(?=[\w.-]+=)/);
+  const nested = parts.findIndex((part) => /^[\w.-]+=\w[\w.-]*=/.test(part));
+  return nested < 0 ? parts : [...parts.slice(0, nested), parts.slice(nested).join()];
+}
 
 function readPairs(
   name: "set" | "nodeCommand",
@@ -295,7 +303,7 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   const choosesFaults = has("nemesis") || has("faults");
   if (choosesFaults) replaced.push("nemesis", "faults", "trials");
   if (PLAN_OPTIONS.some(has)) replaced.push(...PLAN_OPTIONS);
-  if (["hosts", "datacenters", "endpoints"].some(has)) replaced.push("nodes");
+  if (has("hosts") || has("endpoints") || isNamed("datacenters")) replaced.push("nodes");
 
   const inherited = base.set ?? {};
   const set = { ...omit(inherited, Object.keys(inherited).filter(isNamed)), ...given.set };
@@ -308,15 +316,22 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
 
 export const WORKLOAD_PREFIX = "workload.";
 
-/** Sorts `set` by its owners: `workload.keys`, `delay.latency`, and the rest for the database. */
+/** Sorts `set` by its owners: `workload.keys`, `delay.latency`, `wan-delay`, and the database. */
 export function splitSettings({ set = {} }: GivenOptions): {
-  readonly [owner in "database" | "workload" | "faults"]: Given;
+  readonly [owner in "database" | "workload" | "faults" | "placement"]: Given;
 } {
-  const parts = { database: new Map(), workload: new Map(), faults: new Map() };
+  const parts = {
+    database: new Map(),
+    workload: new Map(),
+    faults: new Map(),
+    placement: new Map(),
+  };
   for (const [name, value] of Object.entries(set)) {
     if (value === undefined) continue;
     if (name.startsWith(WORKLOAD_PREFIX)) {
       parts.workload.set(name.slice(WORKLOAD_PREFIX.length), value);
+    } else if (findOption(DATACENTER_SETTINGS, name) !== undefined) {
+      parts.placement.set(toKebabCase(name), value);
     } else {
       parts[isFaultSetting(name) ? "faults" : "database"].set(name, value);
     }
@@ -325,6 +340,7 @@ export function splitSettings({ set = {} }: GivenOptions): {
     database: Object.fromEntries(parts.database),
     workload: Object.fromEntries(parts.workload),
     faults: Object.fromEntries(parts.faults),
+    placement: Object.fromEntries(parts.placement),
   };
 }
 

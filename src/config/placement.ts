@@ -22,6 +22,7 @@ import {
   HOST_OPTIONS,
   type GivenOptions,
   CLUSTER_OPTIONS,
+  DATACENTER_SETTINGS,
   PLACEMENT_OPTIONS,
   splitSettings,
 } from "./options.js";
@@ -48,9 +49,8 @@ function findHostProblems({ hosts, via }: Partial<Values<typeof HOST_OPTIONS>>):
 }
 
 export function readPlacement(options: GivenOptions, problems: string[]): Placement {
-  const { nodes: nodesOption, datacenters: places, wanDelay, wanJitter } = CLUSTER_OPTIONS;
   const read = readOptions(
-    { nodes: nodesOption, datacenters: places, wanDelay, wanJitter, ...PLACEMENT_OPTIONS },
+    { nodes: CLUSTER_OPTIONS.nodes, ...PLACEMENT_OPTIONS },
     options,
     problems,
   );
@@ -66,12 +66,13 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
     problems.push(`--network ${read.network} cannot be combined with --hosts`);
   }
 
-  const datacenters = readDatacenters(read, options["wanJitter"], problems);
+  const settings = splitSettings(options).placement;
+  const datacenters = readDatacenters(settings, problems);
   const placed = datacenters && Object.values(datacenters.nodes).flat();
   const chosen = hosts === undefined ? (nodes ?? placed) : nameNodes(hosts.length);
   if (placed !== undefined && placed.length !== chosen?.length) {
     problems.push(
-      `--nodes ${chosen?.length} does not match --datacenters ${read.datacenters?.join()}, which has ${placed.length} nodes`,
+      `--nodes ${chosen?.length} does not match --set datacenters=${formatValue(settings["datacenters"])}, which has ${placed.length} nodes`,
     );
   }
 
@@ -79,7 +80,7 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
   if (datacenters !== undefined && (network ?? "links") !== "links") {
     const option = hosts === undefined ? `--network ${network}` : "--hosts";
     problems.push(
-      `${option} cannot be combined with --datacenters (only links delay messages between them)`,
+      `${option} cannot be combined with --set datacenters (only links delay messages between them)`,
     );
   }
 
@@ -118,8 +119,7 @@ export function readDatabaseSettings(
     }
 
     settings.delete(name);
-    // Other databases have isolation levels too.
-    if (database === REFERENCE || name === "isolation") {
+    if (database === REFERENCE) {
       settings.set(written, value);
     } else {
       problems.push(
@@ -130,26 +130,23 @@ export function readDatabaseSettings(
   return Object.fromEntries(settings);
 }
 
-function readDatacenters(
-  {
-    datacenters,
-    wanDelay,
-    wanJitter,
-  }: Pick<Values<typeof CLUSTER_OPTIONS>, "datacenters" | "wanDelay" | "wanJitter">,
-  givenJitter: unknown,
-  problems: string[],
-): DatacenterConfig | undefined {
+function readDatacenters(settings: Given, problems: string[]): DatacenterConfig | undefined {
+  const { datacenters, wanDelay, wanJitter } = readOptions(
+    DATACENTER_SETTINGS,
+    settings,
+    problems,
+    "--set ",
+  );
   if (datacenters === undefined) {
-    const dependent = { "--wan-delay": wanDelay, "--wan-jitter": givenJitter };
-    for (const [flag, value] of Object.entries(dependent)) {
-      if (value !== undefined) {
-        problems.push(`${flag} ${formatValue(value)} requires --datacenters`);
-      }
+    for (const [name, value] of Object.entries(settings)) {
+      problems.push(`--set ${name}=${formatValue(value)} requires --set datacenters`);
     }
     return undefined;
   }
+
+  const givenJitter = settings["wan-jitter"];
   if (givenJitter !== undefined && wanDelay === undefined) {
-    problems.push(`--wan-jitter ${formatValue(givenJitter)} requires --wan-delay`);
+    problems.push(`--set wan-jitter=${formatValue(givenJitter)} requires --set wan-delay`);
   }
 
   const nodes = placeNodes(datacenters, problems);
@@ -157,7 +154,7 @@ function readDatacenters(
   return { nodes, roundTrips: readRoundTrips(wanDelay, nodes, problems), jitter: wanJitter };
 }
 
-/** Gives each data centre of `--datacenters` its nodes. Returns null after adding a problem. */
+/** Gives each data centre of `--set datacenters` its nodes. Returns null after adding a problem. */
 function placeNodes(
   datacenters: readonly string[],
   problems: string[],
@@ -170,7 +167,7 @@ function placeNodes(
     const isNewName = name !== undefined && nodes[name] === undefined && NODE_NAME.test(name);
     if (!isNewName || size < 1 || count + size > NODES_MAX) {
       const expected = "expected names with numbers of nodes, such as eu=3,us=3,asia=1";
-      problems.push(invalidValue("--datacenters", datacenters.join(), expected));
+      problems.push(invalidValue("--set datacenters", datacenters.join(), expected));
       return null;
     }
 
@@ -180,7 +177,7 @@ function placeNodes(
   return nodes;
 }
 
-/** Reads the parts of `--wan-delay`, such as eu-us=80. */
+/** Reads the parts of `--set wan-delay`, such as eu-us=80. */
 function readRoundTrips(
   wanDelay: readonly string[] | undefined,
   nodes: DatacenterConfig["nodes"],
@@ -191,14 +188,19 @@ function readRoundTrips(
     if (nodes[a] === undefined || nodes[b] === undefined || a === b) {
       const names = Object.keys(nodes).join(", ");
       const expected = `expected two data centres and ms, such as eu-us=80, among ${names}`;
-      problems.push(invalidValue("--wan-delay", part, expected));
+      problems.push(invalidValue("--set wan-delay", part, expected));
       return [];
     }
     if (parts.slice(0, i).some((earlier) => earlier.startsWith(`${a}-${b}=`))) {
-      problems.push(`--wan-delay: ${a}-${b} has several values (expected one)`);
+      problems.push(`--set wan-delay: ${a}-${b} has several values (expected one)`);
     }
 
-    const ms = parseValue("--wan-delay", time, duration({ min: 0, max: 60_000 }, "ms"), problems);
+    const ms = parseValue(
+      "--set wan-delay",
+      time,
+      duration({ min: 0, max: 60_000 }, "ms"),
+      problems,
+    );
     return [{ between: [a, b], ms: ms ?? 0 }];
   });
 }

@@ -176,7 +176,7 @@ export function placeNodes(
     );
     refuse(
       attach === undefined && placement.datacenters !== undefined,
-      "--datacenters cannot be combined with named nodes",
+      "--set datacenters cannot be combined with named nodes",
     );
   }
 

@@ -124,7 +124,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
     findProblems: ({ workload }) =>
       isolation !== undefined && (workload.check === null || isRegister(workload))
         ? [
-            `--isolation ${isolation} requires a workload with transactions; --workload ${workload.name} has none`,
+            `--set isolation=${isolation} requires a workload with transactions; --workload ${workload.name} has none`,
           ]
         : [],
     async start(context) {

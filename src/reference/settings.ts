@@ -5,11 +5,11 @@ import type { Placement } from "../core/database.js";
 import type { DatacenterConfig } from "../core/datacenters.js";
 import { nameNodes } from "../core/test-spec.js";
 import {
+  choice,
   option,
   defineType,
   readMeta,
   timeRange,
-  text,
   duration,
   ON_OFF,
   type Inputs,
@@ -20,7 +20,7 @@ import {
   formatValue,
   readOptions,
 } from "../option.js";
-import { findPlantedBug, type BugName } from "./server/protocol/planted-bugs.js";
+import { findPlantedBug, type BugName, PLANTED_BUGS } from "./server/protocol/planted-bugs.js";
 import type { ProtocolConfig } from "./server/protocol/wire.js";
 import type { GOSSIP_SETTINGS } from "./modes/gossip.js";
 import type { LEADER_SETTINGS } from "./modes/leader.js";
@@ -58,9 +58,6 @@ export const REFERENCE_OPTIONS = {
     "delay every replication message by a random time in ms (default: none)",
     timeRange({ min: 0, max: 60_000 }),
   ),
-  bug: option("run all nodes with a planted bug; kvtest run --bug lists them", text<BugName>(), {
-    placeholder: "[name]",
-  }),
 };
 
 /** The settings that all modes share. */
@@ -71,6 +68,11 @@ export const SHARED_SETTINGS = {
     { default: 500 },
   ),
   fsync: option("off: acknowledge writes before they are on disk", ON_OFF, { default: true }),
+  bug: option(
+    "run all nodes with a planted bug; kvtest run --help --all describes them",
+    choice(PLANTED_BUGS.map(({ name }) => name)),
+    { placeholder: "<name>" },
+  ),
 };
 
 /** What `reference(...)` and `--set` take. Each mode has settings of its own. */
@@ -145,9 +147,9 @@ export function configureStore(
     );
   }
 
-  const { mode: modeOption, replicationDelay: delayOption, bug: bugOption } = REFERENCE_OPTIONS;
-  const { mode, replicationDelay, bug } = readOptions(
-    { mode: modeOption, replicationDelay: delayOption, bug: bugOption },
+  const { mode: modeOption, replicationDelay: delayOption } = REFERENCE_OPTIONS;
+  const { mode, replicationDelay } = readOptions(
+    { mode: modeOption, replicationDelay: delayOption },
     given,
     problems,
   );
@@ -159,7 +161,7 @@ export function configureStore(
     problems.push(`${formatStoreSetting(name, value)} requires --mode ${modeNames}`);
   }
 
-  const { quorumTimeout, fsync } = readModeSettings(SHARED_SETTINGS, { given, problems });
+  const { quorumTimeout, fsync, bug } = readModeSettings(SHARED_SETTINGS, { given, problems });
   const replicationDelayMs = replicationDelay ?? null;
   const timeoutFactor = chooseTimeoutFactor(replicationDelayMs, datacenters);
   const quorumTimeoutMs =
@@ -176,13 +178,9 @@ export function configureStore(
     problems,
   });
 
-  const planted = bug === undefined ? undefined : findPlantedBug(bug);
-  if (planted === null) {
-    problems.push(
-      invalidValue("--bug", bug ?? "", "expected a name from the list of kvtest run --bug"),
-    );
-  } else if (planted !== undefined && planted.mode !== mode) {
-    problems.push(`--bug ${bug} requires --mode ${planted.mode}`);
+  const planted = bug === undefined ? null : findPlantedBug(bug);
+  if (planted !== null && planted.mode !== mode) {
+    problems.push(`--set bug=${bug} requires --mode ${planted.mode}`);
   }
 
   return {

@@ -133,7 +133,7 @@ test("a definition gets only the faults and the nodes under which it keeps its p
 test("a workload is not drawn if the isolation level permits what it finds", async () => {
   const tests = drawMany(
     await requireDatabase("postgres"),
-    { isolation: "read-committed", nemesis: "none" },
+    { "set isolation": "read-committed", nemesis: "none" },
     60,
   );
   const workloads = new Set(tests.map(({ test: { workload } }) => workload.name));

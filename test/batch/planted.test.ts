@@ -23,7 +23,7 @@ test("churn shrinks to a few episodes, which show the bug and which the correct 
     nemesis: "partition",
     trials: "churn",
   };
-  const broken = planReference({ ...options, bug: "abd-no-query" });
+  const broken = planReference({ ...options, set: { bug: "abd-no-query" } });
   const trials = createPlan(broken).known.slice(-1);
   const run = await runTest({ ...broken, written: trials }, { out: null });
   const violation = summarizeOutcome(run).violations[0]!;

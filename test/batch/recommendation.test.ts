@@ -298,7 +298,7 @@ test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>
     [],
   ],
   ["quorums with wrong clocks", "reference", { mode: "quorum", nemesis: "clock" }, []],
-  ["a planted bug", "reference", { mode: "abd", bug: "abd-no-write-back" }, []],
+  ["a planted bug", "reference", { mode: "abd", "set bug": "abd-no-write-back" }, []],
   ["no fsync", "reference", { mode: "raft", "set fsync": "off" }, []],
 ])("guarantees of %s", async (_, database, setting, expected) => {
   const source = typeof database === "string" ? await requireDatabase(database) : database;

@@ -124,7 +124,7 @@ test("a trial of churn keeps its actions, which another seed would draw differen
 });
 
 test("a test with data centres is not written down as another one", async () => {
-  const options = { datacenters: "eu=2,us=1", nemesis: "kill" };
+  const options = { set: { datacenters: "eu=2,us=1" }, nemesis: "kill" };
   expect(
     await write(requirePlan(withOptions(await requireDatabase("reference"), options))),
   ).toBeNull();

@@ -46,8 +46,8 @@ try {
       "--json",
       "--jobs",
       "1",
-      "--bug",
-      name,
+      "--set",
+      `bug=${name}`,
       "--runs",
       runs,
     ];

@@ -5,26 +5,26 @@ import { kvtestHere } from "./kvtest.js";
 import { listProblems } from "../config/plan-test.js";
 
 test("every planted bug is listed with what it breaks and a command that shows it", async () => {
-  const { stdout } = await kvtestHere(["run", "--bug"]);
+  const { stdout } = await kvtestHere(["run", "--help", "--all"]);
   for (const { name, mode, description } of PLANTED_BUGS) {
     expect(stdout).toContain(`${name} (${mode}): breaks `);
     expect(stdout).toContain(description);
-    expect(stdout).toContain(`kvtest run --mode ${mode} --bug ${name} `);
+    expect(stdout).toContain(`kvtest run --mode ${mode} --set bug=${name} `);
   }
-  const abd = await kvtestHere(["run", "--bug", "--mode", "abd"]);
+  const abd = await kvtestHere(["run", "--help", "--mode", "abd"]);
   expect(new Set(abd.stdout.match(/\(\w+\): breaks/g))).toEqual(new Set(["(abd): breaks"]));
 });
 
-test("a mode without planted bugs is rejected", async () => {
-  const { exitCode, stderr } = await kvtestHere(["run", "--bug", "--mode", "chain"]);
+test("an empty name of a bug is answered with the names", async () => {
+  const { exitCode, stderr } = await kvtestHere(["run", "--set", "bug="]);
   expect(exitCode).toBe(254);
-  expect(stderr).toContain('invalid value for --mode: "chain" (expected one of ');
+  for (const { name } of PLANTED_BUGS) expect(stderr).toContain(name);
 });
 
 test("the flags listed for every planted bug are valid", () => {
   const all: readonly PlantedBug[] = PLANTED_BUGS;
   for (const { name, mode, workload, nemesis, flags = "" } of all) {
-    const flagValues = { ...parseFlagText(flags), mode, bug: name, workload, nemesis };
+    const flagValues = { ...parseFlagText(`${flags} --set bug=${name}`), mode, workload, nemesis };
     expect(listProblems(flagValues), name).toEqual([]);
   }
 });

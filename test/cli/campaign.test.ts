@@ -34,8 +34,8 @@ const merge = async (...args: readonly string[]) => {
 test("a planted bug is found without further options, and --fail-fast stops there", async () => {
   const options = [
     "--simulate",
-    "--bug",
-    "abd-majority-off-by-one",
+    "--set",
+    "bug=abd-majority-off-by-one",
     "--jobs",
     "1",
     "--runs",

@@ -36,6 +36,7 @@ test("run --help shows the options of a mode, of a workload, or all", async () =
     "--set reads",
     "--set quorum-timeout",
     "--set fsync",
+    "--set bug",
   ]);
   expect(await optionsOf("--workload", "bank")).toEqual([
     "--set workload.accounts",

@@ -80,7 +80,7 @@ test("messages around a violation are kept with the timestamps of the history, a
 
 test("the reply recorded for a transaction is the one that its client received", async () => {
   const options =
-    "--nodes 3 --workload list-append --isolation snapshot-isolation --nemesis partition,kill --time-limit 2 --seed 3";
+    "--nodes 3 --workload list-append --set isolation=snapshot-isolation --nemesis partition,kill --time-limit 2 --seed 3";
   await kvtest(`run ${options} --messages all --quiet --out txn`.split(" "), dir);
   const latest = join(dir, "txn/latest");
   const outcomes = new Map<number, string>();

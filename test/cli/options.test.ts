@@ -39,7 +39,7 @@ test("leader-follower is the leader mode, and the folder of a run is named after
   expect(await run("leader-follower")).toEqual([expect.stringContaining("-leader-"), history]);
   expect((await run("quorum"))[0]).toMatch(/Z-register-reference-quorum-no-faults-s1$/);
 
-  for (const words of ["sweep --list", "sweep --write-quorum 1..5 --list", "run --bug"]) {
+  for (const words of ["sweep --list", "sweep --write-quorum 1..5 --list", "run --help"]) {
     const { stdout } = await here(`${words} --mode leader`);
     expect((await here(`${words} --mode leader-follower`)).stdout).toBe(stdout);
   }
@@ -62,10 +62,13 @@ test.each([
   ["run --db redis --set wait=0 --set wait=1", "wait has several values"],
   ["run --set workload.mix=read:1,write:1,read:5", "invalid value for --set workload.mix"],
   [
-    "run --datacenters a=2,b=1 --nemesis kill --set partition.between=a,b",
+    "run --set datacenters=a=2,b=1 --nemesis kill --set partition.between=a,b",
     "--set partition.between=a,b requires --nemesis partition",
   ],
-  ["run --datacenters a=2,b=1 --wan-jitter 5", "--wan-jitter 5 requires --wan-delay"],
+  [
+    "run --set datacenters=a=2,b=1 --set wan-jitter=5",
+    "--set wan-jitter=5 requires --set wan-delay",
+  ],
   ["run --mode abd --set workload.cas=on", "workload.cas=on: --mode abd has no compare-and-set"],
   ["sweep --simulate --db-bin /opt", "--db-bin /opt requires --db"],
   ["sweep --resume x --nodes 3", "--nodes has no effect with --resume"],
@@ -124,7 +127,7 @@ test("a sweep exits with 0 only if it can recommend a setting", async () => {
 
 test("a suite and the command line expect the same things", async () => {
   const run =
-    "simulate: true, nodes: 3, time-limit: 1, workload: list-append, isolation: read-committed";
+    "simulate: true, nodes: 3, time-limit: 1, workload: list-append, set: isolation=read-committed";
   writeSuite(
     `run: { ${run} }\ntests: [{ name: weak, expect: [read-committed] }, { name: strong, expect: [serializable, converges] }]`,
   );
@@ -135,7 +138,7 @@ test("a suite and the command line expect the same things", async () => {
   const { workload, claims } = JSON.parse(readLatest("config.json")) as RunConfig;
   const same = planReference({
     workload: "list-append",
-    isolation: "read-committed",
+    set: { isolation: "read-committed" },
     expect: "serializable,converges",
   });
   expect(same.test).toMatchObject({ workload, claims });

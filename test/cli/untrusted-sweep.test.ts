@@ -37,7 +37,7 @@ test.each<[object, string]>([
   [{ hosts: "a,b" }, "--hosts a+b"],
   [{ via: "./program" }, "--via ./program"],
   [{ db: "db.yaml", "set RUN": "./program" }, "--db db.yaml --set RUN=./program"],
-  [{ db: "db.yaml", isolation: "./program" }, "--db db.yaml --isolation ./program"],
+  [{ db: "db.yaml", "set isolation": "./program" }, "--db db.yaml --set isolation=./program"],
 ])("a plan with %j is refused unless the user adds %s", async (fixed, added) => {
   const hints = [...(await resume(fixed)).matchAll(/to allow it, add (.*)/g)].map(
     ([, args]) => args,

@@ -15,10 +15,10 @@ test("real processes in two data centres are as far apart as configured", async 
   const flags = [
     "--mode",
     "quorum",
-    "--datacenters",
-    "eu=2,us=1",
-    "--wan-delay",
-    "eu-us=200",
+    "--set",
+    "datacenters=eu=2,us=1",
+    "--set",
+    "wan-delay=eu-us=200",
     "--set",
     "workload.cas=off",
   ];

@@ -27,10 +27,8 @@ const mediansOf = (figures: RunFigures["read"]): readonly number[] =>
 test("a consistency level decides which data centres an operation waits for", async () => {
   const run = (consistencyLevel: string) =>
     simulateFlags({
-      ...PLACED,
       mode: "quorum",
-      wanJitter: "0",
-      set: { "workload.cas": false, consistencyLevel },
+      set: { ...PLACED, wanJitter: "0", "workload.cas": false, consistencyLevel },
     });
   const medians: { [level: string]: readonly number[] } = {};
   for (const level of ["LOCAL_QUORUM", "QUORUM", "EACH_QUORUM"]) {
@@ -58,18 +56,16 @@ test("a consistency level decides which data centres an operation waits for", as
 
 test("clients reach a leader in another data centre over the same links as its nodes", async () => {
   const { read } = await simulateFlags({
-    ...PLACED,
     mode: "leader",
     writeQuorum: "0",
-    wanJitter: "0",
+    set: { ...PLACED, wanJitter: "0" },
   });
   expect(mediansOf(read).map((ms) => Math.round(ms / 20) * 20)).toEqual([0, 80, 160]);
   // The leader is in eu, so only clients in us get no reply while eu and us are partitioned.
   const planned = plan(
     {
-      ...PLACED,
       nemesis: "partition",
-      set: { "partition.between": "eu,us" },
+      set: { ...PLACED, "partition.between": "eu,us" },
       writeQuorum: "0",
       timeLimit: "5",
       timeout: "400",
@@ -107,5 +103,5 @@ test("partitions separate all data centres or the chosen two", () => {
     return [...new Set(pairs)].toSorted();
   };
   expect(cuts({})).toEqual(["0-1", "0-2", "1-2"]);
-  expect(cuts({ set: { "partition.between": "eu,us" } })).toEqual(["0-1"]);
+  expect(cuts({ set: { ...PLACED, "partition.between": "eu,us" } })).toEqual(["0-1"]);
 });

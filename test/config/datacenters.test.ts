@@ -7,10 +7,8 @@ const PLACED = { datacenters: "eu=3,us=3,asia=1", wanDelay: "eu-us=80,eu-asia=16
 
 test("nodes are assigned to data centres, and half of the round-trip time is added in each direction", () => {
   const { nodes, datacenters, protocol } = planStore({
-    ...PLACED,
-    wanJitter: "20 %",
     mode: "quorum",
-    set: { consistencyLevel: "LOCAL_QUORUM" },
+    set: { ...PLACED, wanJitter: "20 %", consistencyLevel: "LOCAL_QUORUM" },
   });
   if (datacenters === undefined) throw new Error("no data centres");
   expect(nodes).toHaveLength(7);
@@ -35,30 +33,36 @@ test("nodes are assigned to data centres, and half of the round-trip time is add
 });
 
 test("invalid and incompatible options are reported", () => {
-  expect(listProblems({ ...PLACED, mode: "raft", nemesis: "partition,kill" })).toEqual([]);
+  expect(listProblems({ set: PLACED, mode: "raft", nemesis: "partition,kill" })).toEqual([]);
   for (const [flags, problem] of [
-    [{ wanDelay: "eu-us=80" }, "--wan-delay eu-us=80 requires --datacenters"],
+    [{ set: { wanDelay: "eu-us=80" } }, "--set wan-delay=eu-us=80 requires --set datacenters"],
     [
-      { datacenters: "eu,us" },
-      'invalid value for --datacenters: "eu,us" (expected names with numbers of nodes',
+      { set: { datacenters: "eu,us" } },
+      'invalid value for --set datacenters: "eu,us" (expected names with numbers of nodes',
     ],
     [
-      { ...PLACED, wanDelay: "eu-mars=80" },
-      'invalid value for --wan-delay: "eu-mars=80" (expected two data centres',
+      { set: { ...PLACED, wanDelay: "eu-mars=80" } },
+      'invalid value for --set wan-delay: "eu-mars=80" (expected two data centres',
     ],
     [
-      { ...PLACED, nodes: "3" },
-      "--nodes 3 does not match --datacenters eu=3,us=3,asia=1, which has 7 nodes",
+      { set: PLACED, nodes: "3" },
+      "--nodes 3 does not match --set datacenters=eu=3,us=3,asia=1, which has 7 nodes",
     ],
-    [{ ...PLACED, nemesis: "delay" }, "--nemesis delay cannot be combined with --datacenters"],
     [
-      { ...PLACED, nemesis: "partition", set: { "partition.between": "eu,mars" } },
+      { set: PLACED, nemesis: "delay" },
+      "--nemesis delay cannot be combined with --set datacenters",
+    ],
+    [
+      { nemesis: "partition", set: { ...PLACED, "partition.between": "eu,mars" } },
       'invalid value for --set partition.between: "eu,mars"',
     ],
-    [{ ...PLACED, network: "direct" }, "--network direct cannot be combined with --datacenters"],
+    [
+      { set: PLACED, network: "direct" },
+      "--network direct cannot be combined with --set datacenters",
+    ],
     [
       { mode: "quorum", set: { consistencyLevel: "EACH_QUORUM" } },
-      "--set consistency-level=EACH_QUORUM requires --datacenters",
+      "--set consistency-level=EACH_QUORUM requires --set datacenters",
     ],
     [
       { mode: "quorum", set: { consistencyLevel: "ONE" }, readQuorum: "2" },
@@ -67,4 +71,9 @@ test("invalid and incompatible options are reported", () => {
   ] as const) {
     expect(listProblems(flags).join("\n"), JSON.stringify(flags)).toContain(problem);
   }
+});
+
+test("the commas between data centres do not begin another setting", () => {
+  const { datacenters, fsync } = planStore({ set: "fsync=off,datacenters=eu=2,us=1" });
+  expect([datacenters?.nodes, fsync]).toEqual([{ eu: ["n1", "n2"], us: ["n3"] }, false]);
 });

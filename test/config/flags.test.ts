@@ -119,11 +119,15 @@ test("the register workload has no cas in abd mode", () => {
 });
 
 test("a planted bug requires its mode", () => {
-  expect(planStore({ mode: "abd", bug: "abd-no-query" }).bug).toBe("abd-no-query");
+  expect(planStore({ mode: "abd", set: { bug: "abd-no-query" } }).bug).toBe("abd-no-query");
   expect(planStore({}).bug).toBeUndefined();
-  expect(listProblems({ bug: "abd-no-query" })).toEqual(["--bug abd-no-query requires --mode abd"]);
-  expect(listProblems({ bug: "none-such" })).toEqual([
-    'invalid value for --bug: "none-such" (expected a name from the list of kvtest run --bug)',
+  expect(listProblems({ set: { bug: "abd-no-query" } })).toEqual([
+    "--set bug=abd-no-query requires --mode abd",
+  ]);
+  expect(listProblems({ set: { bug: "none-such" } })).toEqual([
+    expect.stringMatching(
+      /^invalid value for --set set: { bug: "none-such" } \(expected one of .*abd-no-query/,
+    ),
   ]);
 });
 
@@ -146,7 +150,7 @@ test("a replication delay is a range in milliseconds", () => {
 test("config.json can be read back, and every invalid field is reported", () => {
   const config = addHeader(configOf({ nemesis: "kill", mode: "quorum" }));
   expect(parseConfigFile(JSON.stringify(config))).toEqual({ ok: true, value: config });
-  const planted = addHeader(configOf({ mode: "abd", bug: "abd-no-query" }));
+  const planted = addHeader(configOf({ mode: "abd", set: { bug: "abd-no-query" } }));
   expect(parseConfigFile(JSON.stringify(planted))).toEqual({ ok: true, value: planted });
   const damaged = parseConfigFile(JSON.stringify({ ...config, seed: -1, nodes: [] }));
   expect(damaged.ok ? [] : damaged.problems.map((problem) => problem.split(":")[0])).toEqual([
@@ -171,7 +175,7 @@ test("a transactional workload has its own flags, and claims what its isolation 
     ["read-committed", "read-committed"],
     ["read-uncommitted", "read-uncommitted"],
   ] as const) {
-    expect(configOf({ workload: "list-append", isolation }).workload.check).toMatchObject({
+    expect(configOf({ workload: "list-append", set: { isolation } }).workload.check).toMatchObject({
       consistency: [consistency],
     });
   }
@@ -219,26 +223,27 @@ test("register workloads accept a mix of operations and a consistency model", ()
 });
 
 test("the check of a workload is claimed also at isolation levels that do not promise it", () => {
-  expect(configOf({ workload: "bank", isolation: "read-committed" }).claims).toEqual([
+  expect(configOf({ workload: "bank", set: { isolation: "read-committed" } }).claims).toEqual([
     "bank",
     "converges",
   ]);
   expect(
-    configOf({ workload: "bank", isolation: "read-committed", expect: "bank" }).claims,
+    configOf({ workload: "bank", set: { isolation: "read-committed" }, expect: "bank" }).claims,
   ).toEqual(["bank"]);
-  expect(configOf({ workload: "bank", isolation: "snapshot-isolation" }).claims).toEqual([
+  expect(configOf({ workload: "bank", set: { isolation: "snapshot-isolation" } }).claims).toEqual([
     "bank",
     "converges",
   ]);
-  expect(configOf({ workload: "list-append", isolation: "read-committed" }).claims).toEqual([
-    "isolation",
-    "converges",
-  ]);
+  expect(
+    configOf({ workload: "list-append", set: { isolation: "read-committed" } }).claims,
+  ).toEqual(["isolation", "converges"]);
 });
 
 test("the configuration has an isolation level only if one was given", () => {
   expect(planStore({ workload: "bank" }).protocol).not.toHaveProperty("isolation");
-  expect(planStore({ workload: "bank", isolation: "read-committed" }).protocol).toMatchObject({
+  expect(
+    planStore({ workload: "bank", set: { isolation: "read-committed" } }).protocol,
+  ).toMatchObject({
     isolation: "read-committed",
   });
 });
@@ -256,11 +261,15 @@ test("flags that cannot be combined with a transactional workload are all reject
     ),
   );
   expect(listProblems({ workload: "bank", mode: "quorum" })).toHaveLength(1);
-  expect(listProblems({ workload: "register", isolation: "snapshot-isolation" })).toHaveLength(1);
-  expect(listProblems({ workload: "bank", isolation: "chaos" })).toHaveLength(1);
+  expect(
+    listProblems({ workload: "register", set: { isolation: "snapshot-isolation" } }),
+  ).toHaveLength(1);
+  expect(listProblems({ workload: "bank", set: { isolation: "chaos" } })).toHaveLength(1);
   expect(listProblems({ workload: "counter", set: { "workload.group-size": 3 } })).toHaveLength(1);
   expect(listProblems({ workload: "register", expect: "bank" })).toHaveLength(1);
-  expect(listProblems({ mode: "quorum", isolation: "snapshot-isolation" })).toHaveLength(1);
+  expect(listProblems({ mode: "quorum", set: { isolation: "snapshot-isolation" } })).toHaveLength(
+    1,
+  );
 });
 
 test("config.json of every workload can be read back, and an unknown field is reported", () => {
@@ -268,7 +277,9 @@ test("config.json of every workload can be read back, and an unknown field is re
     const methods = listMethods(preset());
     // The reference store has no watches, locks and logs.
     if (!methods.every((method) => ["read", "write", "cas", "transact"].includes(method))) continue;
-    const isolation = methods.includes("transact") ? { isolation: "snapshot-isolation" } : {};
+    const isolation = methods.includes("transact")
+      ? { set: { isolation: "snapshot-isolation" } }
+      : {};
     const config = addHeader(configOf({ workload, ...isolation }));
     expect(parseConfigFile(JSON.stringify(config))).toEqual({ ok: true, value: config });
     const odd = parseConfigFile(

@@ -30,13 +30,12 @@ test("each weak setting is listed as its command-line option", () => {
   expect(
     weakOptionsOf({
       mode: "quorum",
-      datacenters: "eu=3,us=3",
-      set: { consistencyLevel: "LOCAL_QUORUM" },
+      set: { datacenters: "eu=3,us=3", consistencyLevel: "LOCAL_QUORUM" },
     }),
   ).toEqual(["--set consistency-level=LOCAL_QUORUM"]);
-  expect(weakOptionsOf({ workload: "list-append", isolation: "snapshot-isolation" })).toEqual([
-    "--isolation snapshot-isolation",
-  ]);
+  expect(
+    weakOptionsOf({ workload: "list-append", set: { isolation: "snapshot-isolation" } }),
+  ).toEqual(["--set isolation=snapshot-isolation"]);
   expect(weakOptionsOf({ mode: "sequencer", set: { reads: "eventual" } })).toEqual([
     "--set reads=eventual",
   ]);

@@ -121,7 +121,16 @@ test.skipIf(missingFor("postgres"))(
       "serializable",
     ];
     const runAt = (isolation: string) => (seed: number) =>
-      runDatabase(seed, ...flags, "--isolation", isolation, "--rate", "500", "--time-limit", "3");
+      runDatabase(
+        seed,
+        ...flags,
+        "--set",
+        `isolation=${isolation}`,
+        "--rate",
+        "500",
+        "--time-limit",
+        "3",
+      );
     // Write skew on rows that were returned is called G2-item.
     const hasSkew = ({ because }: { readonly because: string }) =>
       because.includes("Predicate write skew (not serializable)");
@@ -215,8 +224,8 @@ test.skipIf(missingFor("mysql"))(
     const workload = [
       "--workload",
       "list-append",
-      "--isolation",
-      "repeatable-read",
+      "--set",
+      "isolation=repeatable-read",
       "--time-limit",
       "4",
     ];

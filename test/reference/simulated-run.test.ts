@@ -24,11 +24,11 @@ describe("the workload scan", () => {
     simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
 
   test.each([
-    { isolation: "serializable" },
-    { isolation: "repeatable-read" },
-    { isolation: "snapshot-isolation" },
-    { isolation: "read-committed" },
-    { isolation: "read-uncommitted" },
+    { set: { isolation: "serializable" } },
+    { set: { isolation: "repeatable-read" } },
+    { set: { isolation: "snapshot-isolation" } },
+    { set: { isolation: "read-committed" } },
+    { set: { isolation: "read-uncommitted" } },
     { mode: "raft" },
     { set: { failover: "fenced" } },
   ])("finds the promised level with %j", async (flags) => {
@@ -38,7 +38,7 @@ describe("the workload scan", () => {
   });
 
   test("tells repeatable read from serializable, which list-append cannot", async () => {
-    const flags = { isolation: "repeatable-read", expect: "serializable" };
+    const flags = { set: { isolation: "repeatable-read" }, expect: "serializable" };
     expect((await simulateScans(flags)).verdict.because).toMatch(
       /not serializable: G(2|-single)[,.].* did not return /,
     );
@@ -114,13 +114,13 @@ describe("a simulated run", () => {
       seed: "3",
     };
     const serializable = await simulateFlags(flags);
-    const snapshot = await simulateFlags({ ...flags, isolation: "snapshot-isolation" });
+    const snapshot = await simulateFlags({ ...flags, set: { isolation: "snapshot-isolation" } });
     expect([serializable.verdict.status, snapshot.verdict.status]).toEqual(["valid", "invalid"]);
   });
 
   test("detects a planted bug", async () => {
     const flags = { mode: "abd", replicationDelay: "0..60", nemesis: "kill", seed: "5" };
-    const withBug = await simulateFlags({ ...flags, bug: "abd-no-write-back" });
+    const withBug = await simulateFlags({ ...flags, set: { bug: "abd-no-write-back" } });
     const withoutBug = await simulateFlags(flags);
     expect([withBug, withoutBug].map((run) => verdictOf(run, "linearizable"))).toEqual([
       "invalid",

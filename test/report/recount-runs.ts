@@ -8,6 +8,7 @@ import type { Test } from "../../src/config/test.js";
 import { workloads } from "../../src/workload/presets.js";
 import { recountFigures } from "./recount-figures.js";
 import { recountExplanations } from "./recount.js";
+import { normalizeOptions } from "../../src/config/options.js";
 import { drawIntervals } from "../../src/plan/drawn-faults.js";
 import { planReference } from "../config/plan-test.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -40,15 +41,19 @@ const SETTINGS: readonly Settings[] = [
     workload: workloads.register({ cas: true, keys: 2 }),
   },
   { mode: "gossip", expect: ["linearizable", "converges"] },
-  { isolation: "read-committed", workload: "rw-register", expect: ["serializable"] },
-  { mode: "abd", bug: "abd-no-write-back", replicationDelay: "0..60" },
+  { set: { isolation: "read-committed" }, workload: "rw-register", expect: ["serializable"] },
+  { mode: "abd", set: { bug: "abd-no-write-back" }, replicationDelay: "0..60" },
   { ...NAIVE, ...KILLS_OF_LEADER, workload: "list-append" },
-  { mode: "raft", bug: "raft-no-read-index" },
-  { isolation: "snapshot-isolation", workload: "list-append", expect: ["serializable"] },
+  { mode: "raft", set: { bug: "raft-no-read-index" } },
+  { set: { isolation: "snapshot-isolation" }, workload: "list-append", expect: ["serializable"] },
   { mode: "sequencer", expect: ["linearizable"] },
   NAIVE,
   { mode: "raft", workload: "unique-register", rate: 30 },
-  { mode: "quorum", datacenters: "eu=2,us=1", wanDelay: "eu-us=80", workload: "unique-register" },
+  {
+    mode: "quorum",
+    set: { datacenters: "eu=2,us=1", wanDelay: "eu-us=80" },
+    workload: "unique-register",
+  },
   { workload: "bank", concurrency: 4 },
   {
     workload: "unique-register",
@@ -103,7 +108,15 @@ function addFrequentFaults(settings: Settings): Settings {
 
   const trials = [
     drawIntervals(
-      planReference({ ...settings, workload: undefined, expect: undefined, isolation: undefined }),
+      planReference({
+        ...settings,
+        workload: undefined,
+        expect: undefined,
+        set: {
+          ...normalizeOptions({ set: settings.set }, () => undefined).set,
+          isolation: undefined,
+        },
+      }),
       1000,
     ),
   ];

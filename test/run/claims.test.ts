@@ -31,7 +31,7 @@ test.each([
 test("a workload is judged by its own check, unless the user expects something else", async () => {
   const weak = {
     workload: "counter",
-    isolation: "read-committed",
+    set: { isolation: "read-committed" },
     rate: 1000,
     timeLimit: 1,
     replicationDelay: "5..20",

@@ -246,7 +246,7 @@ test("after all nodes were killed, the time to recover is that of an election", 
 
 test("clients far from a cut-off data centre stay available", async () => {
   const place =
-    "--mode quorum --datacenters eu=2,us=1 --wan-delay eu-us=20 --concurrency 12 --rate 200 --time-limit 6";
+    "--mode quorum --set datacenters=eu=2,us=1 --set wan-delay=eu-us=20 --concurrency 12 --rate 200 --time-limit 6";
   const { write } = await simulate(place, "--faults", "at 2s isolate n3 for 3s");
   expect(write.datacenters.map(({ name }) => name)).toEqual(["eu", "us"]);
   expect(write.datacenters[0]?.availability).toBe(1);
@@ -262,7 +262,7 @@ test("default timeouts grow with the delays, and given ones do not", () => {
     timeoutMs: 5000,
     protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] },
   });
-  expect(parse({ datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" })).toMatchObject({
+  expect(parse({ set: { datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" } })).toMatchObject({
     timeoutMs: 5500,
   });
   expect(

@@ -85,8 +85,8 @@ test("snapshot isolation allows write skew, which violates only serializability"
   const flags = [
     "--workload",
     "list-append",
-    "--isolation",
-    "snapshot-isolation",
+    "--set",
+    "isolation=snapshot-isolation",
     "--time-limit",
     "3",
   ];
@@ -109,7 +109,7 @@ test("snapshot isolation allows write skew, which violates only serializability"
 test("the bank total changes under read committed, but not under serializable", async () => {
   const bank = ["--workload", "bank", "--time-limit", "2"];
   expect(
-    await runUntil(isInvalid, [...bank, "--isolation", "read-committed", "--expect", "bank"]),
+    await runUntil(isInvalid, [...bank, "--set", "isolation=read-committed", "--expect", "bank"]),
   ).toMatchObject({
     exitCode: 1,
     verdict: { because: expect.stringContaining("Money appeared or vanished") },

@@ -13,8 +13,8 @@ for (const workload of ["list-append", "rw-register"]) {
     for (const seed of SEEDS) {
       const out = freshDir();
       const flags = [
-        "--isolation",
-        "serializable",
+        "--set",
+        "isolation=serializable",
         "--nemesis",
         "partition,kill",
         "--time-limit",

@@ -29,8 +29,8 @@ test("what a campaign finds with a planted bug is a violation that the same test
   for (const { name } of ALL_BUGS) {
     const { report } = await campaign(
       buildKvtest(name, dir),
-      "--bug",
-      name,
+      "--set",
+      `bug=${name}`,
       "--runs",
       String(RUNS),
       "--jobs",
@@ -39,7 +39,7 @@ test("what a campaign finds with a planted bug is a violation that the same test
     const { violations, error } = report.tests[0]!;
     expect(error, name).toBeNull();
     for (const { failures } of violations) {
-      const words = failures[0]!.command.replace(` --bug ${name}`, "").split(" ").slice(2);
+      const words = failures[0]!.command.replace(` --set bug=${name}`, "").split(" ").slice(2);
       expect([0, 2], words.join(" ")).toContain((await kvtest(words, dir)).exitCode);
       checked++;
     }

@@ -85,10 +85,10 @@ const ROWS: readonly Row[] = [
   },
   {
     name: "MySQL 8.0.33",
-    options: "--db mysql --isolation repeatable-read --expect repeatable-read",
+    options: "--db mysql --set isolation=repeatable-read --expect repeatable-read",
     symptom: /^isolation/,
     affected: conda("mysql-server", "8.0.33"),
-    control: { options: "--db mysql --isolation serializable" },
+    control: { options: "--db mysql --set isolation=serializable" },
   },
   {
     name: "MongoDB 8.3.7",

@@ -57,7 +57,7 @@ for (const { workload, check } of TRANSACTIONAL) {
     // By default, a run claims only the guarantees of the selected isolation level.
     const claim =
       checker === "isolation" ? ["--expect", "strict-serializable"] : ["--expect", checker];
-    const weak = ["--isolation", "read-committed", ...claim];
+    const weak = ["--set", "isolation=read-committed", ...claim];
     const [bad, good] = await Promise.all([firstInvalid(...flags, ...weak), runDecided(...flags)]);
     expect(bad).toEqual([1, expect.stringContaining(`${checker}: `), bad[2]]);
     expect(bad[2].length).toBeGreaterThan(0);

@@ -221,7 +221,7 @@ const SELF_EXPLANATORY: readonly string[] = [
   "db",
   "dbImage",
   "workload",
-  "isolation",
+  "set isolation",
 ];
 
 /** Formats a setting like `R=1 W=2 partition`. */

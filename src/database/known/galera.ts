@@ -45,7 +45,7 @@ const SERVER_SETTINGS = {
 /** The Galera cluster that kvtest starts. Call it with settings to get its definition. */
 export const galera = defineKnownDatabase("galera", {
   settings: {
-    isolation: setting("isolation level of transactions (also --isolation)", [
+    isolation: setting("isolation level of transactions", [
       "repeatable-read",
       "read-committed",
       "serializable",
@@ -64,7 +64,7 @@ export const galera = defineKnownDatabase("galera", {
       found: "lost updates, which InnoDB permits at repeatable read",
     },
     {
-      flags: "--workload list-append --isolation serializable --expect serializable",
+      flags: "--workload list-append --set isolation=serializable --expect serializable",
       found: "write skew: nodes are serializable only one by one",
     },
     { flags: "--expect linearizable", found: "stale reads" },

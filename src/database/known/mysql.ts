@@ -31,7 +31,7 @@ const PROMISED_ISOLATION: { readonly [isolation: string]: string } = {
 /** The MySQL servers that kvtest starts. Call it with settings to get its definition. */
 export const mysql = defineKnownDatabase("mysql", {
   settings: {
-    isolation: setting("isolation level of transactions (also --isolation)", [
+    isolation: setting("isolation level of transactions", [
       "serializable",
       "repeatable-read",
       "read-committed",
@@ -48,15 +48,15 @@ export const mysql = defineKnownDatabase("mysql", {
   results: [
     { flags: "--nodes 2 --workload list-append --nemesis partition,kill", found: null },
     { flags: "--nodes 2 --set replication=semi-sync --nemesis partition,kill", found: null },
-    { flags: "--nodes 1 --workload list-append --isolation repeatable-read", found: null },
+    { flags: "--nodes 1 --workload list-append --set isolation=repeatable-read", found: null },
     {
       flags:
-        "--nodes 1 --workload list-append --isolation repeatable-read --expect repeatable-read",
+        "--nodes 1 --workload list-append --set isolation=repeatable-read --expect repeatable-read",
       found: "lost updates, write skew, and reads that do not repeat",
     },
     { flags: "--nodes 1 --workload scan", found: null },
     {
-      flags: "--nodes 1 --workload scan --isolation repeatable-read --expect serializable",
+      flags: "--nodes 1 --workload scan --set isolation=repeatable-read --expect serializable",
       found: "predicate write skew",
     },
     {

@@ -18,7 +18,7 @@ import { CREATE_TABLE, createSqlClient, removeRows, type SqlSession, TABLE } fro
 
 const PRIMARY = "n1";
 
-export const ISOLATION = setting("isolation level of transactions (also --isolation)", [
+export const ISOLATION = setting("isolation level of transactions", [
   "serializable",
   "repeatable-read",
   "read-committed",
@@ -64,13 +64,13 @@ export const postgres = defineKnownDatabase("postgres", {
     },
     { flags: "--set reads=any --expect linearizable", found: "stale reads" },
     {
-      flags: "--workload list-append --isolation read-committed --expect snapshot-isolation",
+      flags: "--workload list-append --set isolation=read-committed --expect snapshot-isolation",
       found: "lost updates",
     },
     { flags: "--nodes 1 --workload scan --nemesis kill", found: null },
-    { flags: "--nodes 1 --workload scan --isolation repeatable-read", found: null },
+    { flags: "--nodes 1 --workload scan --set isolation=repeatable-read", found: null },
     {
-      flags: "--nodes 1 --workload scan --isolation repeatable-read --expect serializable",
+      flags: "--nodes 1 --workload scan --set isolation=repeatable-read --expect serializable",
       found: "predicate write skew",
     },
   ],

@@ -27,6 +27,16 @@ const SLOW_REPLICATION = {
 } as const;
 
 export const LEADER_SETTINGS = {
+  isolation: option(
+    "isolation level of transactions (default: serializable)",
+    choice([
+      "serializable",
+      "repeatable-read",
+      "snapshot-isolation",
+      "read-committed",
+      "read-uncommitted",
+    ]),
+  ),
   failover: option(
     "how the leader changes: by promote in kvtest shell, unsafely, or by elections with terms",
     choice(["none", "manual", "naive", "fenced"]),
@@ -39,7 +49,7 @@ export const LEADER_SETTINGS = {
 };
 
 export const LEADER_MODE: Mode<LeaderConfig> = {
-  shared: ["writeQuorum", "readQuorum", "readFrom", "isolation"],
+  shared: ["writeQuorum", "readQuorum", "readFrom"],
   settings: LEADER_SETTINGS,
   configure: configureLeader,
   describe: describeLeader,
@@ -118,7 +128,10 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
     );
   }
 
-  const { failover, compactAfter } = readModeSettings(LEADER_SETTINGS, { given, problems });
+  const { isolation, failover, compactAfter } = readModeSettings(LEADER_SETTINGS, {
+    given,
+    problems,
+  });
   // The leader is part of the majority: of five nodes, two followers must acknowledge.
   const majority = majorityOf(nodes) - 1;
   const writeQuorum = parseQuorum(
@@ -146,7 +159,7 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
     readFrom,
     readQuorum: parseReplicaQuorum("--read-quorum", read.readQuorum, nodes, problems),
     ...shared,
-    ...(read.isolation === undefined ? {} : { isolation: read.isolation }),
+    ...(isolation === undefined ? {} : { isolation }),
     ...(failover === "none" ? {} : { failover }),
     ...(compactAfter === undefined ? {} : { compactAfter }),
   };
@@ -229,7 +242,7 @@ function listWeakSettings({
   }
   if (isolation !== undefined && isolation !== "serializable") {
     const reason = "Concurrent transactions are not isolated from each other completely.";
-    weakSettings.push({ option: `--isolation ${isolation}`, reason });
+    weakSettings.push({ option: `--set isolation=${isolation}`, reason });
   }
   return weakSettings;
 }

@@ -118,17 +118,6 @@ export const MODE_OPTIONS = {
     default: "leader",
     group: "Cluster:",
   }),
-  isolation: option(
-    "serializable (default), snapshot-isolation, ...",
-    choice([
-      "serializable",
-      "repeatable-read",
-      "snapshot-isolation",
-      "read-committed",
-      "read-uncommitted",
-    ]),
-    { placeholder: "<level>", group: "Cluster:" },
-  ),
 };
 
 /** The interval of a periodic task. */

@@ -229,7 +229,7 @@ function readLevel(
   }
 
   if (LEVELS[level].scope !== undefined && datacenters === null) {
-    problems.push(`--set consistency-level=${level} requires --datacenters`);
+    problems.push(`--set consistency-level=${level} requires --set datacenters`);
   }
   return LEVELS[level];
 }
@@ -261,7 +261,7 @@ function checkCombinations(
   reject(
     "replicas",
     datacenters !== null,
-    "cannot be combined with --datacenters (every node holds every key)",
+    "cannot be combined with --set datacenters (every node holds every key)",
   );
   reject("virtualNodes", replicas >= nodes, needsFewerReplicas);
   reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, needsFewerReplicas);

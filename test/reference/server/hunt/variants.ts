@@ -92,7 +92,7 @@ async function buildCreateCore(name: AnyBugName): Promise<typeof createCore> {
 }
 
 /**
- * Returns the main program of a kvtest that accepts `--bug NAME`. For a patch that is a copy, which
+ * Returns the main program of a kvtest that accepts `--set bug=NAME`. For a patch that is a copy, which
  * is built in the folder `dir/NAME`, and has the bug also without the flag.
  */
 export function buildKvtest(name: AnyBugName, dir: string): string {
