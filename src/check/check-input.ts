@@ -2,7 +2,6 @@
 
 import { Keys } from "../../checker/history/elements.js";
 import type { History } from "../../checker/history/operation.js";
-import { selectOperations } from "../../checker/check-history.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import type { ReadResult } from "../../checker/history/reader.js";
 import { formatProblem } from "../../checker/history/problems.js";
@@ -35,25 +34,6 @@ export function describeOperations(history: History): string {
   const operations = formatCount(count, transactions === null ? "operation" : "transaction");
   const onKeys = keys.length === 0 ? "" : ` on ${formatCount(keys.length, "key")}`;
   return `${operations} by ${formatCount(clients.names.length, "client")}${onKeys}`;
-}
-
-/** An error lists at most this many of the keys that a history has. */
-const KEYS_SHOWN = 20;
-
-/**
- * Selects the operations on these keys.
- * @throws UsageError if the history does not have one of them
- */
-export function onlyKeys(history: History, keys: readonly string[]): History {
-  const known = columnsOf(history).keys;
-  const unknown = keys.filter((key) => !known.includes(key));
-  if (unknown.length > 0) {
-    const some = known.slice(0, KEYS_SHOWN).join(", ") || "no keys";
-    throw new UsageError("cannot select these keys:", [
-      `--keys ${unknown.map((key) => (key === "" ? '""' : key)).join(",")}: not in the history (it has ${some})`,
-    ]);
-  }
-  return selectOperations(history, { keys });
 }
 
 /** An error lists only this many problems, because further problems often follow from the first. */

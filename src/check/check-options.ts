@@ -23,7 +23,6 @@ export interface CheckFlags extends SubjectFlags {
   readonly html?: string;
   readonly verbose?: boolean;
   readonly allowVacuous?: boolean;
-  readonly keys?: string;
   readonly map?: string;
   readonly availability?: string;
 }
@@ -32,7 +31,6 @@ export interface CheckFlags extends SubjectFlags {
 export interface CheckCommandOptions {
   /** What is checked. If it is null, the content of the file decides. */
   readonly subject: CheckSubject | null;
-  readonly keys: readonly string[] | null;
   /** The initial values of registers, or null for the default. */
   readonly initial: Initial | null;
   readonly map: RecordFunction | undefined;
@@ -78,7 +76,6 @@ export async function readCheckOptions(
     map,
     availability,
     initial,
-    keys: flags.keys?.split(",") ?? null,
     search,
     run,
   };

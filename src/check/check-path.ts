@@ -23,7 +23,7 @@ import { RUN_FILES } from "../directory/files.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import { createJudgeOptions, listRecordedCheckers } from "./judge-options.js";
 import { createLimitChecker } from "./limits.js";
-import { describeOperations, type Input, onlyKeys, refusal } from "./check-input.js";
+import { describeOperations, type Input, refusal } from "./check-input.js";
 import {
   type CheckCommandOptions,
   readCheckOptions,
@@ -116,7 +116,7 @@ async function checkRead(
   options: CheckCommandOptions,
   flags: CheckFlags,
 ): Promise<CheckResult> {
-  const { run, search, keys } = options;
+  const { run, search } = options;
   const choosesModel = flags.model !== undefined || flags.workload !== undefined;
   if (run?.workload.check === null && !choosesModel) {
     return checkOwnWorkload(read, run, flags);
@@ -124,12 +124,9 @@ async function checkRead(
 
   const { workload, consistency, claims: expected, limits } = subjectIn(read, options, flags);
   const selection = {
-    keys: keys ?? undefined,
     initial: options.initial ?? undefined,
     model: search.model,
   };
-  // This call only throws for a key that the history does not have.
-  if (keys !== null) onlyKeys(read.history, keys);
   const selected = selectOperations(read.history, selection);
   if (run === null || choosesModel) requireKnownOperations(selected, workload, search.model);
 

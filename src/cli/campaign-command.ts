@@ -41,7 +41,7 @@ import {
   readAxes,
   formatArguments,
 } from "../batch/sweep/settings.js";
-import { duration, integer, parseValue, PERCENT, someOf, type Given } from "../option.js";
+import { duration, integer, parseValue, someOf, type Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { writeOutput, formatRunId } from "../directory/create-run.js";
@@ -61,7 +61,6 @@ interface Flags extends Given {
   readonly seed: string;
   readonly jobs?: string;
   readonly known?: string;
-  readonly allowUnknown?: string;
   readonly withFaults?: string;
   readonly failFast?: boolean;
   readonly html?: string;
@@ -72,10 +71,10 @@ interface Flags extends Given {
 
 const DEFAULT_TIME = "10m";
 /**
- * The percentage of drawn tests that may end without a verdict. Some drawn tests have a fault
+ * The share of drawn tests that may end without a verdict. Some drawn tests have a fault
  * without effect, or a history that takes too long to check.
  */
-const DRAWN_UNKNOWN_MAX = "25";
+const DRAWN_UNKNOWN_MAX = 0.25;
 
 export function campaignCommand(): Command {
   const command = new Command()
@@ -94,10 +93,6 @@ export function campaignCommand(): Command {
       `also draw faults that the database does not promise to survive, and report their findings apart: ${HAZARDS.join(", ")}`,
     )
     .option("--known <file>", "repeat the failures of an earlier campaign first (failures.jsonl)")
-    .option(
-      "--allow-unknown <percent>",
-      `share of the runs that may end without a verdict (default: ${DRAWN_UNKNOWN_MAX}; in a suite 0)`,
-    )
     .option("--merge <paths...>", "combine the results of all shards, and run nothing")
     .option("--html <file>", "write the page to this file")
     .option("--out <dir>", "directory for the results, which are continued")
@@ -122,7 +117,7 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
     .action(
       async (suite: string | undefined, flags: Flags & { readonly merge?: readonly string[] }) => {
         const { merge, ...otherFlags } = flags;
-        allowOnly(command, "merge", ["html", "json", "quiet", "allowUnknown"]);
+        allowOnly(command, "merge", ["html", "json", "quiet"]);
         if (merge !== undefined) {
           if (suite !== undefined) {
             throw new UsageError("invalid options:", [
@@ -142,15 +137,12 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
     );
 }
 
-const parseUnknownMax = (text: string, problems: string[]): number =>
-  parseValue("--allow-unknown", text, PERCENT, problems) ?? 0;
-
 /** The options of `kvtest run` on the command line. */
 const givenRunFlags = (command: Command): readonly string[] =>
   listGivenOptions(command).filter((name) => name in SWEPT_OPTIONS);
 
 /** Parses the options of a shard. Throws a `UsageError` that lists every problem. */
-function parseFlags({ suite, isDrawn }: TestSource, flags: Flags, runFlags: readonly string[]) {
+function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly string[]) {
   const problems: string[] = [];
   const shard = readShard(flags.shard, process.env, problems);
   const seed =
@@ -162,10 +154,6 @@ function parseFlags({ suite, isDrawn }: TestSource, flags: Flags, runFlags: read
   const cores = Math.ceil(countCores());
   const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems) ?? cores;
   const known = flags.known === undefined ? [] : readKnown(flags.known, problems);
-  const unknownMax = parseUnknownMax(
-    flags.allowUnknown ?? (isDrawn ? DRAWN_UNKNOWN_MAX : "0"),
-    problems,
-  );
 
   if (shard.count > 1 && flags.html !== undefined) {
     problems.push("--html has no effect on one of several shards (add it to --merge)");
@@ -188,7 +176,7 @@ function parseFlags({ suite, isDrawn }: TestSource, flags: Flags, runFlags: read
   }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  return { shard, seed, runs, time, forMs, jobs, known, unknownMax, hazards };
+  return { shard, seed, runs, time, forMs, jobs, known, hazards };
 }
 
 /** Where the tests of a campaign come from. */
@@ -205,9 +193,9 @@ interface TestSource {
 async function run(source: TestSource, flags: Flags, runFlags: readonly string[]): Promise<number> {
   const { suite, isDrawn } = source;
   const parsed = parseFlags(source, flags, runFlags);
-  const { shard, seed, runs, time, forMs, jobs, known, unknownMax, hazards } = parsed;
+  const { shard, seed, runs, time, forMs, jobs, known, hazards } = parsed;
 
-  const { tests, databases, file } = isDrawn
+  const { tests, databases, file, unknownMax } = isDrawn
     ? await readSettings(flags, seed, hazards)
     : await readSuite(suite);
   const missingTests = new Set(
@@ -314,6 +302,8 @@ interface CampaignSubject {
   readonly databases: readonly ConfiguredDatabase[];
   /** The path of the suite, or null if the tests come from options. */
   readonly file: string | null;
+  /** The share of the runs of each test that may end without a verdict. */
+  readonly unknownMax: number;
 }
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -327,7 +317,7 @@ async function readSuite(path: string | undefined): Promise<CampaignSubject> {
 
   const tests = suiteTests.map(({ name, planned, expected }): CampaignTest => {
     const suite = { file, test: name };
-    const command = `${formatSuiteCommand(suite)} --retries 0`;
+    const command = formatSuiteCommand(suite);
     return {
       name,
       expected,
@@ -343,7 +333,12 @@ async function readSuite(path: string | undefined): Promise<CampaignSubject> {
       }),
     };
   });
-  return { tests, databases: suiteTests.map(({ planned }) => planned.database), file };
+  return {
+    tests,
+    databases: suiteTests.map(({ planned }) => planned.database),
+    file,
+    unknownMax: suiteTests.every(({ unknown }) => unknown === "pass") ? 1 : 0,
+  };
 }
 
 /**
@@ -404,7 +399,12 @@ async function readSettings(
         }),
     };
   });
-  return { tests, databases: firstTests.map(({ database }) => database), file: null };
+  return {
+    tests,
+    databases: firstTests.map(({ database }) => database),
+    file: null,
+    unknownMax: DRAWN_UNKNOWN_MAX,
+  };
 }
 
 function drawRun(loaded: LoadedTest, fixed: Setting, request: DrawRequest): CampaignRun {
@@ -439,14 +439,9 @@ function mergeShards(paths: readonly string[], flags: Flags): number {
   const problems = paths
     .filter((path) => !existsSync(path))
     .map((path) => `${path}: no such file or directory`);
-  const unknownMax = parseUnknownMax(flags.allowUnknown ?? "0", problems);
   if (problems.length > 0) throw new UsageError("cannot merge:", problems);
 
-  const report = mergeResults(
-    paths,
-    html,
-    flags.allowUnknown === undefined ? undefined : unknownMax,
-  );
+  const report = mergeResults(paths, html);
   if (html !== undefined) requireNoInputs(html);
 
   const failures = listKnownFailures(report);

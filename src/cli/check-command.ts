@@ -52,7 +52,6 @@ export function checkCommand(): Command {
       "--model <name|file>",
       "what the operations mean: queue, lock, ./model.ts (default: detected)",
     )
-    .option("--keys <keys>", "check only these keys, such as k0,k3")
     .option(
       "--initial <value>",
       'initial value of registers: a value, a JSON file by key, or "observed"',

@@ -45,7 +45,6 @@ interface Flags {
   readonly out: string;
   readonly only?: string;
   readonly runs: string;
-  readonly retries?: string;
   readonly jobs?: string;
   readonly shard?: string;
   readonly failFast?: boolean;
@@ -68,10 +67,6 @@ export function ciCommand(): Command {
       "run only the test or trial with this name, or all whose names contain this text",
     )
     .option("--runs <n>", "run every test n times", "1")
-    .option(
-      "--retries <n>",
-      "repeat a test after an unknown verdict or a missed limit (default: as in the suite)",
-    )
     .option(
       "--jobs <n>",
       "clusters that share the trials of a test (default: as many as the machine has room for)",
@@ -165,7 +160,7 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
   const style = readTerminalStyle();
   const progressLine = new ProgressLine(process.stderr, quiet, flags.verbose);
   const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
-    `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed} --retries 0`;
+    `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed}`;
 
   const runs = tests.flatMap((test) =>
     Array.from({ length: repeat * test.test.runs }, (_, repetition) =>
@@ -322,18 +317,15 @@ const listWantedTrials = ({ test, isWanted }: SelectedTest): readonly string[] =
   listTrials(test, (trials) => dropRepeated(trials.filter(isWanted)));
 
 /**
- * Applies --retries and --seed to the tests. If --only selects one test, --seed replaces the seed
- * of that test, so that the printed command repeats a run.
+ * If --only selects one test, --seed replaces the seed of that test. With the whole name of the test
+ * this is the printed command that repeats a run, so there are no retries with other seeds.
  */
-function withFlags(tests: readonly Indexed[], { seed, retries, only }: Flags): readonly Indexed[] {
-  const problems: string[] = [];
-  const retriesMax = parseValue("--retries", retries, integer({ min: 0, max: 100 }), problems);
-  if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  return tests.map(({ index, test }) => {
-    const takesSeed = seed !== undefined && only !== undefined && tests.length === 1;
-    const seeded = takesSeed ? withSeed(test, parseSeed(seed)) : test;
-    return { index, test: retriesMax === undefined ? seeded : { ...seeded, retries: retriesMax } };
-  });
+function withFlags(tests: readonly Indexed[], { seed, only }: Flags): readonly Indexed[] {
+  if (seed === undefined || only === undefined || tests.length !== 1) return tests;
+
+  const { index, test } = tests[0]!;
+  const retries = only === test.name ? 0 : test.retries;
+  return [{ index, test: { ...withSeed(test, parseSeed(seed)), retries } }];
 }
 
 /** Repetitions use other seeds, unless the suite sets the seed. */

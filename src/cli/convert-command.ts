@@ -10,29 +10,24 @@ import { FORMATS } from "../../checker/history/reader.js";
 import { writeOutput } from "../directory/create-run.js";
 import { recordRunAsInput, RUN_FILES } from "../directory/files.js";
 import { isRunDirectory, readHistoryFile } from "../directory/history-file.js";
-import { describeOperations, onlyKeys, refusal } from "../check/check-input.js";
+import { describeOperations, refusal } from "../check/check-input.js";
 import { MAP_OPTION, loadMap } from "../check/check-options.js";
 import { UsageError } from "./exit.js";
 
 interface Flags {
-  readonly to?: string;
-  readonly keys?: string;
   readonly map?: string;
 }
 
 export function convertCommand(): Command {
   return new Command("convert")
     .argument("<in>", "run directory or history in any format; - for standard input")
-    .argument("<out>", "file to write; - for standard output")
-    .option("--to <format>", `${OUTPUT_FORMATS.join(", ")} (default: from the name of <out>)`)
-    .option("--keys <keys>", "write only the operations on these keys, such as k0,k3")
+    .argument("<out>", "file to write, .jsonl or .edn; - for JSON lines on standard output")
     .option(...MAP_OPTION)
     .addHelpText(
       "after",
       `
 Examples:
   kvtest convert runs/latest history.edn          for Elle and Jepsen
-  kvtest convert runs/latest k0.edn --keys k0     for Knossos: one register
   kvtest convert log.csv log.jsonl --map map.mjs  to see what a module does`,
     )
     .action(async (input: string, output: string, flags: Flags) => {
@@ -54,7 +49,7 @@ async function convert(
 ): Promise<{ readonly text: Iterable<string>; readonly summary: string }> {
   const problems: string[] = [];
   if (input !== "-" && !existsSync(input)) problems.push(`${input}: no such file or directory`);
-  const format = chooseFormat(output, flags.to, problems);
+  const format = chooseFormat(output, problems);
   const map = await loadMap(flags.map, problems);
   if (problems.length > 0) throw new UsageError("cannot convert this history:", problems);
 
@@ -64,8 +59,7 @@ async function convert(
   const kept = isRun || map !== undefined ? null : [];
   const read = await readHistoryFile(file, { map, allowTruncatedTail: isRun }, kept ?? []);
   if (!read.ok) throw await refusal(file, read, kept);
-  const history =
-    flags.keys === undefined ? read.history : onlyKeys(read.history, flags.keys.split(","));
+  const { history } = read;
 
   const description = `${describeOperations(history)}, read as ${FORMATS[read.format]}`;
   return {
@@ -75,18 +69,16 @@ async function convert(
 }
 
 /**
- * Chooses the format from --to, or else from the file name. If the format is unknown, appends a
+ * Chooses the format from the file name. If the format is unknown, appends a
  * problem and returns a placeholder.
  */
-function chooseFormat(output: string, to: string | undefined, problems: string[]): OutputFormat {
-  const name = to ?? extname(output).slice(1);
+function chooseFormat(output: string, problems: string[]): OutputFormat {
+  const name = output === "-" ? "jsonl" : extname(output).slice(1);
   const format = OUTPUT_FORMATS.find((known) => known === name);
   if (format !== undefined) return format;
 
   problems.push(
-    to === undefined
-      ? `${output === "-" ? "standard output" : output}: unknown format (add --to with one of ${OUTPUT_FORMATS.join(", ")})`
-      : `invalid value for --to: ${JSON.stringify(to)} (expected one of ${OUTPUT_FORMATS.join(", ")})`,
+    `${output}: unknown format (expected a name that ends in .${OUTPUT_FORMATS.join(" or .")})`,
   );
   return "jsonl";
 }

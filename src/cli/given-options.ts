@@ -42,7 +42,7 @@ export const hideUnlessAll = (command: Command, names: readonly string[]): Comma
   );
 
 /** The options whose values are lists, in commands that declare their options by hand. */
-const LISTS = "nemesis expect consistencyModels keys pgid".split(" ");
+const LISTS = "nemesis expect consistencyModels pgid".split(" ");
 
 /**
  * Commander lets the last value of a repeated option win. After this call, lists are joined and

@@ -13,7 +13,6 @@ import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/attempts.
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
 import { type Attempt, findHit } from "../batch/shrink/repeat-test.js";
 import { type Repetition, repeatViolation } from "../batch/shrink/repeat-violation.js";
-import type { MessageRetention } from "../check/judge-run.js";
 import type { PlannedTest } from "../config/loaded-test.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { formatLikeCommand } from "../config/run-test.js";
@@ -32,7 +31,6 @@ import { paint, readTerminalStyle } from "./verdict-text.js";
 export interface RepeatFlags {
   readonly like: string;
   readonly out: string;
-  readonly messages: MessageRetention;
   readonly verbose?: boolean;
   readonly allowVacuous?: boolean;
   readonly failFast?: boolean;
@@ -68,7 +66,6 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
     planned,
     out: join(flags.out, "attempts"),
     command,
-    messages: flags.messages,
     failFast: flags.failFast === true,
     signal: shutdown.signal,
     onAttempt: (attempt, series) => print(formatAttempt(++count, attempt, series)),

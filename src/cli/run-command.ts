@@ -17,7 +17,6 @@ import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { RUN_FILES } from "../directory/archive.js";
 import { readVerdict } from "../directory/run-directory.js";
 import { judgeWithoutLimits } from "../check/limits.js";
-import type { MessageRetention } from "../check/judge-run.js";
 import type { RunResult } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
@@ -44,7 +43,6 @@ interface Flags {
   readonly json?: boolean;
   readonly quiet?: boolean;
   readonly failFast?: boolean;
-  readonly messages: MessageRetention;
 }
 
 const RUN_OPTIONS = { ...DB_OPTION, ...TEST_OPTIONS };
@@ -59,11 +57,6 @@ export function runCommand(): Command {
   const command = addOptions(new Command("run"), RUN_OPTIONS)
     .addOption(new Option("--like <run>", "repeat a run, or only its violation").helpGroup("Test:"))
     .option("--fail-fast", "stop the clients at the first violation")
-    .addOption(
-      new Option("--messages <which>", "messages to record: around (a violation), all or none")
-        .choices(["around", "all", "none"])
-        .default("around"),
-    )
     .optionsGroup(OUTPUT_GROUP)
     .option("--open", "open the report in a browser")
     .option("--verbose", "print all trials, checks and faults")
@@ -93,7 +86,6 @@ const OTHER_FLAGS: readonly string[] = [
   "out",
   "json",
   "quiet",
-  "messages",
   "failFast",
   "allowVacuous",
   "open",
@@ -151,7 +143,7 @@ export function repeatCommand(argv: readonly string[], seed: number): string {
 
 /** Runs the test and returns the exit code. `args` are the arguments that describe the test. */
 async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
-  const { like, db, out, failFast, messages } = flags;
+  const { like, db, out, failFast } = flags;
   const options = readTestFlags(flags);
   const planned =
     like === undefined
@@ -183,7 +175,6 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       out,
       command,
       failFast,
-      messages,
       signal: shutdown.signal,
       observer: progressLine.observe(shutdown),
     });

@@ -8,7 +8,7 @@ import { Command } from "commander";
 import { invalidValue } from "../../checker/base/text.js";
 import { CLUSTER_OPTIONS, splitSettings } from "../config/options.js";
 import { readDatabaseSettings, readPlacement } from "../config/placement.js";
-import { duration, integer, parseValue, readOptions } from "../option.js";
+import { duration, parseValue, readOptions } from "../option.js";
 import { describeProtocol, reference } from "../reference/reference.js";
 import { configureStore } from "../reference/settings.js";
 import { connectControl, listClusters, serveControl } from "../reference/shell/channel.js";
@@ -24,8 +24,7 @@ import { addOptions, readTestFlags, shortenHelp } from "./test-options.js";
 
 interface Flags {
   readonly join?: string;
-  readonly dir?: string;
-  readonly port?: string;
+  readonly out?: string;
   readonly timeout: string;
 }
 
@@ -47,8 +46,7 @@ export function shellCommand(): Command {
     .optionsGroup("Shell:")
     .option("--join <id>", "use the cluster of another shell, which printed this id")
     .option("--timeout <ms>", "how long to wait for a reply", "5000")
-    .option("--port <n>", "first port; every node uses two (default: any)")
-    .option("--dir <dir>", "keep data and logs in this directory")
+    .option("--out <dir>", "keep data, logs and addresses in this directory")
     .action(async (node: string | undefined, flags: Flags) => {
       allowOnly(command, "join", ["timeout"]);
       const problems: string[] = [];
@@ -84,14 +82,12 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
   if (Object.keys({ ...workload, ...faults }).length > 0) {
     problems.push("--set: the shell has no workload and no nemesis");
   }
-  const portBase =
-    parseValue("--port", flags.port, integer({ min: 1024, max: 65_000 }), problems) ?? null;
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  const dir = flags.dir ?? mkdtempSync(join(tmpdir(), "kvtest-"));
+  const dir = flags.out ?? mkdtempSync(join(tmpdir(), "kvtest-"));
   const shutdown = handleShutdown(() => undefined);
   try {
-    const cluster = await startReferenceCluster({ ...store, seed, dir, portBase });
+    const cluster = await startReferenceCluster({ ...store, seed, dir });
     shutdown.onEmergency(() => cluster.killNow());
     const control = new ClusterControl(
       cluster,
@@ -103,6 +99,8 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
       ({ name, ready }) => `  ${name}  http://127.0.0.1:${ready?.httpPort}`,
     );
     try {
+      // A script gets no greeting, so it finds the addresses here.
+      writeFileSync(join(dir, "addresses.txt"), `${addresses.join("\n")}\n`);
       await open(
         control,
         [...addresses, `Another client: npx kvtest shell --join ${served.id}`],
@@ -114,7 +112,7 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
     }
   } finally {
     shutdown.release();
-    if (flags.dir === undefined) rmSync(dir, { recursive: true, force: true });
+    if (flags.out === undefined) rmSync(dir, { recursive: true, force: true });
   }
 }
 

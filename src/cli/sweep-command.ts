@@ -6,8 +6,7 @@
  * `--resume` can continue the sweep.
  */
 
-import { existsSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { join } from "node:path";
 import { Command } from "commander";
 import { formatCount, formatList, toKebabCase } from "../../checker/base/text.js";
 import { countCores } from "../batch/scheduler.js";
@@ -26,7 +25,6 @@ import { configureCluster } from "../config/plan.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { readVersionOfKvtest } from "../core/version.js";
-import { requireNoInput } from "../core/inputs.js";
 import type { EvaluationResult } from "../batch/evaluations.js";
 import { type MeasuredRun, runFigures } from "../batch/sweep/figures.js";
 import { recommendSetting, type SweepReport } from "../batch/sweep/recommendation.js";
@@ -69,7 +67,7 @@ import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { DEFAULT_STORE_NODES } from "../reference/settings.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
-import { writeFileAtomically, writeJson, writeOutput } from "../directory/create-run.js";
+import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { WORKLOADS } from "../workload/presets.js";
 import type { PlannedTest } from "../config/loaded-test.js";
@@ -88,7 +86,6 @@ interface Flags {
   readonly seed?: string;
   readonly resume?: string;
   readonly out: string;
-  readonly plot?: string;
   readonly list?: boolean;
   readonly json?: boolean;
   readonly quiet?: boolean;
@@ -131,10 +128,6 @@ export function sweepCommand(): Command {
     )
     .option("--seed <n>", "seed of the first run of each setting")
     .option("--resume <dir>", "continue an interrupted sweep")
-    .option(
-      "--plot <file.svg>",
-      "write the first chart: write latency, or throughput with --rate max",
-    )
     .option("--list", "list the settings and run nothing")
     .option("--out <dir>", "directory for the results", "runs")
     .option("--json", "print the summary as JSON")
@@ -153,19 +146,19 @@ Unless faults are named, each setting gets --nemesis ${DEFAULT_FAULTS.join("+")}
 The recommended setting meets what --expect says; by default that no
 acknowledged write is lost or missed by a read.
 The default workload is ${WORKLOAD} on ${KEYS} keys, without compare-and-set
-if a mode does not promise it.
+if a mode does not promise it. The first chart is also saved as ${SWEEP_FILES.chart}.
 
 Examples:
   kvtest sweep --mode quorum --simulate
   kvtest sweep --db redis --set wait=0..2 --nemesis partition,kill
-  kvtest sweep --mode leader,raft --nodes 3,5 --rate max --plot throughput.svg
+  kvtest sweep --mode leader,raft --nodes 3,5 --rate max
   kvtest sweep --resume runs/20261121T120000Z-sweep-writeQuorum
 
 Exit codes: 0 a setting is recommended, 1 no setting meets the expectation,
 2 the runs cannot tell, 254 invalid input`,
     )
     .action(async (flags: Flags) => {
-      allowOnly(command, "resume", [...PROGRAM_OPTIONS, "jobs", "plot", "json", "quiet"]);
+      allowOnly(command, "resume", [...PROGRAM_OPTIONS, "jobs", "json", "quiet"]);
       const listed = Object.keys(SWEPT_OPTIONS);
       allowOnly(command, "list", [...listed, "runs", "seed", "quiet"]);
       const added = flags.resume === undefined ? await addProjectDatabase(command) : [];
@@ -192,7 +185,6 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     return EXIT.valid;
   }
 
-  requireNoInput(flags.plot);
   requireLinux(prepared.tests.map(({ planned }) => planned));
   const { dir, plan } =
     "id" in prepared.plan
@@ -215,9 +207,12 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
 
   writeJson(join(dir, SWEEP_FILES.summary), report);
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
+  const [chart] = listSweepCharts(report);
+  if (chart !== undefined) {
+    writeFileAtomically(join(dir, SWEEP_FILES.chart), await renderSvgFile(chart));
+  }
   if (flags.resume === undefined) updateIndex(flags.out, { warning: warn });
   else updateIndexAbove(dir, { warning: warn });
-  if (flags.plot !== undefined) await drawPlot(flags.plot, report);
   process.stdout.write(
     `${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, report)}\n`,
   );
@@ -357,7 +352,7 @@ async function readSweep(flags: Flags, dir: string): Promise<Prepared> {
   const settings = plan.settings.map((setting) => ({ ...plan.fixed, ...setting }));
   const foreign = [...findForeignFlags(plan), ...findUnnamedPrograms(settings, flags)];
   if (foreign.length > 0) throw new UsageError("cannot continue this sweep:", foreign);
-  const problems = [...findPlotProblems(flags.plot, plan)];
+  const problems: string[] = [];
   const databases = await loadDatabases(settings);
   const tests = resolveSettings(databases, plan, problems);
   if (problems.length > 0) {
@@ -518,7 +513,6 @@ async function planSweep(
   const faults = chooseDefaultFaults(databases, { fixed: shared, settings, seed });
   const fixed = { ...shared, ...faults };
   const trials = equalizeTrials(databases, { fixed, settings, seed });
-  problems.push(...findPlotProblems(flags.plot, { settings }));
   const tests = resolveSettings(databases, { fixed, settings, trials, seed }, problems);
   if (problems.length > 0) {
     throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
@@ -621,31 +615,6 @@ function chooseNodeCount({ mode = "leader", nodes, writeQuorum }: Flags): {
       ? 0
       : Math.max(0, ...values.map(Number).filter((value) => !Number.isNaN(value)));
   return largestQuorum < DEFAULT_STORE_NODES ? {} : { nodes: String(largestQuorum + 1) };
-}
-
-/** Problems that would prevent the plot, checked before anything runs. */
-function findPlotProblems(
-  file: string | undefined,
-  plan: Pick<SweepPlan, "settings">,
-): readonly string[] {
-  if (file === undefined) return [];
-
-  const problems: string[] = [];
-  if (!file.endsWith(".svg")) problems.push("expected a file name that ends in .svg");
-  if (!existsSync(dirname(resolve(file)))) problems.push(`no such directory: ${dirname(file)}`);
-  if (plan.settings.length < 2) {
-    problems.push("there is only one setting (expected an option with several values)");
-  }
-  return problems.map((problem) => `--plot ${file}: ${problem}`);
-}
-
-async function drawPlot(file: string, summary: SweepReport): Promise<void> {
-  const [chart] = listSweepCharts(summary);
-  if (chart === undefined) {
-    process.stderr.write(
-      `kvtest: ${file} was not written, because no run has the required measurements\n`,
-    );
-  } else writeOutput(file, await renderSvgFile(chart));
 }
 
 function requireInteger(flag: string, text: string, max: number, min = 1): number {

@@ -135,7 +135,6 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
             ...describePlacement(context),
             ...store,
             seed,
-            portBase: null,
           });
       return { cluster, clients: describeClients({ ...store, timeoutMs }, cluster) };
     },

@@ -28,10 +28,6 @@ interface ReferenceOptions {
   readonly seed: number;
   /** Name of a planted bug that all nodes have. */
   readonly bug?: BugName;
-  /**
-   * Node i (from 0) listens on portBase+2i (TCP) and portBase+2i+1 (HTTP); null: on any free ports.
-   */
-  readonly portBase: number | null;
 }
 
 /** Linux has abstract Unix sockets, which leave no file behind when the process is killed. */
@@ -45,6 +41,10 @@ interface ReferenceProgramOptions extends Omit<ReferenceOptions, "dir"> {
   readonly nodes: readonly string[];
   /** The host of each node. */
   readonly hosts: readonly Host[];
+  /**
+   * Node i (from 0) listens on portBase+2i (TCP) and portBase+2i+1 (HTTP); null: on any free ports.
+   */
+  readonly portBase: number | null;
 }
 
 export type ReferenceCluster = Cluster & { readonly dial: Dial };
@@ -55,7 +55,7 @@ export async function startReferenceCluster(
 ): Promise<ReferenceCluster> {
   const hosts = listHosts(options);
   const hasOwnPorts = options.network === "namespaces" || options.network === "hosts";
-  const portBase = options.portBase ?? (hasOwnPorts ? OWN_PORT_BASE : null);
+  const portBase = hasOwnPorts ? OWN_PORT_BASE : null;
   const program = createReferenceProgram({ ...options, hosts, portBase });
   const cluster = await Cluster.start(options, hosts, program);
   const dial: Dial = (node, timeoutMs, from) =>

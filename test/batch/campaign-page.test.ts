@@ -94,7 +94,7 @@ test("an inconclusive campaign begins with the reason, and gives no bound", () =
         { ...shard, isFinished, blocks: shard.blocks.map((block) => ({ ...block, ...counts })) },
       ]),
     ).split("\n\n")[0]!;
-  const unproved = "t0: 2 of 10 runs proved nothing (--allow-unknown accepts none)";
+  const unproved = "t0: 2 of 10 runs proved nothing (the campaign accepts none)";
   expect(format({ valid: 8, unknown: 2 })).toBe(
     `UNKNOWN  ${unproved}. No claim was violated in 8 runs.`,
   );
@@ -125,7 +125,7 @@ test("runs that proved nothing are accepted only up to the stated share", () => 
       ]),
     );
   expect(judge(0)).toMatch(
-    /^UNKNOWN[^]*t0: 2 of 10 runs proved nothing \(--allow-unknown accepts none\)/,
+    /^UNKNOWN[^]*t0: 2 of 10 runs proved nothing \(the campaign accepts none\)/,
   );
   expect(judge(0.19)).toMatch(/^UNKNOWN/);
   expect(judge(0.2)).toMatch(

@@ -132,7 +132,6 @@ const cluster = await startReferenceCluster({
   fsync: true,
   seed: 1,
   dir,
-  portBase: null,
 });
 try {
   console.log(

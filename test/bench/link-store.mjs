@@ -114,7 +114,6 @@ async function measureReferenceStore(flags, clientCounts) {
         fsync: true,
         seed: 1,
         dir,
-        portBase: null,
         network,
         recordMessages: true,
       });

@@ -195,14 +195,7 @@ test("a database that does not start ends the campaign early, and never passes",
     join(dir, "dead.yaml"),
     `${definition}http: { read: { path: '/{key}' }, write: { path: '/{key}' } }\n`,
   );
-  const { exitCode, stdout } = await campaign(
-    "--db",
-    "dead.yaml",
-    "--jobs",
-    "1",
-    "--allow-unknown",
-    "100",
-  );
+  const { exitCode, stdout } = await campaign("--db", "dead.yaml", "--jobs", "1");
   expect(exitCode).toBe(2);
   expect(stdout).toMatch(
     /No run proved anything for dead[^]*failed: n1 ended before it was ready; its log/,

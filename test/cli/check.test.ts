@@ -317,11 +317,6 @@ test("all invalid options are reported together", async () => {
   expect(budgets.map((answer) => (answer as readonly unknown[]).slice(0, 2))).toEqual(
     budgets.map(() => [254, false]),
   );
-  expect(await refused("--keys", "k0,nothing")).toEqual([
-    254,
-    false,
-    expect.stringContaining("--keys nothing: not in"),
-  ]);
   expect(await refused("--workload", "set", "--steps-max", "9", "--model", "lock")).toEqual([
     254,
     false,

@@ -19,13 +19,13 @@ test("a run is converted to EDN with the same verdict", async () => {
   expect((await kvtestHere(["check", file])).exitCode).toBe(1);
 });
 
-test("events on standard input are converted to EDN on standard output", async () => {
-  const { exitCode, stdout, stderr } = await kvtest(
-    ["convert", "-", "-", "--to", "edn"],
-    repoRoot,
-    lines,
-  );
-  expect(stdout.split("\n")).toEqual([
+test("events on standard input are converted to JSON lines on standard output, or to EDN", async () => {
+  const { exitCode, stdout, stderr } = await kvtest(["convert", "-", "-"], repoRoot, lines);
+  expect(JSON.parse(stdout.split("\n")[1]!)).toMatchObject({ index: 1, type: "ok", value: 1 });
+
+  const file = join(freshDir(), "history.edn");
+  await kvtest(["convert", "-", file], repoRoot, lines);
+  expect(readFileSync(file, "utf8").trimEnd().split("\n")).toEqual([
     '{:index 0, :time 0, :process 0, :type :invoke, :f :write, :value 1, :key "x"}',
     '{:index 1, :time 0, :process 0, :type :ok, :f :write, :value 1, :key "x"}',
   ]);
@@ -43,7 +43,7 @@ test("all problems are reported, and no file is written", async () => {
   ]);
   expect(exitCode).toBe(254);
   expect(stderr).toContain("nothing.jsonl: no such file or directory");
-  expect(stderr).toContain("out.txt: unknown format (add --to with one of jsonl, edn)");
+  expect(stderr).toContain("out.txt: unknown format (expected a name that ends in .jsonl or .edn)");
   expect(stderr).toContain("--map");
   writeFileSync(join(dir, "bad.jsonl"), '{"process":0}\n');
   expect(

@@ -46,7 +46,12 @@ test("run --help shows the options of a mode, of a workload, or all", async () =
   ]);
   const all = await optionsOf("--all");
   expect(all).toEqual(
-    expect.arrayContaining([...common, "--set heartbeat", "--set workload.accounts", "--messages"]),
+    expect.arrayContaining([
+      ...common,
+      "--set heartbeat",
+      "--set workload.accounts",
+      "--fail-fast",
+    ]),
   );
 });
 

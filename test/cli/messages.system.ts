@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { isErrorOf } from "../../checker/history/outcome.js";
+import { runTest } from "../../src/index.js";
 import { PROBE_PREFIX } from "../../src/run/prober.js";
 import { readMessages } from "../../src/directory/run-directory.js";
 import {
@@ -18,21 +19,21 @@ const dir = freshDir();
 afterAll(() => expect(listProcesses(dir)).toEqual([]));
 
 /** Asynchronous replication with reads from followers: stale reads appear quickly. */
-const run = (out: string, messages: readonly string[]): Promise<CommandResult> =>
+const run = (out: string): Promise<CommandResult> =>
   repeatUntil(
     isInvalid,
     async (seed) =>
       kvtest(
-        `run --nodes 3 --mode leader --read-from any --write-quorum 0 --replication-delay 100..300 --workload unique-register --time-limit 1500ms --rate 100 --seed ${seed} --quiet --out ${out}`
-          .split(" ")
-          .concat(messages),
+        `run --nodes 3 --mode leader --read-from any --write-quorum 0 --replication-delay 100..300 --workload unique-register --time-limit 1500ms --rate 100 --seed ${seed} --quiet --out ${out}`.split(
+          " ",
+        ),
         dir,
       ),
     3,
   );
 
 test("messages around a violation are kept with the timestamps of the history, and explain its cause", async () => {
-  const { stdout } = await run("around", []);
+  const { stdout } = await run("around");
   expect(stdout).toContain("INVALID");
   const latest = join(dir, "around/latest");
   const messages = readMessages(latest);
@@ -79,9 +80,18 @@ test("messages around a violation are kept with the timestamps of the history, a
 });
 
 test("the reply recorded for a transaction is the one that its client received", async () => {
-  const options =
-    "--nodes 3 --workload list-append --set isolation=snapshot-isolation --nemesis partition,kill --time-limit 2 --seed 3";
-  await kvtest(`run ${options} --messages all --quiet --out txn`.split(" "), dir);
+  await runTest(
+    {
+      database: "reference",
+      nodes: 3,
+      workload: "list-append",
+      set: { isolation: "snapshot-isolation" },
+      nemesis: ["partition", "kill"],
+      timeLimit: 2,
+      seed: 3,
+    },
+    { messages: "all", out: join(dir, "txn") },
+  );
   const latest = join(dir, "txn/latest");
   const outcomes = new Map<number, string>();
   const pending = new Map<number, number>();
@@ -108,15 +118,29 @@ test("the reply recorded for a transaction is the one that its client received",
   }
 });
 
-test("--messages all keeps all messages, and --messages none keeps none", async () => {
-  await run("all", ["--messages", "all"]);
+test("a program can keep all messages, or none", async () => {
+  const keep = (messages: "all" | "none") =>
+    runTest(
+      {
+        database: "reference",
+        nodes: 3,
+        readFrom: "any",
+        writeQuorum: 0,
+        replicationDelay: "100..300",
+        workload: "unique-register",
+        timeLimit: "1500ms",
+        rate: 100,
+        seed: 3,
+      },
+      { messages, out: join(dir, messages) },
+    );
+
+  await keep("all");
   const all = readMessages(join(dir, "all/latest"));
   expect(all.length).toBeGreaterThan(300);
-  await run("none", ["--messages", "none"]);
+  await keep("none");
   expect(existsSync(join(dir, "none/latest/messages.jsonl"))).toBe(false);
   expect(readFileSync(join(dir, "none/latest/report.html"), "utf8")).not.toContain(
     "had not received that write",
   );
-  const { exitCode, stderr } = await kvtestHere(["run", "--messages", "some"], dir);
-  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("around, all, none")]);
 });

@@ -49,7 +49,6 @@ test.each([
   ["run --nodes 3 --nodes 5", "--nodes 3 contradicts --nodes 5"],
   ["run --time-limit 3 --time-limit 5", "--time-limit 3 contradicts --time-limit 5"],
   ["run --set workload.cas=on --set workload.cas=off", "workload.cas has several values"],
-  ["run --messages all --messages none", "--messages all contradicts --messages none"],
   ["check a.jsonl --model queue --model lock", "--model queue contradicts --model lock"],
   ["compare --mode quorum", "settings are compared by kvtest sweep"],
   ["ci no-such-folder", "run: npx kvtest init"],
@@ -105,7 +104,7 @@ test("a failure in ci prints the command that repeats its last attempt", async (
   const failed = await here("ci --quiet --seed 5");
   const recorded = ["faults.json", "history.jsonl"].map(readLatest);
   const [, command = ""] = /reproduce: npx kvtest (.*)/.exec(failed.stdout) ?? [];
-  expect(command).toBe("ci kvtest.config.yaml --only a --seed 8 --retries 0");
+  expect(command).toBe("ci kvtest.config.yaml --only a --seed 8");
   expect((await here(command)).exitCode).toBe(1);
   expect(["faults.json", "history.jsonl"].map(readLatest)).toEqual(recorded);
   expect((await here("ci --shard 2/2")).stderr).toContain(

@@ -22,7 +22,6 @@ const FILES = {
   "imported.mjs": "export default (record) => record;",
   "map.ts": 'export { default } from "./typed.ts";',
   "typed.ts": "export default (record: object) => record;",
-  "faults.svg": "at 0s kill n1 for 1s",
   "failures.jsonl": "",
   "store.mjs": "process.exit(1);",
   "kvtest.config.yaml": `database:
@@ -82,14 +81,13 @@ test.each([
   "report h.jsonl --out h.jsonl",
   "report --out runs/latest/history.jsonl",
   "convert h.jsonl h.jsonl",
-  "convert --to jsonl runs/latest runs/latest/config.json",
+  "convert runs/latest runs/latest/history.jsonl",
   "ci --junit kvtest.config.yaml",
   "ci --junit kvtest.config.yaml --seed wrong",
   "ci --junit store.mjs",
   "campaign --runs 1 --html kvtest.config.yaml",
   "campaign --merge results --html results/results-1-of-1.jsonl",
   `campaign ${SIMULATE} --runs 1 --known failures.jsonl --html page.html`,
-  `sweep ${SIMULATE} --nodes 3,5 --faults faults.svg --plot faults.svg`,
 ])("kvtest %s is refused, and writes nothing", async (line) => {
   const dir = createProject();
   await expectRefusal(dir, () => kvtestHere(line.split(" "), dir));

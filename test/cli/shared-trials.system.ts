@@ -128,10 +128,11 @@ database:
     env: { READS: primary }
   http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }
   ${field}
+retries: 0
 run: { nodes: 3, rate: 50, trials: leader paused }`);
     copyFileSync(join(repoRoot, "src/docs/examples/store/store.mjs"), join(dir, "store.mjs"));
 
-    const { exitCode, stdout, stderr } = await kvtest(["ci", "--retries", "0"], dir);
+    const { exitCode, stdout, stderr } = await kvtest(["ci"], dir);
 
     expect([exitCode, stdout], stderr).toEqual([code, expect.stringMatching(says)]);
   },

@@ -135,22 +135,17 @@ test("with --rate max, throughput is plotted on the page and in a separate file"
     "--runs",
     "1",
   ];
-  const { exitCode, stdout } = await kvtestHere(
-    [...words, "--seed", "1", "--plot", "plot.svg", "--json"],
-    dir,
-  );
+  const { exitCode, stdout } = await kvtestHere([...words, "--seed", "1", "--json"], dir);
   expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
   expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain(
     "<h3>Throughput</h3>",
   );
-  const svg = readFileSync(join(dir, "plot.svg"), "utf8");
+  const svg = readFileSync(join(dir, report.dir, "chart.svg"), "utf8");
   expect(svg).toMatch(/<title>Throughput\. abd: [\d,]+\/s; raft: [\d,]+\/s<\/title>/);
-  rmSync(join(dir, "plot.svg"));
-  expect(
-    (await kvtestHere(["sweep", "--resume", report.dir, "--plot", "again.svg"], dir)).exitCode,
-  ).toBe(0);
-  expect(readFileSync(join(dir, "again.svg"), "utf8")).toBe(svg);
+  rmSync(join(dir, report.dir, "chart.svg"));
+  expect((await kvtestHere(["sweep", "--resume", report.dir], dir)).exitCode).toBe(0);
+  expect(readFileSync(join(dir, report.dir, "chart.svg"), "utf8")).toBe(svg);
 });
 
 test("all invalid settings are reported before anything runs", async () => {
@@ -171,11 +166,6 @@ test("all invalid settings are reported before anything runs", async () => {
   ]);
   expect((await kvtestHere(["sweep", "--resume", "nowhere"], dir)).exitCode).toBe(254);
   expect((await kvtestHere(["sweep", "--runs", "0"], dir)).exitCode).toBe(254);
-  const nowhere = await kvtestHere(["sweep", "--mode", "abd", "--plot", "no/such/plot.png"], dir);
-  expect(nowhere.exitCode).toBe(254);
-  for (const problem of ["ends in .svg", "no such directory: no/such", "only one setting"]) {
-    expect(nowhere.stderr).toContain(problem);
-  }
   const listed = await kvtestHere(
     ["sweep", "--write-quorum", "0..1", "--nemesis", "none,partition+kill", "--list"],
     dir,

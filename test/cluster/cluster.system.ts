@@ -29,7 +29,6 @@ async function start(dir: string, nodes = ["n1", "n2", "n3"]): Promise<Reference
     fsync: true,
     seed: 1,
     dir,
-    portBase: null,
   });
   clusters.push(cluster);
   return cluster;

@@ -25,7 +25,6 @@ test("clients and peers connect directly, and no network faults are supported", 
     fsync: false,
     seed: 1,
     dir,
-    portBase: null,
     network: "direct",
   });
   try {

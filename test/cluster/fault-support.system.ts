@@ -23,7 +23,6 @@ test("a started cluster supports what was stated", async () => {
     fsync: false,
     seed: 1,
     dir,
-    portBase: null,
   });
   try {
     const stated = describeProcessSupport({

@@ -31,7 +31,6 @@ test.runIf(process.platform === "linux")(
       fsync: false,
       seed: 1,
       dir: freshDir(),
-      portBase: null,
     });
     try {
       const { path, ...port } = cluster.addressOf("n1");

@@ -38,7 +38,6 @@ async function start(protocol: ProtocolConfig, count: number): Promise<Cluster> 
     fsync: true,
     seed: 1,
     dir,
-    portBase: null,
   });
   started.push({ cluster, dir });
   return cluster;

@@ -42,7 +42,6 @@ test.runIf(can)(
       fsync: false,
       seed: 1,
       dir,
-      portBase: null,
       network: "namespaces",
       journal,
       needs: { kinds: ["delay"], distributions: ["exponential"], clients: [] },

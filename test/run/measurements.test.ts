@@ -164,7 +164,7 @@ test("transactions that only read are still sent while those that write are bloc
 
 test("a leader that is cut off for 9 of 10 s misses all limits on its service", async () => {
   const suite = join(repoRoot, "test/run/write-outage.yaml");
-  const { exitCode, stdout } = await kvtestHere(["ci", suite, "--retries", "0"], dir);
+  const { exitCode, stdout } = await kvtestHere(["ci", suite], dir);
   expect(exitCode).toBe(1);
   for (const limit of ["availability", "outage", "p99", "throughput"]) {
     expect(stdout.replace(/\s+/g, " ").toLowerCase()).toContain(`${limit} of writes`);

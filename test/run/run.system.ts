@@ -113,14 +113,13 @@ test("a killed kvtest leaves no node, not even a stopped one, and a valid histor
 
 test("the cluster of kvtest shell serves HTTP requests until Ctrl-C", async () => {
   const out = freshDir();
-  const port = 24_000 + 10 * (process.pid % 200);
   // The shell opens before the leader has reached its followers, so the write may have to wait.
   const cluster = ["--nodes", "3", "--set", "quorum-timeout=1m"];
-  const words = [program, "shell", ...cluster, "--port", String(port), "--dir", out];
+  const words = [program, "shell", ...cluster, "--out", out];
   const child = execa(process.execPath, words, { reject: false });
   child.stdin.write("nodes\n");
   await once(child.stdout, "data");
-  const http = `http://127.0.0.1:${port + 1}`;
+  const [http] = /http:\S+/.exec(readFileSync(join(out, "addresses.txt"), "utf8"))!;
   const written = await fetch(`${http}/write`, { method: "POST", body: '{"key":"a","value":1}' });
   expect(written.status).toBe(200);
   const read = await fetch(`${http}/read?key=a`);

@@ -55,8 +55,8 @@ test("without a bug, thousands of drawn tests pass, and few prove nothing", asyn
     String(rounds(3000)),
     "--seed",
     seed,
-    "--allow-unknown",
-    "5",
   );
   expect(exitCode, JSON.stringify(report.tests, null, 1)).toBe(0);
+  const { runs, vacuous, unknown } = report.tests[0]!;
+  expect((vacuous + unknown) / runs).toBeLessThanOrEqual(0.05);
 });

@@ -32,7 +32,6 @@ async function start(): Promise<{ cluster: ReferenceCluster; injector: Injector;
     fsync: true,
     seed: 1,
     dir,
-    portBase: null,
   });
   started.push({ cluster, dir });
   return { cluster, injector: createInjector(cluster.system), log: join(dir, "data/n1/log") };

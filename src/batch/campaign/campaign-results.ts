@@ -72,14 +72,9 @@ const withLinksFrom = (page: string, shard: ShardFile): ShardFile => {
 /**
  * Combines the results of all shards.
  * @param html the page that will link to their runs
- * @param unknownMax replaces the share of unknown runs that the shards allowed
  * @throws UsageError if there are no results
  */
-export function mergeResults(
-  paths: readonly string[],
-  html?: string,
-  unknownMax?: number,
-): CampaignReport {
+export function mergeResults(paths: readonly string[], html?: string): CampaignReport {
   const found = findShardFiles(paths);
   if (found.length === 0) {
     throw new UsageError("cannot merge:", [`${paths.join(", ")}: no results of a campaign`]);
@@ -96,7 +91,6 @@ export function mergeResults(
   const change = findChangeSince(merged.header.program);
   return {
     ...merged,
-    unknownMax: unknownMax ?? merged.unknownMax,
     problems: [
       ...merged.problems,
       ...unreadable,

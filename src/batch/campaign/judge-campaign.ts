@@ -31,7 +31,7 @@ export function listOpenQuestions(report: CampaignReport): readonly string[] {
     .filter(({ runs, vacuous, unknown }) => (vacuous + unknown) / runs > unknownMax)
     .map(
       ({ name, runs, vacuous, unknown }) =>
-        `${name}: ${vacuous + unknown} of ${formatCount(runs, "run")} proved nothing (--allow-unknown accepts ${accepted})`,
+        `${name}: ${vacuous + unknown} of ${formatCount(runs, "run")} proved nothing (the campaign accepts ${accepted})`,
     );
 
   // A single stall is excused if it was repeated and did not recur.

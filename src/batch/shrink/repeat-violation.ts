@@ -6,7 +6,6 @@
 import { join } from "node:path";
 import { errorMessage } from "../../../checker/base/text.js";
 import { readRunRecord } from "../../../checker/run/run-record.js";
-import type { MessageRetention } from "../../check/judge-run.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import type { RunObserver } from "../../core/observer.js";
 import type { TestSpec } from "../../core/test-spec.js";
@@ -37,7 +36,6 @@ export interface RepetitionOptions {
   readonly out: string;
   /** The command line that starts this repetition again. */
   readonly command: string;
-  readonly messages: MessageRetention;
   readonly failFast: boolean;
   readonly signal: AbortSignal;
   readonly onAttempt: (attempt: Attempt, series: readonly Trial[]) => void;
@@ -57,7 +55,7 @@ export interface Repetition extends AttemptsResult {
 
 /** Repeats the violation of a run. If it has several, the most harmful violation is chosen. */
 export async function repeatViolation(options: RepetitionOptions): Promise<Repetition> {
-  const { dir, out, command, messages, failFast, signal, observer } = options;
+  const { dir, out, command, failFast, signal, observer } = options;
   const run = await readFailedRun(dir, options.planned);
   const [violation] = summarizeOutcome(run).violations;
   if (violation === undefined) {
@@ -97,7 +95,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
           ...until,
           runner,
           violation,
-          kept: { out, command, messages },
+          kept: { out, command },
           attemptsPerCluster: Math.max(1, Math.floor(trialsPerCluster / written.length)),
           onAttempt(attempt) {
             if (attempt.result !== "passed" && !kept.some((earlier) => isAlike(earlier, attempt))) {

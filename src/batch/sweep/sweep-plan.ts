@@ -22,6 +22,8 @@ export const SWEEP_FILES = {
   runs: "runs",
   summary: "sweep.json",
   page: "sweep.html",
+  /** The first chart of the page: write latency, or throughput with `--rate max`. */
+  chart: "chart.svg",
 } as const;
 
 const settingSchema = z.record(z.string().regex(/^(?:[A-Za-z]+|set [\w.-]+)$/), z.string());

@@ -100,7 +100,7 @@ async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise
 
   const { nodes, protocol } = store;
   const dir = await mkdtemp(join(tmpdir(), "kvtest-scenario-"));
-  const cluster = await startReferenceCluster({ ...store, seed: SEED, dir, portBase: null });
+  const cluster = await startReferenceCluster({ ...store, seed: SEED, dir });
   options.onCluster(cluster);
 
   const title = describeProtocol(protocol, nodes.length).join("; ");
