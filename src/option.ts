@@ -237,11 +237,12 @@ const MS_PER_UNIT: { readonly [unit: string]: number } = {
   h: 3_600_000,
 };
 
-export type Duration = number | `${number}${"ms" | "s" | "m" | "h"}`;
+export type DurationText = `${number}${"ms" | "s" | "m" | "h"}`;
+export type Duration = number | DurationText;
 export type Range<End extends string | number> = End | `${End}..${End}`;
 
 /** Parses a duration, or returns NaN for invalid text. A number without a unit is in `unit`. */
-function toMilliseconds(text: string, unit: string): number {
+export function toMilliseconds(text: string, unit = "ms"): number {
   const [, amount, writtenUnit = unit] = /^(\d+(?:\.\d+)?) ?(ms|s|m|h)?$/.exec(text) ?? [];
   return Number(amount) * MS_PER_UNIT[writtenUnit]!;
 }

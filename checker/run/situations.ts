@@ -254,7 +254,7 @@ const SITUATIONS = {
   },
   "far-behind": {
     label: "a node that is far behind",
-    name: "a node missed many writes (campaign.writesUntilSnapshot)",
+    name: "a node missed many writes (writesUntilSnapshot)",
     obstacles: [needsPeers, needsWritesWithoutNode],
     occursIn: ({ missed }, { record }) => missed.length >= record.writesUntilSnapshot,
   },

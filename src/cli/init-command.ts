@@ -5,7 +5,7 @@
 
 import { existsSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
-import { Command, Option } from "commander";
+import { Command } from "commander";
 import { invalidValue, formatDuration } from "../../checker/base/text.js";
 import { withOptions } from "../config/loaded-test.js";
 import { requirePlan } from "../config/plan.js";
@@ -18,7 +18,6 @@ import { loadDatabase } from "../config/load.js";
 import { SUITE_FILES } from "../config/read-file.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
-import { parseValue, orWord, duration } from "../option.js";
 import { FAILOVER_PATIENCE_MS } from "../plan/scripts.js";
 import { describePreflight } from "../setup/doctor/try-database.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
@@ -48,7 +47,7 @@ import { learnReplies } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
 import { findNpmSource, SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
 import { EXIT, UsageError } from "./exit.js";
-import { allowOnly, hideUnlessAll } from "./given-options.js";
+import { allowOnly, collectValues, hideUnlessAll } from "./given-options.js";
 import { locateOwnFile } from "./pages.js";
 import { handleShutdown } from "./signals.js";
 import { tryOut } from "./try-out.js";
@@ -61,46 +60,24 @@ const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {pee
  */
 const ADOPTIONS_MAX = 3;
 
-const FAILOVER = orWord("never", duration({ min: 0.01, max: 600 }, "s"));
-
 interface InitFlags extends Answers {
   readonly db?: string;
   readonly delete?: string;
   readonly cas?: string;
   readonly dump?: string;
-  readonly clientNodes?: string;
-  readonly writeNodes?: string;
-  readonly failover?: string;
   readonly workflow: boolean;
-  readonly installFrom?: string;
 }
 
-const RARE_OPTIONS =
-  "programs first router readyWithin writable shared writeNodes workflow installFrom".split(" ");
+const RARE_OPTIONS = ["first", "router", "workflow"];
 
 export function initCommand(): Command {
   const command = new Command()
-    .argument("[dir]", "the folder of the store", ".")
-    .option("--compose <file>", "the Compose file (default: that of the folder)")
-    .addOption(
-      new Option(
-        "--programs <from>",
-        "where its programs come from (default: images if possible)",
-      ).choices(["image", "machine"]),
-    )
+    .argument("[path]", "the folder of the store, or a Compose file", ".")
     .option("--start <command>", "without Compose: the command that starts a node")
     .option("--first <command>", "another command for n1, which then starts before the others")
     .option("--router <command>", "starts a router, to which all clients connect")
     .option("--peer <format>", "one node in {peers} and {nodes} (default: {name}={host}:{port})")
     .option("--nodes <n>", "the number of nodes (default: 3)")
-    .option("--ports <list>", "the client port of each node, if these are fixed")
-    .option("--after-start <command>", "runs after every start of a node, to join it")
-    .option(
-      "--ready-within <s>",
-      "how long a node may take to start (default: 15, with Compose 45)",
-    )
-    .option("--writable <folders...>", "folders outside of the project that nodes write to")
-    .option("--shared <folders...>", "folders that all nodes must have in common")
     .option(
       "--write <command>",
       "writes a key: curl, grpcurl, redis-cli, echo ... | nc, or any other client",
@@ -112,11 +89,12 @@ export function initCommand(): Command {
     .option("--client <command>", "or a program that takes requests as JSON lines")
     .option("--expect <models>", "what the store promises (default: linearizable)")
     .option("--in-memory", "it keeps no data on disk: never stop all nodes")
-    .option("--failover <time>", "how soon it replaces its leader, or never (default: measure it)")
-    .option("--client-nodes <nodes>", "if only some serve clients: leader, or n1,n2")
-    .option("--write-nodes <nodes>", "if only some take writes: leader, or n1,n2")
+    .option(
+      "--set <field=value>",
+      "a field of the definition, such as failover=never, clientNodes=n1,n2 or afterStart=COMMAND",
+      collectValues,
+    )
     .option("--db <name>", "test a database that kvtest knows instead")
-    .option("--install-from <url>", "where the workflow gets the archive of kvtest")
     .option("--no-workflow", `do not write ${WORKFLOW}`)
     .addHelpText(
       "after",
@@ -130,8 +108,15 @@ Examples:
 Placeholders: {name} {index} {host} {port} {data} {peers} {ports.NAME} {n1.port}
 In a terminal it asks for what is missing. An earlier suite is renamed.`,
     )
-    .action(async (dir: string, flags: InitFlags) => {
-      allowOnly(command, "db", ["workflow", "installFrom"]);
+    .action(async (path: string, given: InitFlags) => {
+      allowOnly(command, "db", ["workflow"]);
+      const isFile = statSync(path, { throwIfNoEntry: false })?.isFile() === true;
+      if (isFile && given.db !== undefined) {
+        throw new UsageError("invalid options:", [`--db cannot be combined with ${path}`]);
+      }
+      const dir = isFile ? "." : path;
+      const flags = isFile ? { ...given, compose: path } : given;
+
       const otherSuites = SUITE_FILES.filter((file) => file !== SUITE)
         .map((file) => join(dir, file))
         .filter(existsSync);
@@ -143,14 +128,12 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       }
 
       const usesNpm = findNpmSource(dir) !== null;
-      const needsArchive = flags.workflow && !usesNpm;
-      const archive = await chooseArchive(flags.installFrom, needsArchive);
       const { suite, steps, next, isOpen } =
         flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
       const written = writeProject(
         dir,
         `# yaml-language-server: $schema=${locateOwnFile("dist/config.schema.json", dir)}\n${suite}`,
-        flags.workflow ? formatWorkflow(SUITE, steps, { usesNpm, archive }) : null,
+        flags.workflow ? formatWorkflow(SUITE, steps, usesNpm) : null,
       );
       process.stdout.write(`${written.done.join("\n")}\n`);
       if (isOpen) process.exitCode = EXIT.unknown;
@@ -161,7 +144,7 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
         "npx kvtest ci",
         ...written.next,
       ];
-      if (needsArchive && archive === undefined) {
+      if (flags.workflow && !usesNpm) {
         commands.push(
           `for the workflow: upload the archive of \`npm pack\`, and put its URL into the variable ${SOURCE_VARIABLE} of your GitHub repository`,
         );
@@ -174,35 +157,6 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
 
 /** A command that has started again in another process has asked its questions before. */
 const canAsk = (): boolean => process.stdin.isTTY && process.stdout.isTTY && !HAS_PRIVATE_NETWORK;
-
-/**
- * Finds where the workflow gets kvtest, in a terminal by asking. Returns undefined if that is open.
- * @throws UsageError if the given place is invalid, or has no effect
- */
-async function chooseArchive(
-  given: string | undefined,
-  isNeeded: boolean,
-): Promise<string | undefined> {
-  const validate = (place = ""): string | undefined =>
-    /^(?:https?:\/\/[^\s@/]+\/\S*|\/\S+|)$/.test(place)
-      ? undefined
-      : "expected the URL of the archive that `npm pack` makes, without a login, or its absolute path on the runner";
-  if (given !== undefined) {
-    const why = isNeeded
-      ? validate(given)
-      : "it has no effect with --no-workflow, or if package.json lists kvtest";
-    if (why === undefined) return given || undefined;
-    throw new UsageError("invalid options:", [invalidValue("--install-from", given, why)]);
-  }
-  if (!isNeeded || !canAsk()) return undefined;
-
-  const { text } = await import("@clack/prompts");
-  const message = "From which URL can your CI download the archive of kvtest? Enter: decide later";
-  const answer = await text({ message, validate });
-  if (typeof answer === "symbol") throw new UsageError("no file was written", []);
-  if (answer) process.argv.push(`--install-from=${answer}`);
-  return answer || undefined;
-}
 
 function describeBuiltIn(name: string) {
   const database = DATABASES.get(name);
@@ -222,13 +176,12 @@ function describeBuiltIn(name: string) {
 
 /**
  * Adds the Compose file of the folder to the flags, and in a terminal asks for what is missing.
- * Also returns the value of --failover.
  * @throws UsageError if the flags are incomplete or contradict each other
  */
 async function completeFlags(dir: string, givenFlags: InitFlags) {
   if (statSync(dir, { throwIfNoEntry: false })?.isDirectory() !== true) {
     throw new UsageError("invalid options:", [
-      invalidValue("dir", dir, "expected the folder of the store"),
+      invalidValue("path", dir, "expected the folder of the store, or a Compose file"),
     ]);
   }
 
@@ -242,9 +195,8 @@ async function completeFlags(dir: string, givenFlags: InitFlags) {
   };
 
   const problems = findFlagProblems(flags);
-  const statedFailoverMs = parseValue("--failover", flags.failover, FAILOVER, problems);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  return { flags, statedFailoverMs };
+  return flags;
 }
 
 function findFlagProblems(flags: InitFlags): string[] {
@@ -252,12 +204,11 @@ function findFlagProblems(flags: InitFlags): string[] {
   if (flags.compose === undefined) {
     if (flags.start === undefined) {
       problems.push(
-        `found no Compose file: name one with --compose, or add --start "${START_EXAMPLE}"`,
+        `found no Compose file: name one, as in kvtest init cluster.yaml, or add --start "${START_EXAMPLE}"`,
       );
     }
-    if (flags.programs !== undefined) problems.push("--programs requires a Compose file");
   } else {
-    for (const name of ["start", "first", "router", "peer", "nodes", "ports"] as const) {
+    for (const name of ["start", "first", "router", "peer", "nodes"] as const) {
       if (flags[name] === undefined) continue;
       problems.push(`--${name} cannot be combined with ${flags.compose}`);
     }
@@ -278,26 +229,20 @@ function findFlagProblems(flags: InitFlags): string[] {
 
 /** Starts the user's store, learns its requests and its failover time, and drafts a suite. */
 async function describeOwnStore(dir: string, givenFlags: InitFlags) {
-  const { flags, statedFailoverMs } = await completeFlags(dir, givenFlags);
+  const flags = await completeFlags(dir, givenFlags);
   const pasted = readRequests(flags);
   let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted.port);
-  if (pasted.tls !== undefined) draft = { ...draft, tls: pasted.tls };
+  if (pasted.tls !== undefined) draft = { ...draft, tls: { ...pasted.tls, ...draft.tls } };
   const countNodes = () =>
     (draft.compose ?? draft.nodes) === undefined ? Number(flags.nodes ?? 3) : null;
   let adoptions = 0;
   let tried: TemplateFields = pasted.templates;
-  const intended = Object.fromEntries(
-    (["clientNodes", "writeNodes"] as const).flatMap((field) => {
-      const value = flags[field];
-      return value === undefined
-        ? []
-        : [[field, value === "leader" ? value : value.split(",")] as const];
-    }),
-  );
+  const { clientNodes, writeNodes } = draft;
+  const intended = { ...(clientNodes && { clientNodes }), ...(writeNodes && { writeNodes }) };
 
   // Starts the drafted cluster. If its nodes listen on other ports, adopts those and tries again.
   const tryDraft = async (): ReturnType<typeof learnReplies> => {
-    const source = await loadDatabase({ ...draft, ...intended, ...tried }, resolve(dir));
+    const source = await loadDatabase({ ...draft, ...tried }, resolve(dir));
     if (!source.ok) throw new UsageError("invalid options:", source.problems);
     return tryOut(
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
@@ -334,7 +279,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const { learned, survey, facts, open } = await tryDraft().catch((error: unknown) => {
     // The flags cannot say everything, and the message names fields of the file.
     if (error instanceof UsageError) {
-      error.message += `\n\nNo file was written. Change the flags, or save this as ${SUITE}, correct it and run npx kvtest doctor.\nA configuration file for each node goes into start.files.\n\n${formatOwnSuite({ ...draft, ...intended, ...tried }, { nodes: countNodes(), slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
+      error.message += `\n\nNo file was written. Change the flags, or save this as ${SUITE}, correct it and run npx kvtest doctor.\nA configuration file for each node goes into start.files.\n\n${formatOwnSuite({ ...draft, ...tried }, { nodes: countNodes(), slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
     }
     throw error;
   });
@@ -342,7 +287,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   // Replicas that clients cannot read cannot be compared, but the nodes that serve must still have
   // every write.
   if (flags.expect === "converges" && learned.clientNodes !== undefined) {
-    draft = { ...draft, run: { expect: "durable" } };
+    draft = { ...draft, run: { expect: "durable", ...draft.run } };
   }
 
   const expected =
@@ -357,20 +302,18 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   }
 
   const definition = { ...draft, ...learned };
-  let failoverMs = statedFailoverMs;
-  if (statedFailoverMs === undefined && open === null) {
+  let { failover } = definition;
+  if (failover === undefined && open === null) {
     const run = {
       ...chooseRunDefaults(definition, survey.slowestMs),
       ...(countNodes() !== null && { nodes: countNodes()! }),
     };
-    failoverMs = await learnFailover({ ...definition, run, shapes: [] }, dir);
+    failover = await learnFailover({ ...definition, run, shapes: [] }, dir);
   }
-  const campaign =
-    failoverMs === undefined ? definition.campaign : { ...definition.campaign, failoverMs };
 
   return {
     suite: formatOwnSuite(
-      { ...definition, campaign },
+      { ...definition, failover },
       { nodes: countNodes(), slowestMs: survey.slowestMs, open },
     ),
     steps: listOwnSteps({ ...draft, ...learned }),
@@ -385,13 +328,13 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
 }
 
 /**
- * Measures and prints how long a failover takes. Returns null if none happened, and undefined if it
+ * Measures and prints how long a failover takes. Returns undefined if it
  * could not be measured, in which case later runs measure it.
  */
 async function learnFailover(
   definition: DatabaseDefinition,
   dir: string,
-): Promise<number | null | undefined> {
+): Promise<DatabaseDefinition["failover"]> {
   const loaded = await loadDatabase(definition, resolve(dir));
   if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
 
@@ -401,15 +344,19 @@ async function learnFailover(
   try {
     if (requirePlan(loaded.value).test.nodes.length < 2) return undefined;
     process.stderr.write(
-      `taking a node away until the others go on, for up to ${patience} each time (--failover saves this wait)\n`,
+      `taking a node away until the others go on, for up to ${patience} each time (--set failover=2s or never saves this wait)\n`,
     );
 
     const ms = await measureFailoverOf(loaded.value, shutdown.signal);
-    if (ms === undefined) say("not measured, because the trial ended early; kvtest ci measures it");
-    else if (ms === null) {
+    if (ms === undefined) {
+      return say("not measured, because the trial ended early; kvtest ci measures it");
+    }
+    if (ms === null) {
       say(`none: keys stayed blocked for ${patience} while one node was away, twice`);
-    } else say(`the other nodes served every key within ${formatDuration(ms)}`);
-    return ms;
+      return "never";
+    }
+    say(`the other nodes served every key within ${formatDuration(ms)}`);
+    return `${ms / 1000}s`;
   } catch (error) {
     // What has been learned about the requests is still worth writing down.
     return say(`not measured: ${describeRunError(error)}`);

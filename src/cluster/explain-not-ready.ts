@@ -15,7 +15,7 @@ export function formatLastOutput(log: readonly string[]): string {
 }
 
 export const ALLOW_MORE_TIME =
-  "\n  if it is only slow, allow more time with `readyWithinMs` in the definition (kvtest init: --ready-within)";
+  "\n  if it is only slow, allow more time with `readyWithin` in the definition (kvtest init: --set readyWithin=1m)";
 
 /** The addresses at which the processes accept TCP connections, or null if they cannot be seen. */
 export async function findListeners(processes: ProcessTarget): Promise<readonly Address[] | null> {

@@ -73,7 +73,7 @@ export interface NodeFilesOptions extends Pick<ClusterDefinition, "writable" | "
 /** How programs report a write that the boundary has refused. */
 export const READ_ONLY = /[Rr]ead-only file system|\bEROFS\b/;
 export const READ_ONLY_ADVICE =
-  "a node wrote to a folder that kvtest keeps read-only; list it under `writable` in the definition (kvtest init: --writable)";
+  "a node wrote to a folder that kvtest keeps read-only; list it under `writable` in the definition (kvtest init: --set writable=FOLDER)";
 
 /**
  * In kvtest's own container, a folder that can hold overlays. The run directory is shared with
@@ -236,7 +236,7 @@ export class NodeFiles {
       const folder = isWithin(path, project)
         ? relative(project, dirname(path)) || "."
         : dirname(path);
-      return `to give all nodes the same folder, add \`shared: [${folder}]\` to the definition (kvtest init: --shared)`;
+      return `to give all nodes the same folder, add \`shared: [${folder}]\` to the definition (kvtest init: --set shared=FOLDER)`;
     };
     const complaints = output
       .split("\n")
@@ -276,7 +276,7 @@ export class NodeFiles {
     );
     return hidden === undefined
       ? null
-      : `every node has its own /tmp, which lacks ${hidden}; to give it a copy, list that path under \`writable\` in the definition (kvtest init: --writable)`;
+      : `every node has its own /tmp, which lacks ${hidden}; to give it a copy, list that path under \`writable\` in the definition (kvtest init: --set writable=FOLDER)`;
   }
 
   /**

@@ -63,7 +63,7 @@ type Replan = (planned: PlannedTest, options: GivenOptions) => ParseResult<Plann
 
 /** Whether the database promises to survive a hazard. Loss of data needs more than two nodes. */
 const isTolerated = ({ test, database }: PlannedTest, hazard: Hazard): boolean =>
-  database.campaign.withFaults?.includes(hazard) === true &&
+  database.tolerance.survives?.includes(hazard) === true &&
   (test.nodes.length > 2 || !["wipe", "file-damage"].includes(hazard));
 
 /** The hazards among the drawn faults of a test that its database does not promise to survive. */
@@ -109,7 +109,7 @@ export function listPossibleFaults(
   allowed?: Hazard,
 ): readonly PossibleFault[] {
   const { database, loaded } = planned;
-  const { withoutFaults: excluded = [] } = database.campaign;
+  const { withoutFaults: excluded = [] } = database.tolerance;
   const avoided = HAZARDS.flatMap((hazard) =>
     hazard === allowed || isTolerated(planned, hazard) ? [] : HAZARDOUS[hazard],
   );
@@ -189,10 +189,10 @@ const mergeParams = (faults: readonly PossibleFault[]): PossibleFault["params"] 
  * promises to survive, and the user's own. `calm` is the test without faults.
  */
 export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
-  const { withFaults = [], withoutFaults: excluded = [] } = calm.database.campaign;
+  const { survives = [], withoutFaults: excluded = [] } = calm.database.tolerance;
   const { kinds: supported, reasons, optionReasons } = calm.database.support.faults;
   const possible = listPossibleFaults(calm, replan);
-  const hazardous: readonly string[] = withFaults.map((hazard) => HAZARDOUS[hazard].kind);
+  const hazardous: readonly string[] = survives.map((hazard) => HAZARDOUS[hazard].kind);
   const wanted = [...PLANNED_KINDS, ...hazardous, ...calm.faults.map(({ name }) => name)];
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
   // A database that promises nothing under faults still gets the faults, so that it does not pass
@@ -213,7 +213,7 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
     if (fault?.keepsClaims === false) {
       return "the database promises nothing under it; to test it, add --expect";
     }
-    if (excluded.includes(kind)) return "the definition lists it under campaign.withoutFaults";
+    if (excluded.includes(kind)) return "the definition lists it under `withoutFaults`";
     const missing = DRAWN_KINDS.find((drawn) => drawn === kind && !supported.includes(drawn));
     if (missing !== undefined) return reasons?.[missing] ?? explainMissingKind(missing, supported);
     return (
@@ -226,9 +226,9 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
     ...PLANNED_KINDS.map((kind) => ({ what: kind, why: explain(kind) })),
     ...HAZARDS.map((hazard) => ({
       what: hazard,
-      why: withFaults.includes(hazard)
+      why: survives.includes(hazard)
         ? explain(HAZARDOUS[hazard].kind, HAZARDOUS[hazard])
-        : "to test them, list them under campaign.withFaults in the definition of the database",
+        : "to test them, list them under `survives` in the definition of the database",
     })),
   ].filter((remark): remark is Remark => remark.why !== null);
 

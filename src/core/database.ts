@@ -74,7 +74,7 @@ export interface ConfiguredDatabase {
   /** The database's own workloads, which replace those of kvtest. */
   readonly workloads?: { readonly [name: string]: Workload };
   /** Which faults the database must survive, and how quickly it reacts. */
-  readonly campaign: Tolerance;
+  readonly tolerance: Tolerance;
   /** If set, faults come at this interval in a single trial, as Maelstrom has them. */
   readonly faultIntervalMs?: number;
   /** Whether a cluster from `start` can serve several runs. Default: no. */
@@ -177,7 +177,7 @@ export interface Promised {
 
 /**
  * Faults that a correct database need not survive. A campaign and `--nemesis all` use only the
- * hazards that the database lists in `withFaults`.
+ * hazards that the database lists in `survives`.
  */
 export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock"] as const;
 export type Hazard = (typeof HAZARDS)[number];
@@ -192,27 +192,27 @@ export const WRITES_UNTIL_SNAPSHOT = 1250;
  */
 export function findStatedFailover({
   support,
-  campaign,
-}: Pick<ConfiguredDatabase, "support" | "campaign">): Failover | undefined {
+  tolerance,
+}: Pick<ConfiguredDatabase, "support" | "tolerance">): Failover | undefined {
   const { fixedLeader, hasFailover = fixedLeader === undefined } = support;
   if (!hasFailover) return { ms: null };
-  return campaign.failoverMs === undefined ? undefined : { ms: campaign.failoverMs };
+  return tolerance.failoverMs === undefined ? undefined : { ms: tolerance.failoverMs };
 }
 
 /** Which faults a cluster must survive, and how quickly it reacts. */
 export interface Tolerance {
   /**
    * How long the other nodes take to serve every key of a lost node, ms. Null: its keys stay blocked.
-   * `kvtest init` writes it down. Default: runs measure it.
+   * Default: runs measure it.
    */
   readonly failoverMs?: number | null;
   /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
   readonly writesUntilSnapshot?: number;
   /**
-   * The promises hold under these too. "power-failure" loses what was not synced, on any number of
-   * nodes.
+   * Further faults that the database must survive: power-failure, file-damage, disk-errors, wipe,
+   * clock. A power failure loses what was not synced, on any number of nodes.
    */
-  readonly withFaults?: readonly Hazard[];
+  readonly survives?: readonly Hazard[];
   /**
    * Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once.
    */

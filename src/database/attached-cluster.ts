@@ -20,6 +20,7 @@ import type { TestCluster } from "../core/test-cluster.js";
 import { type DatabaseDefinition, fillTemplate, type NamedAddress } from "./definition.js";
 import { runForeignCode } from "../core/foreign-code.js";
 import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./definition-program.js";
+import { toMilliseconds } from "../option.js";
 
 const READY_TIMEOUT_MS = 3_000;
 const STATE_TIMEOUT_MS = 500;
@@ -166,7 +167,8 @@ export class AttachedCluster implements TestCluster {
   }
 
   async #awaitReady(name: string): Promise<void> {
-    const withinMs = this.#database.readyWithinMs ?? COMMAND_TIMEOUT_MS;
+    const { readyWithin } = this.#database;
+    const withinMs = readyWithin ? toMilliseconds(readyWithin) : COMMAND_TIMEOUT_MS;
     const ready = async () => ((await this.isResponding(name, READY_TIMEOUT_MS)) ? true : null);
     if ((await poll(withinMs, ready, REAL_TIME, POLL_INTERVAL_MS)) === null) {
       throw new Error(`${name} does not answer after its start command`);

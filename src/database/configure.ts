@@ -326,12 +326,12 @@ export function describePromises(
  * destroyed can only come back from a majority of other nodes.
  */
 function listUnpromised(
-  { membership, campaign }: DatabaseDefinition,
+  { membership, survives = [] }: DatabaseDefinition,
   nodes: readonly string[],
 ): NonNullable<TestSpec["unpromised"]> {
   const survived: string[] = [];
   if (nodes.length > 2) {
-    survived.push(...(campaign?.withFaults ?? []));
+    survived.push(...survives);
     // A wiped member is replaced through the database's own interface.
     if (membership) survived.push("wipe");
   }

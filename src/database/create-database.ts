@@ -65,6 +65,7 @@ import { findTemplates } from "./templates/protocols.js";
 import { lacksAddress } from "./templates/shell.js";
 import { addSubscribers } from "./subscribers.js";
 import { hideSecrets } from "../core/secrets.js";
+import { toMilliseconds } from "../option.js";
 
 export function createDatabase(source: DefinitionSource, name: string): Database {
   const options = typeof source.definition === "function" ? source.definition.options : {};
@@ -130,7 +131,7 @@ function configure(
     promises: describePromises(written, placed.nodes),
     defaults,
     failOnLog: written.failOnLog,
-    campaign: written.campaign ?? {},
+    tolerance: readTolerance(written),
     guarantees: () => ({ meanings, ...listPromises(chosen) }),
     async prepare(say) {
       const refuse = (problems: readonly string[]) =>
@@ -549,4 +550,10 @@ function describeClients(
       .finally(() => client.close());
   };
   return listOperations(definition).includes(DUMP) ? { ...clients, dump } : clients;
+}
+
+function readTolerance(definition: DatabaseDefinition): ConfiguredDatabase["tolerance"] {
+  const { failover, survives, withoutFaults, writesUntilSnapshot } = definition;
+  const failoverMs = failover === "never" ? null : failover && toMilliseconds(failover);
+  return { failoverMs, survives, withoutFaults, writesUntilSnapshot };
 }

@@ -31,6 +31,7 @@ import { findTemplates } from "./templates/protocols.js";
 import { listNodes, resolveLaunchCommand, resolveNode } from "../cluster/node-definition.js";
 import { compileProbes } from "./templates/probe.js";
 import { openSocket, type TlsSettings } from "./tls.js";
+import { toMilliseconds } from "../option.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;
@@ -115,7 +116,9 @@ export function createExternalProgram({
       peers: spec.peers.map(addPorts),
     });
 
-  const readyTimeoutMs = database.readyWithinMs ?? READY_TIMEOUT_MS;
+  const readyTimeoutMs = database.readyWithin
+    ? toMilliseconds(database.readyWithin)
+    : READY_TIMEOUT_MS;
   const refuse = (problem: string): never => {
     throw new NodeStartError(problem + ALLOW_MORE_TIME);
   };

@@ -30,6 +30,7 @@ import type {
 } from "./definition.js";
 import { explainDaemonClient } from "../cluster/node-definition.js";
 import { CLIENT_OPERATIONS } from "./program-client.js";
+import { type DurationText, toMilliseconds } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { PROTOCOL_NAMES } from "./templates/protocols.js";
 import { isJsonTemplate } from "./templates/template.js";
@@ -251,7 +252,7 @@ const commonToNodes = {
     .unknown()
     .transform((start, context) => {
       const schema = typeof start === "function" ? code : launchTemplate;
-      const { data, error } = schema.safeParse(start);
+      const { data, error } = schema.safeParse(start, { error: explainUnknownField });
       for (const { path, message } of error?.issues ?? []) {
         context.addIssue({ code: "custom", path, message });
       }
@@ -305,6 +306,18 @@ const model = z
   .nullable()
   .exactOptional();
 
+/** A duration stays text, because a definition is validated again when its settings are filled in. */
+const timeUpTo = (max: DurationText) =>
+  z
+    .templateLiteral(
+      [z.number(), z.enum(["ms", "s", "m", "h"])],
+      "expected a time with a unit, such as 15s",
+    )
+    .refine(
+      (text) => toMilliseconds(text) >= 10 && toMilliseconds(text) <= toMilliseconds(max),
+      `expected a time from 10ms to ${max}`,
+    );
+
 export const databaseDefinition = z
   .strictObject({
     name: z.string().min(1),
@@ -335,7 +348,7 @@ export const databaseDefinition = z
         commands: z.partialRecord(z.enum(NODE_ACTIONS), z.string().min(1)).exactOptional(),
       } satisfies FieldsOf<AttachConfig>)
       .exactOptional(),
-    readyWithinMs: z.number().positive().exactOptional(),
+    readyWithin: timeUpTo("24h").exactOptional(),
     network: z.enum(NETWORKS).exactOptional(),
     closed: z
       .strictObject({
@@ -445,14 +458,19 @@ export const databaseDefinition = z
         }),
       )
       .exactOptional(),
+    failover: z
+      .union(
+        [z.literal("never"), timeUpTo("10m")],
+        `expected a time with a unit, such as 2s, or "never"`,
+      )
+      .exactOptional(),
+    survives: z.array(z.enum(HAZARDS)).exactOptional(),
+    withoutFaults: z.array(z.enum([...FAULT_KINDS, "kill-all"])).exactOptional(),
+    writesUntilSnapshot: z.int().min(1).max(100_000).exactOptional(),
     campaign: z
       .strictObject({
-        failoverMs: z.number().min(10).max(600_000).nullable().exactOptional(),
-        writesUntilSnapshot: z.int().min(1).max(100_000).exactOptional(),
         nodes: z.array(z.int().min(1).max(NODES_MAX)).min(1).exactOptional(),
         set: z.record(z.string(), z.array(word).min(1)).exactOptional(),
-        withFaults: z.array(z.enum(HAZARDS)).exactOptional(),
-        withoutFaults: z.array(z.enum([...FAULT_KINDS, "kill-all"])).exactOptional(),
       } satisfies FieldsOf<NonNullable<DatabaseDefinition["campaign"]>>)
       .exactOptional(),
     image: z.string().min(1).exactOptional(),
@@ -499,12 +517,20 @@ export const databaseDefinition = z
  * what `define` returned.
  */
 export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition> {
-  const parsed = databaseDefinition.safeParse(input);
+  const parsed = databaseDefinition.safeParse(input, { error: explainUnknownField });
   if (parsed.success) return { ok: true, value: parsed.data };
   const problems = parsed.error.issues.map(
     ({ path, message }) => `${path.join(".") || "default export"}: ${message}`,
   );
   return { ok: false, problems };
+}
+
+/** Adds the accepted fields to the error for an unknown one. Other errors keep their message. */
+export function explainUnknownField(issue: z.core.$ZodRawIssue): string | undefined {
+  if (issue.code !== "unrecognized_keys" || !(issue.inst instanceof z.ZodObject)) return undefined;
+
+  const unknown = issue.keys.map((key) => JSON.stringify(key)).join(", ");
+  return `unknown field ${unknown} (expected one of ${Object.keys(issue.inst.shape).join(", ")})`;
 }
 
 function checkPattern(pattern: string, context: z.RefinementCtx): void {

@@ -9,7 +9,13 @@ import type { ClusterDefinition, HardwareAccess, NodeAction } from "../cluster/l
 import type { Tolerance } from "../core/database.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { NetworkKind } from "../core/network.js";
-import { type Options, type Preset, type Values, createPreset } from "../option.js";
+import {
+  type DurationText,
+  type Options,
+  type Preset,
+  type Values,
+  createPreset,
+} from "../option.js";
 import { ClientMistake } from "./client-mistakes.js";
 import { type ClientWith, type DatabaseClient, fillTemplate } from "./database-client.js";
 import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
@@ -68,7 +74,7 @@ export interface Promises {
  * What `kvtest campaign` may vary. Its checklist runs with the first value of each list, and a
  * random run with any. Repeat a value to make it more frequent.
  */
-interface CampaignOffer extends Tolerance {
+interface CampaignOffer {
   /**
    * Numbers of nodes with which the promises hold, such as [3, 1, 3, 5]. Default: only that of
    * `kvtest run`.
@@ -113,15 +119,16 @@ export interface Membership {
  * workload.
  */
 export interface DatabaseDefinition<F extends string = never>
-  extends ClusterDefinition,
+  extends Omit<Tolerance, "failoverMs">,
+    ClusterDefinition,
     TemplateFields {
   /**
    * A Compose file, relative to the definition. Its services become `nodes`. `programs` says
    * whether their programs come from their images or from this machine.
    */
   readonly compose?: string | { readonly file: string; readonly programs?: "image" | "machine" };
-  /** How long a node may take to become ready, ms. Default 15000. */
-  readonly readyWithinMs?: number;
+  /** How long a node may take to become ready, such as 2m. Default: 15s, with Compose 45s. */
+  readonly readyWithin?: DurationText;
   /**
    * Set either `client` (code, or a program in any language) or request templates: `http`, `grpc`,
    * `redis`, `tcp` or `shell`. `at` is the client's own node, and `nodes` are all.
@@ -216,6 +223,12 @@ export interface DatabaseDefinition<F extends string = never>
    */
   readonly scans?: boolean;
   readonly promises?: Promises;
+  /**
+   * How long the other nodes take to serve every key of a lost node, such as 2s. "never": its keys
+   * stay blocked. `kvtest init` writes it down. Default: runs measure it.
+   */
+  readonly failover?: DurationText | "never";
+  /** What `kvtest campaign` draws from, such as { nodes: [3, 5], set: { cache: [0, 100] } }. */
   readonly campaign?: CampaignOffer;
   /** Take the programs from this container image, such as "postgres:17". */
   readonly image?: string;

@@ -257,7 +257,7 @@ function mapTexts<T>(data: T, change: (text: string) => string): T {
 }
 
 /** Compose services get more time to become ready, because many interpreters start at once. */
-const SERVICE_READY_MS = 45_000;
+const SERVICE_READY_WITHIN = "45s";
 
 /** Turns the services of a Compose file into nodes. The definition's own `nodes` correct them. */
 function addServices(
@@ -301,7 +301,7 @@ function addServices(
     });
     const withNodes: DatabaseDefinition = {
       ...(!sharesLoopback && { network: "namespaces" }),
-      readyWithinMs: SERVICE_READY_MS,
+      readyWithin: SERVICE_READY_WITHIN,
       ...definition,
       nodes: Object.fromEntries(nodes),
     };

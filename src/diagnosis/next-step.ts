@@ -11,7 +11,7 @@ export const ADVICE = {
   "the-run-tested-too-little":
     "If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other.",
   "a-situation-was-not-reached":
-    "Look at these trials in the report. If the failover takes longer than campaign.failoverMs of the definition says, raise that field. If the database has no failover, set it to null.",
+    "Look at these trials in the report. If the failover takes longer than `failover` in the definition says, raise that field. If the database has no failover, write `failover: never`.",
   "the-run-failed":
     "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
   "the-run-was-interrupted": "Run it again, and let it finish.",

@@ -149,7 +149,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
             createWorkload(title, workload, { ...settings, nodes }),
           ]),
         ),
-        campaign: {},
+        tolerance: {},
         faultIntervalMs: settings.nemesisInterval,
         guarantees: () => ({}),
         async start({ test, dir, journal, needs, log, observer: runObserver }) {

@@ -29,7 +29,7 @@ export interface PlanInput {
     | "recoveryTimeoutMs"
     | "concurrency"
   >;
-  readonly database: Pick<ConfiguredDatabase, "support" | "campaign">;
+  readonly database: Pick<ConfiguredDatabase, "support" | "tolerance">;
 }
 
 /** A node or a role, and the words for it in the name of a trial, such as "one follower". */
@@ -89,13 +89,13 @@ const DEPOSED_MIN_MS = 1000;
 
 /** Gives the nodes their roles, and derives the times from the failover of the cluster. */
 export function createCast({ test, database }: PlanInput, measured: Measured): Cast {
-  const { campaign, support } = database;
+  const { tolerance, support } = database;
   const failover = measured.failover ?? findStatedFailover(database);
   const guessedMs = failover ? 0 : FAILOVER_MS;
   const leasesMs = HOLD_LEASES * (test.nemesis.leaseMs ?? 0);
   const usualMs = Math.max(
     HOLD_MIN_MS,
-    HOLD_FAILOVERS * (failover?.ms ?? campaign.failoverMs ?? guessedMs),
+    HOLD_FAILOVERS * (failover?.ms ?? tolerance.failoverMs ?? guessedMs),
     2 * (support.delayMs ?? 0),
     leasesMs,
   );
@@ -115,9 +115,9 @@ export function createCast({ test, database }: PlanInput, measured: Measured): C
     holdMs: Math.floor(usualMs),
     limitMs: Math.floor(LIMIT_HOLDS * usualMs),
     deposedMs: Math.max(DEPOSED_MIN_MS, leasesMs),
-    writesUntilSnapshot: campaign.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
-    againstKillingAll: campaign.withoutFaults?.includes("kill-all")
-      ? "the definition lists it under campaign.withoutFaults"
+    writesUntilSnapshot: tolerance.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
+    againstKillingAll: tolerance.withoutFaults?.includes("kill-all")
+      ? "the definition lists it under `withoutFaults`"
       : undefined,
   };
 }

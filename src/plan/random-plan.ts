@@ -147,7 +147,7 @@ export const createRandomPlan = (input: RandomInput): Plan => ({
  */
 const shortenForSimulation = (cast: Cast, { database }: PlanInput): Cast => ({
   ...cast,
-  holdMs: database.campaign.failoverMs ?? cast.holdMs,
+  holdMs: database.tolerance.failoverMs ?? cast.holdMs,
   limitMs: cast.holdMs,
 });
 

@@ -90,7 +90,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
     mode.expectedModel === undefined ? "linearizable" : mode.expectedModel(protocol, nodes.length);
   const {
     failoverMs = protocol.quorumTimeoutMs,
-    withFaults = [],
+    survives = [],
     withoutFaults,
   } = mode.tolerance?.(protocol) ?? {};
 
@@ -115,9 +115,9 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
         chooseTimeoutFactor(protocol.replicationDelayMs, datacenters),
       ),
     },
-    campaign: {
+    tolerance: {
       failoverMs,
-      withFaults: fsync ? ["power-failure", ...withFaults] : withFaults,
+      survives: fsync ? ["power-failure", ...survives] : survives,
       withoutFaults,
     },
     guarantees: (faults) => listGuarantees(store, faults),

@@ -273,7 +273,7 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
   return {
     nodes: test.nodes,
     hasRegisters: test.workload.isBuiltIn && isRegister(test.workload),
-    writesUntilSnapshot: run.database.campaign.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
+    writesUntilSnapshot: run.database.tolerance.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     serving,
     optional: cluster.allowsIdleFaults === true ? nemesis.faults : (nemesis.optional ?? []),
     requires: nemesis.mayMissAims ? [] : ["takeovers", ...(mustReachAims(run) ? ["aims"] : [])],

@@ -91,7 +91,7 @@ async function runTrials(run: Run): Promise<void> {
     const stuck = findBlocked(trial, outcome);
     if (stuck && outcome.hasRecovered && (await readBack(run))) {
       run.observer.note(
-        `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "campaign: { failoverMs: null }" in its definition says so.`,
+        `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "failover: never" in its definition says so.`,
       );
       const later = { ...trial, actions: [wait(LONG_MS), ...trial.actions] };
       outcome = await runTrial(run, createNumbering(`t${done.length + 1}f`)(later));
@@ -151,7 +151,7 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
   if (baseline.failover?.ms === null) {
     if (times.length > 0 && baseline.failover.blocked === undefined) {
       observer.warning(
-        "writes succeeded without the leader, but this test has no trials about elections; state the time of a failover as campaign.failoverMs",
+        "writes succeeded without the leader, but this test has no trials about elections; state the time of a failover in the definition, such as `failover: 2s`",
       );
     }
     return;

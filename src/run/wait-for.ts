@@ -119,7 +119,7 @@ export function findRecoveryLimit(run: Run, mayAccuse = true): number {
   const { test, database, tracker, baseline } = run;
   const usualMs = Math.max(
     mayAccuse ? SLOWEST_RECOVERY_MS : USUAL_RECOVERY_MS,
-    10 * (baseline.failover?.ms ?? database.campaign.failoverMs ?? FAILOVER_MS),
+    10 * (baseline.failover?.ms ?? database.tolerance.failoverMs ?? FAILOVER_MS),
   );
   // The requests that timed out may wait in a queue. New requests use less than half of the
   // database's rate meanwhile, so the queue takes at most twice as long as at the full rate.

@@ -118,7 +118,7 @@ test("a run that failed before its baseline is repeated as it is", () => {
 
 test("a takeover uses no fault that the definition excludes", () => {
   const listKinds = (withoutFaults?: string[]) => {
-    const { prelude = [] } = arrange(CHANGED, { database: { campaign: { withoutFaults } } });
+    const { prelude = [] } = arrange(CHANGED, { database: { tolerance: { withoutFaults } } });
     return listFaults(prelude).map(({ id, fault }) => `${id}: ${fault.f}`);
   };
 

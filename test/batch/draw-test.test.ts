@@ -67,7 +67,7 @@ test("forty seeds of a real database vary everything, and their options repeat t
 });
 
 test("a fault that is not promised is drawn on request, and known as such", async () => {
-  const source = await defineStore({ campaign: { withFaults: ["power-failure"] } });
+  const source = await defineStore({ survives: ["power-failure"] });
   const listFor = (hazard?: "wipe" | "file-damage") => {
     const drawn = drawTest(source, { nemesis: "kill" }, { seed: 1, hazard });
     return drawn.ok ? listUnpromised(drawn.value.planned) : drawn.problems;
@@ -115,12 +115,12 @@ test("a definition gets only the faults and the nodes under which it keeps its p
   expect([...kindsOf(plain)]).toEqual(expect.arrayContaining(["partition", "kill", "pause"]));
   for (const kind of ["damage", "wipe", "clock"]) expect([...kindsOf(plain)]).not.toContain(kind);
 
-  const campaign = {
-    nodes: [1, 5],
-    withFaults: ["wipe"],
+  const fields = {
+    campaign: { nodes: [1, 5] },
+    survives: ["wipe"],
     withoutFaults: ["pause", "kill-all"],
   } as const;
-  const offered = drawMany(await defineStore({ campaign }), {}, 80);
+  const offered = drawMany(await defineStore(fields), {}, 80);
   expect(sizesOf(offered)).toEqual(new Set([1, 5]));
   expect(sizesOf(offered.filter((one) => kindsOf([one]).has("wipe")))).toEqual(new Set([5]));
   expect([...kindsOf(offered)]).not.toContain("pause");
@@ -162,7 +162,7 @@ test.each([
 });
 
 test("--nemesis all has every fault that the cluster supports and that keeps the promises", async () => {
-  const planned = resolveTest(await defineStore({ campaign: { withFaults: ["wipe"] } }), {
+  const planned = resolveTest(await defineStore({ survives: ["wipe"] }), {
     nemesis: "all",
   });
   const { test: all } = planned;

@@ -25,7 +25,7 @@ const database = (more: string) => `
     command: python3
     args: [store.py, ${more} --name, "{name}", --port, "{port}", --data, "{data}", --peers, "{peers}"]
   ready: { http: /health }
-  campaign: { failoverMs: null }
+  failover: never
   ${http}
 `;
 const suite = (more: string, tests: string) => `database:${database(more)}

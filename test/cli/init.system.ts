@@ -34,7 +34,7 @@ test.runIf(HAS_NAMESPACES)(
     const dir = freshDir();
     cpSync(join(repoRoot, "test/cluster/fixture/semi-sync"), dir, { recursive: true });
     const init = await kvtestAsUser(
-      ["init", "--failover", "never", "--programs", "machine", ...REQUESTS],
+      ["init", "--set", "failover=never", "--set", "compose.programs=machine", ...REQUESTS],
       dir,
     );
     expect([init.exitCode, init.stdout], init.stderr).toEqual([
@@ -93,7 +93,7 @@ test("a correct store with a second port, a join flag and failing followers pass
   const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
   const init = await kvtest(
-    ["init", "notes", "--failover", "never", ...start, ...requests, "--no-workflow"],
+    ["init", "notes", "--set", "failover=never", ...start, ...requests, "--no-workflow"],
     top,
   );
   expect([init.exitCode, init.stdout], init.stderr).toEqual([
@@ -103,7 +103,7 @@ test("a correct store with a second port, a join flag and failing followers pass
   expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "runs", "store.mjs"]);
   expect(readDefinition(dir)).toMatchObject({
     name: "notes",
-    campaign: { failoverMs: null },
+    failover: "never",
     ports: ["peers"],
     nodes: { n2: { after: ["n1"] } },
     http: {
@@ -136,7 +136,6 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
       env: { NO_COLOR: "1" },
     });
     const dialogue = [
-      ["which URL", "https://example.com/kvtest.tgz"],
       ["starts a node", FIRST],
       ["another command", ""],
       ["writes a key", "curl localhost/set"],
@@ -153,7 +152,7 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
     });
     expect((await running).exitCode, output).toBe(0);
     expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain(
-      "npm install --global https://example.com/kvtest.tgz",
+      "vars.KVTEST_PACKAGE",
     );
     expect(readDefinition(dir)).toMatchObject({
       start: { command: "node" },
@@ -190,7 +189,7 @@ test("followers that answer everything with a server error leave one line open, 
     "--peer",
     "{host}:{port}",
   ];
-  const init = await kvtest(["init", "--failover", "never", ...start, ...RAW], dir);
+  const init = await kvtest(["init", "--set", "failover=never", ...start, ...RAW], dir);
   expect(init.stdout, init.stderr).toMatch(
     /\nn3 +failed: HTTP 500 internal error .*\nFINDING: reads fail at n2, n3/,
   );
@@ -214,12 +213,12 @@ test.runIf(HAS_NAMESPACES)("the ports that the nodes listen on are adopted", asy
   const init = await kvtest(
     [
       "init",
-      "--failover",
-      "never",
+      "--set",
+      "failover=never",
       "--start",
       "node store.mjs {number}",
-      "--ready-within",
-      "8",
+      "--set",
+      "readyWithin=8s",
       ...RAW,
     ],
     dir,
@@ -241,7 +240,7 @@ test("a router in front of the nodes gets all clients", async () => {
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
   const router = ["--router", "node router.mjs {port} {nodes...}", "--peer", "{host}:{port}"];
   const init = await kvtest(
-    ["init", "--failover", "never", "--start", FIRST, "--nodes", "1", ...router, ...requests],
+    ["init", "--set", "failover=never", "--start", FIRST, "--nodes", "1", ...router, ...requests],
     dir,
   );
   expect([init.exitCode, init.stdout], init.stderr).toEqual([
@@ -269,7 +268,7 @@ test("init measures how long the store takes to replace its leader, and writes t
   expect(stdout, stderr).toContain("failover: the other nodes served every key within");
   // The shortest election timeout of this store is 700 ms, counted from the last heartbeat.
   expect(readDefinition(dir)).toMatchObject({
-    campaign: { failoverMs: expect.toSatisfy((ms: number) => ms >= 500) },
+    failover: expect.toSatisfy((time: string) => Number(time.replace(/s$/, "")) >= 0.5),
   });
   expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "runs", "store.mjs"]);
   expect(listProcesses(dir)).toEqual([]);

@@ -3,21 +3,23 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
+const COMPOSE = join(freshDir(), "c.yaml");
+writeFileSync(COMPOSE, "services: {}");
+
 const REQUESTS = ["--write", "curl localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
 
 test.each([
   [[], "found no Compose file"],
   [["--start", "x", "--write", "curl localhost"], "--read is missing"],
-  [["--start", "x", "--compose", "c.yaml"], "--start cannot be combined with c.yaml"],
+  [["--start", "x", COMPOSE], `--start cannot be combined with ${COMPOSE}`],
   [["--start", "x", "--expect", "strong!", ...REQUESTS], '--expect "strong!"'],
   [["--start", "x {prot}", ...REQUESTS], "unknown placeholder {prot}"],
-  [["--start", "x", "--failover", "11m", ...REQUESTS], "expected 0.01 to 600 seconds"],
+  [["--start", "x", "--set", "failover=11m", ...REQUESTS], "expected a time from 10ms to 10m"],
   [["--start", "x", "--client", "./client"], "expected {host} and {port}, or {nodes}"],
   [
     ["--start", "x", "--client", "c {port}", ...REQUESTS],
     "--read cannot be combined with --client",
   ],
-  [["--db", "redis", "--install-from", "kvtest"], "expected the URL of the archive"],
   [["--db", "redis", "--start", "x"], "--start has no effect with --db"],
 ])("kvtest init %j is refused before anything starts", async (args, says) => {
   const { exitCode, stderr } = await kvtestHere(["init", ...args], freshDir());

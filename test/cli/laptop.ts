@@ -15,7 +15,7 @@ const COMPOSE = `services:
     expose: [8000]
     environment: { READS: "\${READS:-primary}", PREFIX: "\${PREFIX:?}" }`;
 
-export const INIT = `init --container --failover never --programs image --write "curl -X PUT localhost/kv/a -d b" --read "curl localhost/kv/a"`;
+export const INIT = `init --container --set failover=never --set compose.programs=image --write "curl -X PUT localhost/kv/a -d b" --read "curl localhost/kv/a"`;
 
 /** Root lends the user the further user numbers that podman needs, without changing /etc. */
 const LEND_NUMBERS =

@@ -66,7 +66,7 @@ test.each([
 test("--fail-fast does not wait for a cluster that is still starting", async () => {
   const [port] = await findFreePorts(1);
   const dir = createQuirkyProject(`ignores-updates, lock=${port}`, {
-    fields: "readyWithinMs: 600000",
+    fields: "readyWithin: 600s",
     rest: "run: { nemesis: pause, trials: all }",
   });
 

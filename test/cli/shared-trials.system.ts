@@ -112,9 +112,9 @@ test("SIGKILL leaves no process of any cluster", async () => {
 });
 
 test.each([
-  ["campaign: { failoverMs: 100 }", 2, /16 of 16 probe keys were still blocked after n1/],
+  ["failover: 100ms", 2, /16 of 16 probe keys were still blocked after n1/],
   ["run: { recovery-timeout: 5s }", 2, /16 of 16 probe keys were still blocked after n1/],
-  ["campaign: { failoverMs: null }", 0, /the database states that it has\s+no\s+failover/],
+  ["failover: never", 0, /the database states that it has\s+no\s+failover/],
 ])(
   "a leader that is never replaced, with %s: the gate exits with %i",
   async (field, code, says) => {

@@ -19,20 +19,18 @@ test.runIf(HAS_NAMESPACES).each([
   {
     how: "globally",
     line: /^npm pack.*--global.*$/m,
-    flags: "--install-from ~/kvtest-1.0.0.tgz",
-    step: /^npm install --global \S+$/,
+    step: /^npm install --global "\$\{KVTEST_PACKAGE:.*\}"$/,
     files: FILES,
   },
   {
     how: "in the project",
     line: /^npm pack.*\n.*npm install.*$/m,
-    flags: "",
     step: /^npm ci$/,
     files: [...FILES, "kvtest-1.0.0.tgz", "package-lock.json", "package.json"],
   },
 ])(
   "installed $how, the workflow of init passes in a fresh clone, without the folder of kvtest",
-  async ({ line, flags, step, files }) => {
+  async ({ how, line, step, files }) => {
     const home = freshDir();
     const [source, store] = [join(home, "kvtest"), join(home, "my-store")];
     // A copy without scripts: they would build again while other tests use the build.
@@ -68,7 +66,7 @@ test.runIf(HAS_NAMESPACES).each([
     await shell(`cd kvtest
     ${install}
     cp kvtest-1.0.0.tgz ~ && cd ~/my-store
-    npx kvtest init ${flags} --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
+    npx kvtest init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
     # All trials would take minutes, and this store keeps its data in memory.
     sed -i 's/^run: { /&trials: no fault, /' kvtest.config.yaml
     git init --quiet && git add . && git -c user.name=user -c user.email=user@example.com commit --quiet -m store
@@ -82,12 +80,14 @@ test.runIf(HAS_NAMESPACES).each([
       run.startsWith("sudo") ? [] : run,
     );
     expect(commands).toEqual([expect.stringMatching(step), expect.stringContaining("kvtest ci")]);
-    await shell(["cd elsewhere/clone", ...commands].join("\n"));
+    await shell(
+      ["cd elsewhere/clone", "KVTEST_PACKAGE=~/kvtest-1.0.0.tgz", ...commands].join("\n"),
+    );
     expect(readFileSync(join(home, "elsewhere/clone/kvtest.xml"), "utf8")).toContain(
       'failures="0"',
     );
     expect(await shell("cd elsewhere/clone && git status --porcelain")).toBe(
-      flags === "" ? "?? kvtest.xml" : "?? kvtest.xml\n?? runs/",
+      how === "in the project" ? "?? kvtest.xml" : "?? kvtest.xml\n?? runs/",
     );
   },
 );

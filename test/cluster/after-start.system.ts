@@ -48,7 +48,7 @@ test.each([
 test("a request that never succeeds after the first start is the user's mistake", async () => {
   const { exitCode, stderr } = await runStore({
     afterStart: { path: "/wrong" },
-    readyWithinMs: 5000,
+    readyWithin: "5s",
   });
   expect([exitCode, stderr]).toEqual([
     254,

@@ -20,7 +20,7 @@ async function listUnpromised(
 }
 
 test("a database must survive damage if its definition says so and a majority is left, or if the user expects it", async () => {
-  const promising = { campaign: { withFaults: ["file-damage"] } };
+  const promising = { survives: ["file-damage"] };
   expect(await listUnpromised({}, { nodes: "3" })).toEqual(["damage", "wipe"]);
   expect(await listUnpromised(promising, { nodes: "3" })).toEqual(["wipe"]);
   expect(await listUnpromised(promising, { nodes: "2" })).toEqual(["damage", "wipe"]);

@@ -34,13 +34,13 @@ function createScript(script: string, more: object = {}): string {
 test("a node that is not ready is explained with its output and its ports", async () => {
   const script =
     'require("net").createServer().listen(Number(process.argv[1]) + 1, () => console.log("serving"))';
-  const { exitCode, stderr } = await kvtest(RUN, createScript(script, { readyWithinMs: 5000 }));
+  const { exitCode, stderr } = await kvtest(RUN, createScript(script, { readyWithin: "5s" }));
   const [, actual, expected] =
     /last output:\n +serving\n +it listens on port (\d+), and kvtest connects to port (\d+)/.exec(
       stderr,
     ) ?? [];
   expect([exitCode, Number(actual) - Number(expected)], stderr).toEqual([254, 1]);
-  expect(stderr).toContain("allow more time with `readyWithinMs`");
+  expect(stderr).toContain("allow more time with `readyWithin`");
 });
 
 test("a node that crashes once in the preflight fails the run", async () => {

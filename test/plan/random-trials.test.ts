@@ -150,9 +150,9 @@ test("where leases are renewed, one client is soon cut off for several of them",
 });
 
 test("data is destroyed only in one minority, and a store in memory never loses two nodes at once", async () => {
-  const campaign = { withFaults: ["wipe"], withoutFaults: ["kill-all"] };
+  const fields = { survives: ["wipe"], withoutFaults: ["kill-all"] };
   const trials = await drawAll(
-    await planStore({ campaign }, { nemesis: "kill,pause,wipe", timeLimit: 200 }),
+    await planStore(fields, { nemesis: "kill,pause,wipe", timeLimit: 200 }),
     10,
   );
   const listHit = ({ faults }: (typeof trials)[number], kinds: readonly string[]) =>

@@ -106,13 +106,13 @@ test("without a leader, the whole plan hits every node, and says which faults th
   expect([names[0], names.at(-1)]).toEqual(["no fault", "restart after many writes"]);
   expect(names.filter((name) => name === "all nodes killed")).toHaveLength(3);
   expect(listUntested(planned)).toContain(
-    "power-failure: to test them, list them under campaign.withFaults in the definition of the database",
+    "power-failure: to test them, list them under `survives` in the definition of the database",
   );
   expect(planned.test.workload.name).toBe("unique-register");
 });
 
 test("a store that keeps its data in memory never loses more than a minority", async () => {
-  const planned = await planStore({ campaign: { withoutFaults: ["kill-all"] } });
+  const planned = await planStore({ withoutFaults: ["kill-all"] });
   for (const trial of unfold(planned).trials) {
     const killed = listFaults([trial]).flatMap(({ fault }) =>
       fault.f === "kill" ? fault.who : [],
@@ -120,7 +120,7 @@ test("a store that keeps its data in memory never loses more than a minority", a
     expect(new Set(killed).size).toBeLessThan(2);
   }
   expect(listUntested(planned)).toContain(
-    "all nodes killed: the definition lists it under campaign.withoutFaults",
+    "all nodes killed: the definition lists it under `withoutFaults`",
   );
 });
 
@@ -130,7 +130,7 @@ test("a single node gets only the trials that need no other", async () => {
 });
 
 test("a fault that the database promises to survive is a trial", async () => {
-  expect(listNames(await planStore({ campaign: { withFaults: ["wipe"] } }))).toContain("wipe");
+  expect(listNames(await planStore({ survives: ["wipe"] }))).toContain("wipe");
 });
 
 test("users choose trials by name, and leave some out", () => {
@@ -255,7 +255,7 @@ test("a cluster that shares the plan measures the failover once, and restarts al
 });
 
 test("a node misses as many writes as its database needs for a snapshot, and the trial has time for them", async () => {
-  const planned = await planStore({ campaign: { writesUntilSnapshot: 20_000 } });
+  const planned = await planStore({ writesUntilSnapshot: 20_000 });
   const catchingUp = unfold(planned).trials.filter(({ name }) =>
     /many writes|catches up/.test(name),
   );

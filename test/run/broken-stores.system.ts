@@ -119,7 +119,7 @@ test.concurrent("a node may take the time to recover for a restart, even if its 
   const { exitCode, output } = await runTest(
     trial,
     { DEFECT: "restarts-slowly" },
-    "readyWithinMs: 10000",
+    "readyWithin: 10s",
   );
   expect(exitCode, output).toBe(0);
   expect(output).toContain("not ready within 10 s");

@@ -85,7 +85,7 @@ async function runShards(
     workload: "unique-register",
     expect: "linearizable",
   });
-  const database = { ...planned.database, campaign: { failoverMs } };
+  const database = { ...planned.database, tolerance: { failoverMs } };
   const history = pairEvents(
     await simulateEvents({ ...planned, database }, { wrap: createShards(shards) }),
   );

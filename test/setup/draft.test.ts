@@ -25,13 +25,13 @@ test("no port is adopted from nodes that listen where they should, or nowhere", 
 });
 
 test("a command after every start and the time for a start become fields of the definition", () => {
-  const answers = { start: "kv {port}", afterStart: "kvctl join {nodes}", readyWithin: "2m" };
+  const answers = { start: "kv {port}", set: ["afterStart=kvctl join {nodes}", "readyWithin=2m"] };
   expect(draftDefinition("db", ".", answers, null)).toMatchObject({
     afterStart: { command: "kvctl", args: ["join", "{nodes}"] },
-    readyWithinMs: 120_000,
+    readyWithin: "2m",
   });
-  expect(() => draftDefinition("db", ".", { ...answers, readyWithin: "soon" }, null)).toThrow(
-    '--ready-within: "soon"',
+  expect(() => draftDefinition("db", ".", { ...answers, set: ["readyWithin=soon"] }, null)).toThrow(
+    '"readyWithin=soon" (expected a time with a unit',
   );
 });
 
@@ -41,8 +41,17 @@ test.each([
     { expect: "fresh,converges" },
     { promises: { registers: null }, run: { expect: "fresh,converges" } },
   ],
-  [{ ports: "5001,5002" }, { nodes: { n1: { port: 5001 }, n2: { port: 5002 } } }],
-  [{ inMemory: true }, { campaign: { withoutFaults: ["kill-all"] } }],
+  [{ set: ["clientNodes=leader", "writeNodes=n1"] }, { clientNodes: "leader", writeNodes: ["n1"] }],
+  [{ set: ["survives=wipe,clock", "copies=2"] }, { survives: ["wipe", "clock"], copies: 2 }],
+  [
+    { set: ["run.rate=5", "start.env={ A: b }"] },
+    { run: { rate: 5 }, start: { command: "db", env: { A: "b" } } },
+  ],
+  [
+    { set: ["nodes.n1.port=5001", "nodes.n2.port=5002"] },
+    { nodes: { n1: { port: 5001 }, n2: { port: 5002 } } },
+  ],
+  [{ inMemory: true }, { withoutFaults: ["kill-all"] }],
   [{ start: "db {peers...}", peer: "--peer {host}" }, { start: { peer: ["--peer", "{host}"] } }],
   [{ start: "db {peers}", peer: "{host} {port}" }, { start: { peer: "{host} {port}" } }],
 ])("the answers %j give a file with %j", (answers, database) => {
@@ -61,4 +70,24 @@ test("replies of several lines come out of the file as they went in", () => {
       database: { shell },
     },
   );
+});
+
+test.each([
+  ["failoverMs=5", /expected FIELD=VALUE with one of name, .* failover,/],
+  ["campaign.failoverMs=5", /unknown field "failoverMs" \(expected one of nodes, set\)/],
+  ["failover=2000", /expected a time with a unit/],
+  ["survives=floods", /power-failure/],
+])("--set %s is refused with what is accepted", (pair, says) => {
+  expect(() => draftDefinition("db", ".", { start: "db", set: [pair] }, null)).toThrow(says);
+});
+
+test("the suite of a usual store fits on one screen", () => {
+  const start = "node store.mjs {host} {port} {data} {name} {n1.host}:{n1.port}";
+  const draft = draftDefinition("store", ".", { start, set: ["failover=never"] }, null);
+  const http = { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } };
+  const suite = formatOwnSuite(
+    { ...draft, http, writeNodes: "leader" },
+    { nodes: 3, slowestMs: 0 },
+  );
+  expect(suite.split("\n").length).toBeLessThanOrEqual(24);
 });

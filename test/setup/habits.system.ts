@@ -22,7 +22,7 @@ async function init(variables: string, flags: readonly string[] = CURL, dir = fr
   copyFileSync(join(import.meta.dirname, "habits.mjs"), join(dir, "store.mjs"));
   const start = `${variables} node store.mjs {name} {port} {n1.host}:{n1.port}`;
   const { exitCode, stdout, stderr } = await kvtestAsUser(
-    ["init", "--failover", "never", "--start", start, ...flags],
+    ["init", "--set", "failover=never", "--start", start, ...flags],
     dir,
   );
   const file = join(dir, "kvtest.config.yaml");
@@ -95,14 +95,16 @@ describe.runIf(HAS_NAMESPACES)("a store", () => {
     const { exitCode, output } = await init("FOLDER=/var/lib");
     expect([exitCode, output]).toEqual([254, expect.stringContaining("list it under `writable`")]);
     expect(output).not.toContain("--network links");
-    await expectPass(await init(`FOLDER=${folder}`, [...CURL, "--writable", folder]));
+    await expectPass(await init(`FOLDER=${folder}`, [...CURL, "--set", `writable=${folder}`]));
     expect(existsSync(folder)).toBe(false);
   });
 
   test("whose nodes talk through a socket in /tmp gets the name of the setting, with which it passes", async () => {
     const folder = "/tmp/kvtest-habits";
     expect((await init(`SOCKET=${folder}/n1.sock`)).output).toContain(`shared: [${folder}]`);
-    await expectPass(await init(`SOCKET=${folder}/n1.sock`, [...CURL, "--shared", folder]));
+    await expectPass(
+      await init(`SOCKET=${folder}/n1.sock`, [...CURL, "--set", `shared=${folder}`]),
+    );
     expect(existsSync(folder)).toBe(false);
   });
 });

@@ -504,7 +504,7 @@ describe.each([
 });
 
 async function initAndRun(dir: string, flags: readonly string[]) {
-  const init = await kvtest(["init", "--failover", "never", "--no-workflow", ...flags], dir);
+  const init = await kvtest(["init", "--set", "failover=never", "--no-workflow", ...flags], dir);
   expect(init.exitCode, init.stderr).toBe(0);
   const short = ["run", "--time-limit", "2", "--rate", "100", "--seed"];
   const run = await repeatUntil(

@@ -69,11 +69,11 @@ function createTakeover(
   { baseline, failover }: RunRecord,
   planned: Pick<PlannedTest, "test" | "database">,
 ): Trial | null {
-  const { support, promises, campaign } = planned.database;
+  const { support, promises, tolerance } = planned.database;
   if (!baseline?.leader || failover?.ms === null || !promises.underFaults) return null;
 
   const cast = createCast(planned, { leader: baseline.leader, failover });
-  const kinds = support.faults.kinds.filter((kind) => !campaign.withoutFaults?.includes(kind));
+  const kinds = support.faults.kinds.filter((kind) => !tolerance.withoutFaults?.includes(kind));
   const trial = measureFailover(cast, kinds);
   if (trial === null) return null;
 

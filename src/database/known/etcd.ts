@@ -90,15 +90,15 @@ export const etcd = defineKnownDatabase("etcd", {
     ready: { http: "/health" },
     run: RUN_DEFAULTS,
     shapes: { except: [] },
+    failover: `${1.5 * Number(electionTimeout)}ms`,
+    // By default, etcd takes its first snapshot later than a trial can wait.
+    ...(Number(snapshotCount) < KEPT_ENTRIES && {
+      writesUntilSnapshot: KEPT_ENTRIES + Number(snapshotCount),
+    }),
+    survives: ["power-failure"],
     campaign: {
-      failoverMs: 1.5 * Number(electionTimeout),
-      // By default, etcd takes its first snapshot later than a trial can wait.
-      ...(Number(snapshotCount) < KEPT_ENTRIES && {
-        writesUntilSnapshot: KEPT_ENTRIES + Number(snapshotCount),
-      }),
       nodes: MOSTLY_THREE,
       set: { "snapshot-count": [100, 100, 10, 100_000], "election-timeout": [200, 200, 200, 1000] },
-      withFaults: ["power-failure"],
     },
     leader: async (nodes) => (await findLeader(nodes))?.name ?? null,
     membership: {

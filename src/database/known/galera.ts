@@ -84,7 +84,7 @@ export const galera = defineKnownDatabase("galera", {
     closed: { ports: GALERA_PORTS },
     start: (node) => runScript(node.dataDir, startScript(node, server, suspectTimeout)),
     ready: async (at) => (await readStatus(at, "wsrep_local_state_comment")) === "Synced",
-    readyWithinMs: 90_000,
+    readyWithin: "90s",
     formed: async (nodes) => {
       const sizes = await Promise.all(nodes.map((node) => readStatus(node, "wsrep_cluster_size")));
       return sizes.every((size) => size === String(nodes.length));
@@ -100,10 +100,10 @@ export const galera = defineKnownDatabase("galera", {
     client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
     run: RUN_DEFAULTS,
     // After all nodes were down, an operator must choose the node that starts first.
+    withoutFaults: ["kill-all"],
+    failover: "6s",
     campaign: {
-      failoverMs: 6000,
       set: { suspect_timeout: [2, 2, 2, 5] },
-      withoutFaults: ["kill-all"],
     },
   }),
 });

@@ -93,7 +93,7 @@ export const mongodb = defineKnownDatabase("mongodb", {
       closed: {},
       start: (node) => startMember(node, syncdelay),
       ready: async (at) => (await readRole(at)) !== null,
-      readyWithinMs: 90_000,
+      readyWithin: "90s",
       formed: (nodes) => formReplicaSet(nodes, Number(electionTimeoutMillis)),
       leader: async (nodes) => (await findPrimary(nodes))?.name ?? null,
       prepare: createCollection,
@@ -112,11 +112,11 @@ export const mongodb = defineKnownDatabase("mongodb", {
       },
       client: createMongoClients(concerns),
       run: RUN_DEFAULTS,
+      failover: "4s",
+      survives: ["power-failure"],
       campaign: {
-        failoverMs: 4000,
         nodes: MOSTLY_THREE,
         set: { syncdelay: [1, 1, 60], electionTimeoutMillis: [1000, 1000, 1000, 2000] },
-        withFaults: ["power-failure"],
       },
     };
   },

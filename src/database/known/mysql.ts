@@ -76,7 +76,7 @@ export const mysql = defineKnownDatabase("mysql", {
       closed: {},
       start: (node) => runScript(node.dataDir, startScript(node, settings)),
       ready: async (at) => (await queryOnce(at, "select 1")).length === 1,
-      readyWithinMs: 120_000,
+      readyWithin: "120s",
       leader: PRIMARY,
       ...(reads === "any" ? { writeNodes: [PRIMARY] } : { clientNodes: [PRIMARY] }),
       formed: isReplicating,
@@ -91,12 +91,12 @@ export const mysql = defineKnownDatabase("mysql", {
       client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
       scans: true,
       run: RUN_DEFAULTS,
-      // There is no failover, so `failoverMs` is about the time of a restart.
+      // There is no failover, so `failover` is about the time of a restart.
+      failover: "2s",
+      survives: ["power-failure"],
       campaign: {
-        failoverMs: 2000,
         nodes: [2, 1, 2, 2],
         set: { replication: ["async", "semi-sync"], max_binlog_size: ["16K", "1G"] },
-        withFaults: ["power-failure"],
       },
     };
   },

@@ -62,7 +62,7 @@ export const nats = defineKnownDatabase("nats", {
     closed: { ports: [ROUTE_PORT] },
     start: startServer,
     formed: (nodes) => isReplicated(nodes, reads === "direct"),
-    readyWithinMs: 60_000,
+    readyWithin: "60s",
     leader: async (nodes) =>
       nodes.length === 1
         ? nodes[0]!.name
@@ -74,7 +74,8 @@ export const nats = defineKnownDatabase("nats", {
     client: (at) => createClient(at, reads),
     run: RUN_DEFAULTS,
     // NATS syncs only every two minutes, so it does not promise to survive a power failure.
-    campaign: { failoverMs: 5000, nodes: MOSTLY_THREE },
+    failover: "5s",
+    campaign: { nodes: MOSTLY_THREE },
   }),
 });
 

@@ -51,7 +51,7 @@ export const patroni = defineKnownDatabase("patroni", {
     closed: { ports: [API_PORT, ETCD_PORT, ETCD_PEER_PORT] },
     start: (node) => startNode(node, settings),
     ready: (at) => isHealthy(at, "readiness"),
-    readyWithinMs: 90_000,
+    readyWithin: "90s",
     leader: findPrimary,
     formed: async (nodes) => {
       if ((await findPrimary(nodes)) === null) return false;
@@ -76,7 +76,8 @@ export const patroni = defineKnownDatabase("patroni", {
     // A failover takes about 20 s, and the run must go on after it.
     run: { ...RUN_DEFAULTS, timeLimit: "45s" },
     shapes: { except: ["very long keys"] },
-    campaign: { failoverMs: 20_000, set: { synchronous_mode: [true, true, true, false] } },
+    failover: "20s",
+    campaign: { set: { synchronous_mode: [true, true, true, false] } },
   }),
 });
 

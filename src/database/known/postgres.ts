@@ -105,7 +105,7 @@ export const postgres = defineKnownDatabase("postgres", {
         session.close();
         return true;
       },
-      readyWithinMs: 60_000,
+      readyWithin: "60s",
       leader: PRIMARY,
       ...(reads === "any" ? {} : { clientNodes: [PRIMARY] }),
       formed: (nodes) => isReplicating(nodes, open),
@@ -122,12 +122,12 @@ export const postgres = defineKnownDatabase("postgres", {
       scans: true,
       run: RUN_DEFAULTS,
       shapes: { except: ["very long keys"] },
+      // There is no failover, so `failover` is about the time of a restart.
+      failover: "1s",
+      survives: ["power-failure"],
       campaign: {
-        // There is no failover, so `failoverMs` is about the time of a restart.
-        failoverMs: 1000,
         nodes: MOSTLY_THREE,
         set: { deadlock_timeout: ["10ms", "10ms", "10ms", "1s"] },
-        withFaults: ["power-failure"],
       },
     };
   },

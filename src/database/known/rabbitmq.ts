@@ -58,7 +58,7 @@ export const rabbitmq = defineKnownDatabase("rabbitmq", {
     closed: { ports: [API_PORT, ...ERLANG_PORTS] },
     start: (node) => startServer(node, partitions),
     ready: async ({ host }) => (await listRunningNodes(host)).length > 0,
-    readyWithinMs: 120_000,
+    readyWithin: "120s",
     formed: async (nodes) => {
       const views = await Promise.all(nodes.map(({ host }) => listRunningNodes(host)));
       return views.every((running) => running.length === nodes.length);
@@ -85,7 +85,8 @@ export const rabbitmq = defineKnownDatabase("rabbitmq", {
     promises: { underFaults: queue === "quorum" },
     client: (at) => createClient(at, queue),
     run: { workload: "total-queue", rate: 200, timeout: "3s", timeLimit: "20s" },
-    campaign: { failoverMs: 6000, withFaults: ["power-failure"] },
+    failover: "6s",
+    survives: ["power-failure"],
   }),
 });
 

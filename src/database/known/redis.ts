@@ -69,8 +69,9 @@ const defineServer =
       shapes: { except: [] },
       // Sentinel needs some seconds for a failover, and so do the replicas to follow.
       run: { ...RUN_DEFAULTS, ...(hasSentinel ? { timeLimit: "20" } : {}) },
+      failover: "2s",
+      survives: ["power-failure"],
       campaign: {
-        failoverMs: 2000,
         nodes: MOSTLY_THREE,
         set: {
           // With Sentinel, Redis promises nothing under faults.
@@ -79,7 +80,6 @@ const defineServer =
           "repl-backlog-size": ["16kb", "1mb"],
           "down-after-milliseconds": [300, 300, 1000],
         },
-        withFaults: ["power-failure"],
       },
     };
   };

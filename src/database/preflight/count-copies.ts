@@ -70,6 +70,6 @@ export function checkHolders(
     problem: `the dumps show each key on ${formatCount(copies, "node")} of ${nodes.length}`,
     evidence: [seen],
     correction: copies,
-    advice: `if there should be more copies, set that number, or all; if they take longer than ${waitMs / 1000} s, raise readyWithinMs`,
+    advice: `if there should be more copies, set that number, or all; if they take longer than ${waitMs / 1000} s, raise readyWithin`,
   };
 }

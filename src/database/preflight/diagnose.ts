@@ -335,7 +335,7 @@ function explainFailedWrites(
     evidence: quote(...byStatus.values()),
     advice: isFinal(failed)
       ? COMPARE
-      : "check the request, and in the logs whether the nodes find each other; readyWithinMs allows more time",
+      : "check the request, and in the logs whether the nodes find each other; readyWithin allows more time",
   };
 }
 
@@ -599,7 +599,7 @@ function checkReplication(survey: Survey): Finding[] {
   }
 
   const problem = `no write to ${silent.join(", ")} reached another node within ${survey.waitMs / 1000} s`;
-  const advice = `if replication is slower, raise readyWithinMs; ${TEST_ANYWAY}`;
+  const advice = `if replication is slower, raise readyWithin; ${TEST_ANYWAY}`;
   const correction = survey.writers.filter((node) => !silent.includes(node));
   if (correction.length > 0) {
     return [{ field: ["writeNodes"], problem, evidence, correction, advice }];

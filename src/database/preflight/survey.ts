@@ -20,6 +20,7 @@ import {
   looksOk,
   shows,
 } from "./attempt.js";
+import { toMilliseconds } from "../../option.js";
 
 /** The result of each probe, by its name. `probes.ts` says what the probe sends. */
 export interface Results {
@@ -102,7 +103,7 @@ export interface PreflightOptions {
  */
 export const VALUES = { first: 731_901, second: 842_017, swapped: 953_129, neverWritten: 964_231 };
 
-/** How long to wait for an election or for replication, unless `readyWithinMs` is set. */
+/** How long to wait for an election or for replication, unless `readyWithin` is set. */
 const WAIT_MS = 15_000;
 
 /** What is known about a store: its definition, and the results of the probes that have run. */
@@ -129,7 +130,7 @@ export class Survey {
 
   constructor(cluster: ReachableCluster, options: PreflightOptions) {
     const { definition } = options;
-    const { clientNodes, readyWithinMs = WAIT_MS } = definition;
+    const { clientNodes, readyWithin } = definition;
     this.cluster = cluster;
     this.options = options;
     this.definition = definition;
@@ -137,7 +138,7 @@ export class Survey {
     this.operations = listOperations(definition);
     this.nodes = cluster.nodes.map(({ name }) => name);
     this.clientNodes = typeof clientNodes === "object" ? clientNodes : this.nodes;
-    this.waitMs = readyWithinMs;
+    this.waitMs = readyWithin ? toMilliseconds(readyWithin) : WAIT_MS;
     this.keyPrefix = `${options.keyPrefix}${PROBE_PREFIX}P`;
   }
 

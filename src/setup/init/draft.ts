@@ -3,6 +3,8 @@
  */
 
 import { resolve } from "node:path";
+import { parseDocument } from "yaml";
+import type { Json } from "../../../checker/base/json.js";
 import { invalidValue } from "../../../checker/base/text.js";
 import { parseConsistencyName } from "../../../checker/consistency/models.js";
 import { listServices } from "../../database/compose/compose.js";
@@ -12,9 +14,11 @@ import { UsageError } from "../../core/usage-error.js";
 import type { ClientProgram, DatabaseDefinition } from "../../database/definition.js";
 import type { LaunchCommand, NodeDefinition } from "../../cluster/launch.js";
 import type { NodeStartError } from "../../cluster/node.js";
-import { duration, parseValue } from "../../option.js";
+import { databaseDefinition, explainUnknownField } from "../../database/definition-schema.js";
+import { PROTOCOL_NAMES } from "../../database/templates/protocols.js";
 import { markAddresses } from "./commands.js";
 import { splitWords } from "./curl.js";
+import { setField } from "./learn.js";
 
 /** The options of `kvtest init` that it can also ask for. */
 export type Answers = {
@@ -23,19 +27,13 @@ export type Answers = {
     | "start"
     | "first"
     | "router"
-    | "afterStart"
-    | "readyWithin"
     | "peer"
     | "nodes"
-    | "ports"
     | "write"
     | "read"
     | "client"
     | "expect"]?: string;
-} & { readonly programs?: "image" | "machine"; readonly inMemory?: boolean } & Pick<
-    DatabaseDefinition,
-    "writable" | "shared"
-  >;
+} & { readonly set?: readonly string[]; readonly inMemory?: boolean };
 
 /** The common expectations, each with its meaning. */
 export const EXPECTATIONS = {
@@ -63,34 +61,73 @@ export function draftDefinition(
   answers: Answers,
   port: number | null,
 ): DatabaseDefinition {
-  const { compose, afterStart, writable, shared, expect = "linearizable" } = answers;
+  const { compose, set = [], expect = "linearizable" } = answers;
   const problems: string[] = [];
   // `promises` names one model. Anything else that `kvtest run` takes becomes the default of its
   // runs.
   const isModel = parseConsistencyName(expect).kind !== "problem";
   readExpected(expect, false, problems);
-  const readyWithinMs = parseValue(
-    "--ready-within",
-    answers.readyWithin,
-    duration({ min: 1, max: 3600 }, "s"),
-    problems,
-  );
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  return {
+  const draft: DatabaseDefinition = {
     name: name || "my-store",
-    ...(compose === undefined
-      ? draftCommands(answers, port)
-      : draftServices({ file: compose, programs: answers.programs }, dir, port)),
-    ...(readyWithinMs !== undefined && { readyWithinMs }),
-    ...(afterStart !== undefined && { afterStart: parseCommand("--after-start", afterStart) }),
+    ...(compose === undefined ? draftCommands(answers, port) : draftServices(compose, dir, port)),
     ...(answers.client !== undefined && { client: draftClient(answers.client) }),
-    ...(writable && { writable }),
-    ...(shared && { shared }),
     promises: { registers: isModel ? expect : null },
     ...(!isModel && expect !== "converges" && { run: { expect } }),
-    ...(answers.inMemory === true && { campaign: { withoutFaults: ["kill-all"] } }),
+    ...(answers.inMemory === true && { withoutFaults: ["kill-all"] }),
   };
+  return set.reduce(applyField, draft);
+}
+
+/** The fields that `--set` takes. The requests are not among them, because they are learned. */
+const FIELDS = new Map(
+  Object.entries(databaseDefinition.shape).filter(
+    ([field]) => !PROTOCOL_NAMES.some((protocol) => protocol === field),
+  ),
+);
+
+/**
+ * Applies one `--set FIELD=VALUE`. The field may be a path, such as start.env.DEBUG.
+ * @throws UsageError if a definition has no such field, or the value does not fit it
+ */
+function applyField(draft: DatabaseDefinition, pair: string): DatabaseDefinition {
+  const [, path = "", text = ""] = /^([^=]+)=(.+)$/s.exec(pair) ?? [];
+  const [field = "", ...inner] = path.split(".");
+  const schema = FIELDS.get(field);
+  if (schema === undefined) {
+    throw refuse(
+      "--set",
+      pair,
+      `expected FIELD=VALUE with one of ${[...FIELDS.keys()].join(", ")}`,
+    );
+  }
+  if (field === "compose" && draft.compose === undefined) {
+    throw refuse("--set", pair, "it requires a Compose file");
+  }
+  if (path === "afterStart" && !text.startsWith("{")) {
+    return { ...draft, afterStart: parseCommand("--set afterStart", text) };
+  }
+
+  // The first reading that fits the field counts: as YAML, as plain text, or as a list with commas.
+  const yaml = parseDocument(text, { logLevel: "silent" });
+  const readings: Json[] = [text, text.split(",").map((part) => part.trim())];
+  if (yaml.errors.length === 0 && !text.startsWith("*")) readings.unshift(yaml.toJS());
+
+  const before: Json =
+    field === "compose" && typeof draft.compose === "string"
+      ? { file: draft.compose }
+      : Reflect.get(draft, field);
+  const results = readings.map((value) =>
+    schema.safeParse(setField(before, inner, value), { error: explainUnknownField }),
+  );
+  const fitting = results.find(({ success }) => success);
+  if (fitting !== undefined) return { ...draft, [field]: fitting.data };
+
+  // A reading of the right type says best what is wrong.
+  const issues = results.map(({ error }) => error!.issues[0]!);
+  const issue = issues.find(({ code }) => code !== "invalid_type") ?? issues[0]!;
+  throw refuse("--set", pair, issue.message);
 }
 
 function draftClient(line: string): ClientProgram {
@@ -106,7 +143,7 @@ function draftClient(line: string): ClientProgram {
 }
 
 function draftServices(
-  { file, programs }: Pick<Answers, "programs"> & { readonly file: string },
+  file: string,
   dir: string,
   port: number | null,
 ): Partial<DatabaseDefinition> {
@@ -114,27 +151,20 @@ function draftServices(
     ({ role }) => role === "replica" || role === "router",
   );
   return {
-    compose: programs === undefined ? file : { file, programs },
+    compose: file,
     ...(port !== null && services.every((service) => service.port === null) && { port }),
   };
 }
 
 function draftCommands(
-  { start = "", first, router, afterStart, peer, nodes: count, ports: fixed }: Answers,
+  { start = "", first, router, peer, nodes = "3", set = [] }: Answers,
   port: number | null,
 ): Partial<DatabaseDefinition> {
-  const fixedPorts = fixed?.split(",").map(Number) ?? [];
-  const nodes = count ?? String(fixedPorts.length || 3);
-  const arePortsValid =
-    fixed === undefined || (/^\d+(?:,\d+)*$/.test(fixed) && String(fixedPorts.length) === nodes);
-  if (!arePortsValid) {
-    throw refuse("--ports", fixed, "expected a port for each node, such as 5001,5002,5003");
-  }
   if (!/^[1-9]\d*$/.test(nodes) || Number(nodes) > NODES_MAX) {
     throw refuse("--nodes", nodes, `expected an integer from 1 to ${NODES_MAX}`);
   }
 
-  const commandLines = [start, first, router, afterStart, peer].join(" ");
+  const commandLines = [start, first, router, peer, ...set].join(" ");
   if (peer !== undefined && !usesPeers(commandLines)) {
     throw refuse("--peer", peer, "the command has no {peers} or {nodes}");
   }
@@ -147,7 +177,6 @@ function draftCommands(
 
   const names = nameNodes(Number(nodes));
   const describe = (index: number): NodeDefinition => ({
-    ...(fixed !== undefined && { port: fixedPorts[index]! }),
     ...(first !== undefined &&
       (index === 0 ? { start: parseCommand("--first", first) } : { after: ["n1"] })),
   });
@@ -167,9 +196,9 @@ function draftCommands(
       ...(peer !== undefined && { peer: peerWords.length > 1 ? peerWords : peer }),
     },
     // Every node has its own network, so they can all use the same port.
-    ...(port !== null && fixed === undefined && !start.includes("{port}") && { port }),
+    ...(port !== null && !start.includes("{port}") && { port }),
     ...(ports.length > 0 && { ports }),
-    ...((first ?? router ?? fixed) !== undefined && {
+    ...((first ?? router) !== undefined && {
       nodes: { ...Object.fromEntries(names.map((name, i) => [name, describe(i)])), ...routers },
     }),
   };

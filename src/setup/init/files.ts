@@ -1,6 +1,5 @@
 /** The files that `kvtest init` writes: a suite and a CI workflow. */
 
-import { quote } from "shlex";
 import { Document, visit } from "yaml";
 import { isObject } from "../../../checker/base/json.js";
 import { listWorkflowCommands } from "../../cluster/packages.js";
@@ -24,12 +23,7 @@ ${listSettings(database)
   .map((line) => `#   ${line}\n`)
   .join("")}${ABOUT_TRIALS}`;
 
-const ABOUT_TRIALS = `# Without a list of tests, \`npx kvtest ci\` runs all trials; --list names them. To leave some out:
-#   run: { trials: [all, not all nodes] }
-# To add faults of your own, list the tests:
-#   tests: [{ name: all trials, run: { trials: all } }, { name: two down, run: { faults: "at 1s kill n1,n2 for 3s" } }]
-# To require more than the database promises:
-#   tests: [{ name: limits, run: { nemesis: partition }, expect: [converges within 5s, p99 < 500ms] }]
+const ABOUT_TRIALS = `# To leave trials out, add to run: trials: [all, not all nodes]. \`npx kvtest ci --list\` names them.
 `;
 
 /** A comment above each field of a definition, in the order of the file. */
@@ -42,7 +36,7 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   port: "",
   ports: "",
   nodes: "",
-  readyWithinMs: "",
+  readyWithin: "",
   writable: "Each node gets a private copy of these folders.",
   shared:
     "All nodes get the same copy of these folders. No partition cuts what they exchange there.",
@@ -60,14 +54,11 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   writeNodes: "The nodes that get the writes. leader: those that accept them at the time.",
   copies: "The number of nodes that hold each key. A key with fewer copies is a violation.",
   promises:
-    "What a run requires: linearizable (no stale read), sequential, causal, monotonic-reads, ... or null. In any case\n" +
-    "the replicas that clients can read must agree in the end and lose no acknowledged write. One run can differ: --expect converges",
-  campaign:
-    "failoverMs: how soon writes go on without the leader; null: they never do. If that changes, remove it, and runs measure it.\n" +
-    "withoutFaults: faults that it need not survive. With kill-all, for data in memory, a majority of the nodes always stays up.",
-  run:
-    "The defaults of every run, such as the operations per second, and how long a client waits for a reply.\n" +
-    "If `expect` is among them, it replaces all that is said about `promises`.",
+    "Such as linearizable, sequential or causal. null: only that replicas agree and lose no write.",
+  failover:
+    "How soon the other nodes take over from a lost one, or never. Without it, runs measure it.",
+  withoutFaults: "Faults that it need not survive. kill-all: a majority of the nodes stays up.",
+  run: "The defaults of every run: operations per second, and how long a client waits for a reply.",
 };
 
 /** Formats a value as YAML on one line, even if a text in it has several. */
@@ -146,11 +137,11 @@ export function formatOwnSuite(
     run: chooseRunDefaults(learned, slowestMs),
   };
 
-  const lines = Object.entries(COMMENTS).flatMap(([field, comment]) => {
+  const lines = Object.keys({ ...COMMENTS, ...definition }).flatMap((field) => {
     const value: unknown = Reflect.get(definition, field);
     if (value === undefined) return [];
     return [
-      ...formatComment(comment),
+      ...formatComment(Reflect.get(COMMENTS, field) ?? ""),
       ...formatComment(mark(field)),
       ...formatField(field, value, mark),
     ];
@@ -169,9 +160,9 @@ ${ABOUT_TRIALS}`;
  * larger quorum, operations take longer than the slowest of the preflight.
  */
 export const chooseRunDefaults = (learned: DatabaseDefinition, slowestMs: number) => ({
-  ...learned.run,
   rate: learned.shell === undefined ? 200 : 20,
   timeout: `${Math.min(10, 2 + Math.floor((3 * slowestMs) / 1000))}s`,
+  ...learned.run,
 });
 
 interface WorkflowSteps {
@@ -193,39 +184,29 @@ export function listSteps({ programs = [], packages = [] }: DatabaseDefinition):
   return { install, packages };
 }
 
-/** The GitHub repository variable that locates kvtest, if `init` had no `--install-from`. */
+/** The GitHub repository variable that locates kvtest, unless package.json lists it. */
 export const SOURCE_VARIABLE = "KVTEST_PACKAGE";
 
-/** Where the workflow gets kvtest. */
-interface Installation {
-  /** Whether the project lists kvtest in its package.json. */
-  readonly usesNpm: boolean;
-  /** Otherwise the URL or path of the archive. Default: what `SOURCE_VARIABLE` says. */
-  readonly archive?: string;
-}
-
-function listInstallLines(packages: readonly string[], { usesNpm, archive }: Installation) {
+function listInstallLines(packages: readonly string[], usesNpm: boolean) {
   if (usesNpm) {
     return [
       `- run: npm ci # CHANGE: ${["kvtest", ...packages].join(" and ")} must be in devDependencies, and the archive of kvtest in the repository`,
     ];
   }
 
-  const install = (source: string) =>
-    `- run: npm install --global ${[source, ...packages].join(" ")}`;
-  if (archive !== undefined) return [install(quote(archive))];
+  const source = `"\${${SOURCE_VARIABLE}:?expected the URL of the archive of kvtest}"`;
   return [
-    install(`"\${${SOURCE_VARIABLE}:?expected the URL of the archive of kvtest}"`),
+    `- run: npm install --global ${[source, ...packages].join(" ")}`,
     "  env:",
-    `    ${SOURCE_VARIABLE}: \${{ vars.${SOURCE_VARIABLE} }}`,
+    `    ${SOURCE_VARIABLE}: \${{ vars.${SOURCE_VARIABLE} }} # CHANGE: set this variable, or write the URL here`,
   ];
 }
 
-/** The workflow for GitHub Actions. `suite` is the name of the suite file. */
+/** The workflow for GitHub Actions. `usesNpm`: whether package.json lists kvtest. */
 export const formatWorkflow = (
   suite: string,
   { install, packages }: WorkflowSteps,
-  installation: Installation,
+  usesNpm: boolean,
 ): string => `name: kvtest
 on: [push, pull_request]
 permissions:
@@ -243,8 +224,8 @@ jobs:
           sudo apt-get update && sudo apt-get install -y iproute2 nftables
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       ${install.join("\n      ")}
-      ${listInstallLines(packages, installation).join("\n      ")}
-      - run: ${installation.usesNpm ? "npx " : ""}kvtest ci ${suite} --junit kvtest.xml
+      ${listInstallLines(packages, usesNpm).join("\n      ")}
+      - run: ${usesNpm ? "npx " : ""}kvtest ci ${suite} --junit kvtest.xml
       - uses: actions/upload-artifact@v4
         if: always()
         with:

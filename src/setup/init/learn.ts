@@ -137,7 +137,11 @@ async function addAcknowledgement(
 }
 
 /** Sets the field at a path. The value "" removes the field. */
-function setField(json: Json | undefined, [name, ...rest]: readonly string[], value: Json): Json {
+export function setField(
+  json: Json | undefined,
+  [name, ...rest]: readonly string[],
+  value: Json,
+): Json {
   if (name === undefined) return value;
   const members = isObject(json) ? json : {};
   const entries = Object.entries({ ...members, [name]: setField(members[name], rest, value) });

@@ -96,14 +96,14 @@ export function findOpenRole(
   nodes: ServingNodes,
   chosen: ServingNodes,
 ): Mistake | null {
-  for (const [f, field, flag] of [
-    ["read", "clientNodes", "--client-nodes"],
-    ["write", "writeNodes", "--write-nodes"],
+  for (const [f, field] of [
+    ["read", "clientNodes"],
+    ["write", "writeNodes"],
   ] as const) {
     const serving = nodes[field] ?? nodes.clientNodes;
     const failed = serving === "leader" ? [] : listWith(keepNodes(answers, serving), f, "failed");
     if (failed.length === 0 || chosen[field] !== undefined) continue;
-    const advice = `if that is intended, write leader or list the nodes that serve (kvtest init: ${flag}); otherwise repair the store, and remove this field`;
+    const advice = `if that is intended, write leader or list the nodes that serve (kvtest init: --set ${field}=...); otherwise repair the store, and remove this field`;
     return { field: [field], problem: `${f}s fail at ${failed.join(", ")}`, advice };
   }
   return null;

@@ -95,7 +95,7 @@ tests:
 `;
   expect(await problemsOf("kvtest.config.yaml", text)).toEqual([
     expect.stringMatching(/^line 1: unknown: .*"fail"\|"retry"\|"pass"/),
-    'line 2: database.start: Unrecognized key: "arg"',
+    'line 2: database.start: unknown field "arg" (expected one of command, args, env, firstArgs, firstEnv, files, cwd, peer, separator)',
     expect.stringMatching(/^line 2: database\.http\.read\.path: expected a path that begins with/),
   ]);
   const values = `run: { nodes: 3, color: red }

@@ -8,6 +8,7 @@ export default defineDatabase({
   ...redis({ failover: "none" }),
   name: "bullmq",
   run: { workload: "jobs", nodes: 1 },
+  survives: [],
   campaign: {},
   client(at) {
     const connection = connect(at, { maxRetriesPerRequest: null });

@@ -13,6 +13,7 @@ export default defineDatabase({
   ...server,
   name: "pg-boss",
   run: { workload: "jobs", nodes: 1 },
+  survives: [],
   campaign: {},
   async prepare([node]) {
     const boss = await open(server.url(node)).start();

@@ -6,6 +6,7 @@ export default defineDatabase({
   ...redis({ failover: "none" }),
   name: "redis-semaphore",
   run: { workload: "lock", nodes: 1 },
+  survives: [],
   campaign: {},
   client(at) {
     const server = connect(at);

@@ -11,6 +11,7 @@ export default defineDatabase({
   ...redis({ failover: "none" }),
   name: "verrou",
   run: { workload: "lock", nodes: 1 },
+  survives: [],
   campaign: {},
   client(at) {
     const connection = connect(at);
