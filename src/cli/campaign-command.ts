@@ -3,8 +3,7 @@
  * of a suite with many seeds.
  *
  * A campaign can be split into shards, such as one for each machine. Each shard writes a file of
- * results, and `--merge` combines these files. A hazard is a class of faults that the database does
- * not promise to survive, so what a run with a hazard finds is reported apart from violations.
+ * results, and `--merge` combines these files.
  */
 
 import { existsSync } from "node:fs";
@@ -14,11 +13,10 @@ import { formatCount } from "../../checker/base/text.js";
 import { countCores } from "../batch/scheduler.js";
 import { withOptions, type LoadedTest } from "../config/loaded-test.js";
 import { requirePlan } from "../config/plan.js";
-import { listUnpromised } from "../config/possible-faults.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { loadSuite, formatSuiteCommand } from "../config/suite.js";
-import { type ConfiguredDatabase, type Hazard, HAZARDS } from "../core/database.js";
+import type { ConfiguredDatabase } from "../core/database.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { requireNoInput } from "../core/inputs.js";
@@ -41,7 +39,7 @@ import {
   readAxes,
   formatArguments,
 } from "../batch/sweep/settings.js";
-import { duration, integer, parseValue, someOf, type Given } from "../option.js";
+import { duration, integer, parseValue, type Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { writeOutput, formatRunId } from "../directory/create-run.js";
@@ -61,7 +59,6 @@ interface Flags extends Given {
   readonly seed: string;
   readonly jobs?: string;
   readonly known?: string;
-  readonly withFaults?: string;
   readonly failFast?: boolean;
   readonly html?: string;
   readonly out?: string;
@@ -88,10 +85,6 @@ export function campaignCommand(): Command {
     .option("--shard <k/n>", "be shard k of n (default: from the scheduler)")
     .option("--seed <n>", "first seed, the same in all shards", "1")
     .option("--jobs <n>", "parallel runs (default: one for each core)")
-    .option(
-      "--with-faults <hazards>",
-      `also draw faults that the database does not promise to survive, and report their findings apart: ${HAZARDS.join(", ")}`,
-    )
     .option("--known <file>", "repeat the failures of an earlier campaign first (failures.jsonl)")
     .option("--merge <paths...>", "combine the results of all shards, and run nothing")
     .option("--html <file>", "write the page to this file")
@@ -128,8 +121,7 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
           return;
         }
 
-        const isDescribed =
-          givenRunFlags(command).length > 0 || otherFlags.withFaults !== undefined;
+        const isDescribed = givenRunFlags(command).length > 0;
         const isDrawn = suite === undefined && (isDescribed || findSuiteFile(".") === null);
         if (isDrawn) await addProjectDatabase(command);
         process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command));
@@ -158,14 +150,6 @@ function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly stri
   if (shard.count > 1 && flags.html !== undefined) {
     problems.push("--html has no effect on one of several shards (add it to --merge)");
   }
-  const hazards = parseValue("--with-faults", flags.withFaults, someOf(HAZARDS), problems) ?? [];
-  const areFaultsFixed =
-    suite !== undefined || flags["faults"] !== undefined || flags["nemesis"] === "none";
-  if (hazards.length > 0 && areFaultsFixed) {
-    problems.push(
-      "--with-faults cannot be combined with a suite, --faults or --nemesis none (it adds to drawn faults)",
-    );
-  }
   if (suite !== undefined && runFlags.length > 0) {
     problems.push("options of kvtest run cannot be combined with a suite, which has its own");
   }
@@ -176,7 +160,7 @@ function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly stri
   }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  return { shard, seed, runs, time, forMs, jobs, known, hazards };
+  return { shard, seed, runs, time, forMs, jobs, known };
 }
 
 /** Where the tests of a campaign come from. */
@@ -193,10 +177,10 @@ interface TestSource {
 async function run(source: TestSource, flags: Flags, runFlags: readonly string[]): Promise<number> {
   const { suite, isDrawn } = source;
   const parsed = parseFlags(source, flags, runFlags);
-  const { shard, seed, runs, time, forMs, jobs, known, hazards } = parsed;
+  const { shard, seed, runs, time, forMs, jobs, known } = parsed;
 
   const { tests, databases, file, unknownMax } = isDrawn
-    ? await readSettings(flags, seed, hazards)
+    ? await readSettings(flags, seed)
     : await readSuite(suite);
   const missingTests = new Set(
     known.map(({ test }) => test).filter((test) => !tests.some(({ name }) => name === test)),
@@ -345,11 +329,7 @@ async function readSuite(path: string | undefined): Promise<CampaignSubject> {
  * Creates a test for each setting, that is, for each combination of the values that the options
  * list. The seed of a run draws what its setting leaves open.
  */
-async function readSettings(
-  flags: Flags,
-  seed: number,
-  hazards: readonly Hazard[],
-): Promise<CampaignSubject> {
+async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject> {
   const problems: string[] = [];
   const { axes, fixed } = readAxes(flags, problems);
   const settings = combineSettings(axes).map((own) => ({
@@ -360,20 +340,13 @@ async function readSettings(
 
   // Drawing the first test of each setting finds invalid options before anything runs.
   const firstTests = settings.flatMap(({ setting }) => {
-    const draws = [undefined, ...hazards].map((hazard) =>
-      drawTest(databases.get(setting.db)!, setting, { seed, hazard }),
-    );
-    problems.push(...draws.flatMap((drawn) => (drawn.ok ? [] : drawn.problems)));
-    return draws[0]!.ok ? draws[0]!.value.planned : [];
+    const drawn = drawTest(databases.get(setting.db)!, setting, { seed });
+    if (!drawn.ok) problems.push(...drawn.problems);
+    return drawn.ok ? drawn.value.planned : [];
   });
   if (problems.length > 0) throw new UsageError("invalid options:", [...new Set(problems)]);
   await requireResourcesOfAll(firstTests, say);
 
-  // Runs with an odd seed have no hazard, so that what they find is a violation. Only runs without
-  // a hazard work through the checklist.
-  const findHazard = (runSeed: number) =>
-    hazards.length > 0 && runSeed % 2 === 0 ? hazards[(runSeed / 2) % hazards.length] : undefined;
-  const seedsPerListedRun = hazards.length === 0 ? 1 : 2;
   const tests = settings.map(({ own, setting }, i): CampaignTest => {
     // Each setting has a first test, or else a problem was thrown above.
     const { database, simulated } = firstTests[i]!.test;
@@ -388,15 +361,8 @@ async function readSettings(
       drawn: true,
       command: `npx kvtest run ${formatArguments(setting)}`,
       checklist,
-      findListed(runSeed) {
-        const place = Math.floor((runSeed - seed) / seedsPerListedRun);
-        return findHazard(runSeed) === undefined ? (order[place] ?? undefined) : undefined;
-      },
-      plan: (request) =>
-        drawRun(loaded, setting, {
-          ...request,
-          hazard: request.listed ? undefined : findHazard(request.seed),
-        }),
+      findListed: (runSeed) => order[runSeed - seed] ?? undefined,
+      plan: (request) => drawRun(loaded, setting, request),
     };
   });
   return {
@@ -408,22 +374,12 @@ async function readSettings(
 }
 
 function drawRun(loaded: LoadedTest, fixed: Setting, request: DrawRequest): CampaignRun {
-  const { seed, hazard, listed } = request;
+  const { seed, listed } = request;
   const drawn = drawTest(loaded, fixed, request);
   if (!drawn.ok) throw new UsageError(`cannot draw a test for seed ${seed}:`, drawn.problems);
   const { setting, planned } = drawn.value;
   const command = `npx kvtest run ${formatArguments(setting)} --seed ${seed}`;
-
-  // With --expect, the user requires that consistency under the faults that --nemesis names,
-  // whatever the database promises.
-  if (hazard === undefined && fixed["expect"] !== undefined) {
-    return { test: planned, command, listed };
-  }
-
-  // A test that lists faults as unpromised excuses every violation after them. So the run gets no
-  // such list, and reports what it finds. The campaign gets the list, to set those findings apart.
-  const test = { ...planned, test: { ...planned.test, unpromised: undefined } };
-  return { test, command, listed, unpromised: listUnpromised(planned) };
+  return { test: planned, command, listed };
 }
 
 const locateFailures = (html: string): string => join(dirname(html), "failures.jsonl");

@@ -26,7 +26,7 @@ import { RANDOM_TRIALS } from "../plan/random-plan.js";
  * covers a whole kind of fault, or only the faults of that kind whose `param` has one of the
  * `values`.
  */
-export const HAZARDOUS: {
+const HAZARDOUS: {
   readonly [hazard in Hazard]: {
     readonly kind: FaultKind;
     readonly param?: string;
@@ -81,37 +81,12 @@ export const listUnpromised = (planned: PlannedTest): readonly Hazard[] =>
     return script === undefined && isDrawn === true && !isTolerated(planned, hazard) && !isReplaced;
   });
 
-/**
- * The fault of a hazard, with its parameter restricted to the hazardous values. Returns null if the
- * cluster does not support the hazard.
- */
-export function findHazard(
-  planned: PlannedTest,
-  hazard: Hazard,
-  replan: Replan,
-): PossibleFault | null {
-  const { kind, param = "", values } = HAZARDOUS[hazard];
-  const fault =
-    listPossibleFaults(planned, replan, hazard).find((possible) => possible.kind === kind) ?? null;
-
-  if (fault === null || values === undefined) return fault;
-  const words = values.filter((value) => fault.params[param]?.includes(value));
-  return words.length === 0 ? null : { ...fault, params: { ...fault.params, [param]: words } };
-}
-
-/**
- * Lists the faults that can be added to `planned`, a test without faults. The hazard `allowed` is
- * included even if the database does not promise to survive it.
- */
-export function listPossibleFaults(
-  planned: PlannedTest,
-  replan: Replan,
-  allowed?: Hazard,
-): readonly PossibleFault[] {
+/** Lists the faults that can be added to `planned`, a test without faults. */
+export function listPossibleFaults(planned: PlannedTest, replan: Replan): readonly PossibleFault[] {
   const { database, loaded } = planned;
   const { withoutFaults: excluded = [] } = database.tolerance;
   const avoided = HAZARDS.flatMap((hazard) =>
-    hazard === allowed || isTolerated(planned, hazard) ? [] : HAZARDOUS[hazard],
+    isTolerated(planned, hazard) ? [] : HAZARDOUS[hazard],
   );
 
   const support = database.support.faults;

@@ -35,7 +35,6 @@ function shardOf(
       runs: 10,
       valid: 10 - invalid,
       invalid,
-      unpromised: 0,
       vacuous: 0,
       unknown: 0,
       failed: 0,

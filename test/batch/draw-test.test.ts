@@ -68,15 +68,15 @@ test("forty seeds of a real database vary everything, and their options repeat t
 
 test("a fault that is not promised is drawn on request, and known as such", async () => {
   const source = await defineStore({ survives: ["power-failure"] });
-  const listFor = (hazard?: "wipe" | "file-damage") => {
-    const drawn = drawTest(source, { nemesis: "kill" }, { seed: 1, hazard });
+  const listFor = (nemesis: string, settings = {}) => {
+    const drawn = drawTest(source, { nemesis, ...settings }, { seed: 1 });
     return drawn.ok ? listUnpromised(drawn.value.planned) : drawn.problems;
   };
-  expect([listFor(), listFor("wipe"), listFor("file-damage")]).toEqual([
-    [],
-    ["wipe"],
-    ["file-damage"],
-  ]);
+  expect([
+    listFor("kill"),
+    listFor("wipe"),
+    listFor("damage", { "set damage.kinds": "torn" }),
+  ]).toEqual([[], ["wipe"], ["file-damage"]]);
   expect(drawMany(source, {}, 20).flatMap(listUnpromised)).toEqual([]);
 });
 

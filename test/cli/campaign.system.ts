@@ -127,37 +127,6 @@ test("a killed shard continues from its file, and the merged campaign contains e
   ]);
 });
 
-test("what a fault finds that the database does not promise to survive is reported apart", async () => {
-  const options = [
-    "--mode",
-    "leader",
-    "--nodes",
-    "1",
-    "--workload",
-    "unique-register",
-    "--time-limit",
-    "2",
-  ];
-  const more = [
-    "--nemesis",
-    "kill",
-    "--with-faults",
-    "wipe",
-    "--seed",
-    "2",
-    "--runs",
-    "2",
-    "--rate",
-    "200",
-    "--json",
-  ];
-  const { exitCode, stdout } = await campaign(...options, ...more, "--for", "30s", "--jobs", "2");
-  const [found] = (JSON.parse(stdout) as CampaignReport).tests;
-  expect(found).toMatchObject({ valid: 1, invalid: 0, unpromised: 1, violations: [] });
-  expect(found?.apart[0]?.title).toMatch(/^with wipe: /);
-  expect(exitCode).toBe(0);
-});
-
 test("a run of the checklist counts as covered, and a known failure keeps its part of the checklist", async () => {
   const options = [
     "--nodes",

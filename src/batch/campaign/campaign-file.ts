@@ -76,8 +76,6 @@ const blockSchema = z.object({
   runs: countSchema,
   valid: countSchema,
   invalid: countSchema,
-  /** Runs with a finding under faults that the database does not promise to survive. */
-  unpromised: countSchema,
   /** Runs that prove nothing, because a fault had no effect or no operation succeeded. */
   vacuous: countSchema,
   /** Other runs without a verdict, for example after the budget of a check. */

@@ -172,13 +172,6 @@ function describeCampaign(report: CampaignReport): string {
     );
   }
 
-  const unpromised = tests.reduce((sum, test) => sum + test.unpromised, 0);
-  if (unpromised > 0) {
-    sentences.push(
-      `${formatCount(unpromised, "run")} failed under faults that are not promised, which is no violation.`,
-    );
-  }
-
   const listed = tests.flatMap(({ checklist }) => checklist?.workloads ?? []);
   if (status === "valid" && listed.length > 0) {
     sentences.push(`The runs covered ${describePairs(listed)}.`);
@@ -197,10 +190,9 @@ function describeKnownBugs(tests: readonly TestReport[]): string {
   return `${found} of ${formatCount(tests.length, "known bug")} found${exceptions}.`;
 }
 
-const listFindings = ({ violations, stalls, apart }: TestReport): readonly ViolationReport[] => [
+const listFindings = ({ violations, stalls }: TestReport): readonly ViolationReport[] => [
   ...violations,
   ...(stalls === null ? [] : [stalls]),
-  ...apart.map((found) => ({ ...found, title: `not promised, ${found.title}` })),
 ];
 
 /** Formats counts by name, the greatest first: `12 kill, 3 pause`. */

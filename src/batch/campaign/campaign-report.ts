@@ -5,13 +5,7 @@ import { formatList } from "../../diagnosis/format.js";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDifference, isSameFailure } from "./campaign.js";
 import { measureCoverage, type WorkloadCoverage } from "./checklist.js";
-import {
-  type Exercised,
-  isViolation,
-  NO_RECOVERY,
-  sumExercised,
-  UNPROMISED,
-} from "./run-outcome.js";
+import { type Exercised, isViolation, NO_RECOVERY, sumExercised } from "./run-outcome.js";
 import { shortCommit } from "./program-state.js";
 import type {
   CampaignBlock,
@@ -45,15 +39,7 @@ export interface CampaignReport {
 
 type RunCounts = Pick<
   CampaignBlock,
-  | "runs"
-  | "valid"
-  | "invalid"
-  | "unpromised"
-  | "vacuous"
-  | "unknown"
-  | "failed"
-  | "costMs"
-  | "tookMs"
+  "runs" | "valid" | "invalid" | "vacuous" | "unknown" | "failed" | "costMs" | "tookMs"
 >;
 
 export interface TestReport extends RunCounts {
@@ -87,11 +73,6 @@ export interface TestReport extends RunCounts {
    * there were none.
    */
   readonly stalls: ViolationReport | null;
-  /**
-   * Findings under faults that the database does not promise to survive. They do not decide the
-   * campaign.
-   */
-  readonly apart: readonly ViolationReport[];
   /** For each of `commits`: the runs that refuted a claim, and all judged runs. */
   readonly history: readonly { readonly violated: number; readonly judged: number }[];
 }
@@ -313,7 +294,6 @@ function reportTest(
     valid,
     invalid,
     tookMs: sumOf(blocks, "tookMs"),
-    unpromised: sumOf(blocks, "unpromised"),
     vacuous: sumOf(blocks, "vacuous"),
     unknown: sumOf(blocks, "unknown"),
     failed: sumOf(blocks, "failed"),
@@ -325,7 +305,6 @@ function reportTest(
     inconclusive: blocks.find(({ inconclusive }) => inconclusive !== null)?.inconclusive ?? null,
     thrown: blocks.flatMap(({ thrown }) => thrown ?? []),
     violations: kinds.filter(isViolation),
-    apart: kinds.filter(({ checker }) => checker === UNPROMISED),
     stalls: kinds.find(({ checker }) => checker === NO_RECOVERY) ?? null,
     history: commits.map((_, i) => {
       const violated = sumOf(byCampaign[i]!, "invalid");

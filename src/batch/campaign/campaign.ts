@@ -10,7 +10,6 @@ import type { PlannedTest } from "../../config/loaded-test.js";
 import { listUnpromised } from "../../config/possible-faults.js";
 import { readRecordedTest } from "../../config/recorded.js";
 import { formatLikeCommand } from "../../config/run-test.js";
-import type { Hazard } from "../../core/database.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import { hideInOptions, hideInCommand } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
@@ -32,7 +31,7 @@ import {
 import type { Checklist, ChecklistRun } from "./checklist.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
-import { isViolation, type RunOutcome, sumExercised, UNPROMISED } from "./run-outcome.js";
+import { isViolation, type RunOutcome, sumExercised } from "./run-outcome.js";
 import { type Attempt, findHit, removeFolders, repeatTest } from "../shrink/repeat-test.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
@@ -51,7 +50,7 @@ export interface CampaignTest {
   readonly checklist: Checklist | null;
   /** The part of the checklist that a seed has in this campaign, if any. */
   readonly findListed: (seed: number) => ChecklistRun | undefined;
-  readonly plan: (request: Omit<DrawRequest, "hazard">) => CampaignRun;
+  readonly plan: (request: DrawRequest) => CampaignRun;
 }
 
 export interface CampaignRun
@@ -61,11 +60,6 @@ export interface CampaignRun
   readonly command: string;
   readonly suite?: SuiteTestReference;
   readonly listed?: ChecklistRun;
-  /**
-   * The faults of the run that the database does not promise to survive. If there are any, its
-   * findings are not violations. Default: none.
-   */
-  readonly unpromised?: readonly Hazard[];
 }
 
 export interface RunShardOptions {
@@ -441,7 +435,7 @@ class ShardRun {
           kept: { out: this.#runsFolder, command: like },
           usesLearned: true,
           stop: this.#overdue,
-          listFindings: (outcome) => listFindings(test, drawn, outcome),
+          listFindings: (outcome) => listFindings(test, outcome),
           isEnough: (tally) => isEnough(tally) || (tally.all > 0 && isOver()),
         },
       );
@@ -509,12 +503,9 @@ class ShardRun {
     ended: readonly Ended[],
   ): Omit<CampaignBlock, "kind" | "test" | "begun" | "unfinished" | "tookMs"> {
     const outcomes = ended.flatMap(({ result }) => result ?? []);
-    const judged = ended.flatMap(({ result, findings }) =>
-      findings[0]?.checker === UNPROMISED ? [] : (result ?? []),
-    );
     const countWith = (status: RunOutcome["status"]): number =>
-      judged.filter((one) => one.status === status).length;
-    const vacuous = judged.filter((one) => one.vacuous !== null).length;
+      outcomes.filter((one) => one.status === status).length;
+    const vacuous = outcomes.filter((one) => one.vacuous !== null).length;
 
     const failures = ended.flatMap((one) =>
       one.findings.map((found) => ({
@@ -548,7 +539,6 @@ class ShardRun {
       runs: ended.length,
       valid: countWith("valid"),
       invalid: countWith("invalid"),
-      unpromised: outcomes.length - judged.length,
       vacuous,
       unknown: countWith("unknown") - vacuous,
       failed: ended.length - outcomes.length,
@@ -632,7 +622,7 @@ class ShardRun {
         command,
         like: ended.dir && appendDirectory(like, ended.dir),
         endedMs: this.#spentMs,
-        findings: listFindings(test, run, ended.result),
+        findings: listFindings(test, ended.result),
       }
     );
   }
@@ -641,27 +631,10 @@ class ShardRun {
 const appendDirectory = (command: string, dir: string): string =>
   `${command} ${quoteArgument(relative(".", dir))}`;
 
-/**
- * Lists what a run has found. If it had faults that the database does not promise to survive, its
- * findings are marked as such, unless one was proven before the first of those faults.
- */
-function listFindings(
-  { drawn }: CampaignTest,
-  { unpromised = [] }: CampaignRun,
-  result: RunOutcome | null,
-) {
+function listFindings({ drawn }: CampaignTest, result: RunOutcome | null) {
   // Drawn tests may end without a verdict now and then, so a database that stays down needs a rule
   // of its own.
-  const found = drawn && result?.stall ? [result.stall] : (result?.violations ?? []);
-  if (unpromised.length === 0) return found;
-
-  if (result !== null && result.beforeHazards.length > 0) return result.beforeHazards;
-  return found.map((one) => ({
-    ...one,
-    checker: UNPROMISED,
-    symptoms: [UNPROMISED],
-    title: `with ${unpromised.join(", ")}: ${one.title}`,
-  }));
+  return drawn && result?.stall ? [result.stall] : (result?.violations ?? []);
 }
 
 /** The seed at this position among those of the shard. */

@@ -34,12 +34,11 @@ import { createPlan } from "../../config/choose-plan.js";
 import { PLANNED_KINDS } from "../../plan/scripts.js";
 import {
   expectsSomething,
-  findHazard,
   listPossibleFaults,
   type PossibleFault,
   withoutFaults,
 } from "../../config/possible-faults.js";
-import type { Choices, Hazard } from "../../core/database.js";
+import type { Choices } from "../../core/database.js";
 import type { TestSpec, ParseResult } from "../../core/test-spec.js";
 import { estimateDuration, type Trial, hasLoad } from "../../core/trial.js";
 import { readMeta } from "../../option.js";
@@ -64,8 +63,6 @@ const EVEN_ATTEMPTS = 10;
 /** What a campaign asks of the test of one seed. */
 export interface DrawRequest {
   readonly seed: number;
-  /** A fault that the test must have, whether or not the database promises to survive it. */
-  readonly hazard?: Hazard;
   /** The time that is left, ms. It shortens a real run. Default: enough. */
   readonly leftMs?: number;
   /**
@@ -246,8 +243,7 @@ class Draft {
     const faultless = this.#drawWorkload(cluster);
     if (!faultless.ok) return faultless;
     this.#drawLoad(faultless.value);
-    const problem = this.#drawFaults(faultless.value);
-    if (problem !== null) return { ok: false, problems: [problem] };
+    this.#drawFaults(faultless.value);
 
     // Only `planTest` works out which kinds of faults "all" or the named trials stand for.
     const { nemesis: named, trials } = this.#options;
@@ -467,10 +463,10 @@ class Draft {
     return this.#options["nemesis"] ?? this.#inherited["nemesis"]?.toString();
   }
 
-  /** Chooses the kinds of faults and their parameters. Returns a problem, or null. */
-  #drawFaults(planned: PlannedTest): string | null {
+  /** Chooses the kinds of faults and their parameters. */
+  #drawFaults(planned: PlannedTest): void {
     const given = this.#givenKinds;
-    const { listed, hazard } = this.#request;
+    const { listed } = this.#request;
     const { trials = RANDOM_TRIALS } = this.#options;
     if (listed !== undefined) {
       const nemesis = given ?? listed.options?.["nemesis"];
@@ -482,29 +478,20 @@ class Draft {
         ...(nemesis && { nemesis }),
         trials: listed.trials.join(","),
       };
-      return null;
+      return;
     }
 
     const areFaultsFixed =
       this.#has("faults") || given === "none" || (given === undefined && "trials" in this.#options);
-    if (areFaultsFixed) return null;
+    if (areFaultsFixed) return;
 
-    const chosen = this.#chooseFaults(planned, given);
-    const added = hazard === undefined ? undefined : findHazard(planned, hazard, replanTest);
-    if (added === null) {
-      return `--with-faults ${hazard}: this cluster does not support it (see kvtest doctor)`;
-    }
-    const faults = [
-      ...chosen.filter(({ kind }) => kind !== added?.kind),
-      ...(added ? [added] : []),
-    ];
+    const faults = this.#chooseFaults(planned, given);
     const kinds = faults.map(({ kind }) => kind);
-    if (kinds.length === 0) return null;
+    if (kinds.length === 0) return;
 
     if (given === undefined && kinds.length > 1) this.#optional = kinds;
     this.#options = { ...this.#options, nemesis: kinds.join(","), trials };
     this.#drawFaultParams(faults);
-    return null;
   }
 
   /** Returns the faults that `given` names, or else draws some under which the claims must hold. */

@@ -8,7 +8,7 @@ import { isArray, isObject, type Json } from "../../../checker/base/json.js";
 import { countEach } from "../../../checker/base/lists.js";
 import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
-import { findProofBefore, isEvidence, type RunVerdict } from "../../../checker/judge.js";
+import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
 import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
 import { sumReached, reachedSchema } from "../../../checker/run/situations.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
@@ -16,8 +16,6 @@ import { findReached } from "../../diagnosis/outline.js";
 import { explainPattern } from "../../diagnosis/patterns.js";
 import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
-import { createJudgeOptions } from "../../check/judge-options.js";
-import { HAZARDOUS } from "../../config/possible-faults.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
 import { stopsNodes } from "../../../nemesis/schedule/draw-faults.js";
 import { findDetails } from "../../../checker/details.js";
@@ -100,15 +98,9 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
  */
 export const NO_RECOVERY = "completed";
 
-/**
- * Stands for the checker of whatever was found under faults that the database does not promise to
- * survive.
- */
-export const UNPROMISED = "unpromised";
-
 /** Whether a finding refutes a claim. */
 export const isViolation = ({ checker }: { readonly checker: string }): boolean =>
-  checker !== NO_RECOVERY && checker !== UNPROMISED;
+  checker !== NO_RECOVERY;
 
 export interface RunOutcome {
   readonly status: RunVerdict["status"];
@@ -120,8 +112,6 @@ export interface RunOutcome {
   readonly because: string;
   /** There is one violation for each distinct defect. */
   readonly violations: readonly FoundViolation[];
-  /** The violations that were proven before the first fault that a database may not survive. */
-  readonly beforeHazards: readonly FoundViolation[];
   /**
    * Set if the database did not serve its clients again after the faults, and the verdict is
    * therefore unknown.
@@ -144,9 +134,6 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
   const missingEvidence = claimed.find((one) => isEvidence(one) && one.status === "unknown");
   const notRecovered = claimed.find((one) => findDetails([one], NO_RECOVERY)?.recovered === false);
   const violations = describeViolations(history, verdict);
-  const hazard = history.faults.find(({ f }) =>
-    Object.values(HAZARDOUS).some(({ kind }) => kind === f),
-  );
 
   return {
     stall:
@@ -166,7 +153,6 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
     vacuous: isUnknown ? (missingEvidence?.because ?? null) : null,
     because: verdict.because,
     violations,
-    beforeHazards: hazard === undefined ? violations : findViolationsBefore(hazard.index, run),
   };
 }
 
@@ -190,20 +176,6 @@ function describeViolations(history: History, verdict: RunVerdict): readonly Fou
     picture: [...drawPicture(picture, PICTURE_COLUMNS)],
     trial: findTrial(violation),
   }));
-}
-
-/** Finds the violations that the history proves before the event with the index `end`. */
-function findViolationsBefore(
-  end: number,
-  { config, history, verdict }: JudgedHistory,
-): readonly FoundViolation[] {
-  // The code of a user's checker is not at hand, so it cannot judge a part of the history.
-  const builtIn = verdict.claims.filter((claim) => config.checkers?.includes(claim) !== true);
-  const options = createJudgeOptions(config, { allowVacuous: false });
-  const proofs = verdict.verdicts
-    .filter(({ checker, status }) => status === "invalid" && builtIn.includes(checker))
-    .flatMap((one) => findProofBefore(end, one, { history, options }) ?? []);
-  return describeViolations(history, { ...verdict, verdicts: proofs });
 }
 
 const fieldOf = (value: Json | undefined, name: string): Json | undefined =>
