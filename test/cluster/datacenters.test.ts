@@ -87,7 +87,7 @@ test("partitions separate all data centres or the chosen two", () => {
   const placeOf = (node: string): number => groups.findIndex((group) => group.includes(node));
   const faultsOf = (flags: object) =>
     Array.from({ length: 10 }, (_, seed) =>
-      listKnownFaults(plan({ ...PLACED, ...flags }, seed)),
+      listKnownFaults(plan({ set: PLACED, ...flags }, seed)),
     ).flat();
   const cuts = (flags: object): readonly string[] => {
     const pairs = faultsOf({ nemesis: "partition", ...flags }).flatMap(({ fault }) =>

@@ -91,7 +91,7 @@ export const mysql = defineKnownDatabase("mysql", {
       client: (at) => createSqlClient(() => openMysqlSession(at, isolation), MYSQL_DIALECT),
       scans: true,
       run: RUN_DEFAULTS,
-      // There is no failover, so `failover` is about the time of a restart.
+      // No other node takes over, so this is about the time of a restart.
       failover: "2s",
       survives: ["power-failure"],
       campaign: {

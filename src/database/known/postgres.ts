@@ -122,7 +122,7 @@ export const postgres = defineKnownDatabase("postgres", {
       scans: true,
       run: RUN_DEFAULTS,
       shapes: { except: ["very long keys"] },
-      // There is no failover, so `failover` is about the time of a restart.
+      // No other node takes over, so this is about the time of a restart.
       failover: "1s",
       survives: ["power-failure"],
       campaign: {

@@ -8,6 +8,7 @@ export default defineDatabase({
   ...redis({ failover: "none" }),
   name: "bullmq",
   run: { workload: "jobs", nodes: 1 },
+  failover: "never",
   survives: [],
   campaign: {},
   client(at) {

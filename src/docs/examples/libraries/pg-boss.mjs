@@ -13,6 +13,7 @@ export default defineDatabase({
   ...server,
   name: "pg-boss",
   run: { workload: "jobs", nodes: 1 },
+  failover: "never",
   survives: [],
   campaign: {},
   async prepare([node]) {

@@ -6,6 +6,7 @@ export default defineDatabase({
   ...redis({ failover: "none" }),
   name: "redis-semaphore",
   run: { workload: "lock", nodes: 1 },
+  failover: "never",
   survives: [],
   campaign: {},
   client(at) {

@@ -11,6 +11,7 @@ export default defineDatabase({
   ...redis({ failover: "none" }),
   name: "verrou",
   run: { workload: "lock", nodes: 1 },
+  failover: "never",
   survives: [],
   campaign: {},
   client(at) {
