@@ -112,7 +112,7 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
     return (
       topic !== null &&
       valuesOf(topic.flag).some(
-        (value) => topic.values.length === 0 || topic.values.includes(value),
+        (value) => topic.values.length === 0 || topic.values.includes(findMode(value) ?? value),
       )
     );
   }).addHelpText("after", () => {

@@ -126,7 +126,7 @@ test("a planted bug requires its mode", () => {
   ]);
   expect(listProblems({ set: { bug: "none-such" } })).toEqual([
     expect.stringMatching(
-      /^invalid value for --set set: { bug: "none-such" } \(expected one of .*abd-no-query/,
+      /^invalid value for --set bug: "none-such" \(expected one of .*abd-no-query/,
     ),
   ]);
 });
