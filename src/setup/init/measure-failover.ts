@@ -14,7 +14,7 @@ const PRECISION_MS = 100;
 
 /**
  * Runs the trial that measures the failover, and leaves no files. Resolves with the value for
- * `campaign.failoverMs`; undefined if the trial had no result.
+ * `failover`, in ms; undefined if the trial had no result.
  *
  * @throws what `runTest` throws
  */
