@@ -112,7 +112,7 @@ const isAskedWhileCutOff = (outage: ObservedOutage): boolean =>
 /** Whether `outage` takes other nodes away than `earlier`, and begins after it and before `end`. */
 const follows = (outage: ObservedOutage, earlier: ObservedOutage, end: number): boolean =>
   earlier.from <= outage.from &&
-  outage.from <= end &&
+  outage.from < end &&
   !outage.nodes.some((node) => earlier.nodes.includes(node));
 
 const isReadAfter = (index: number, { key }: Request, { lastReads }: ObservedRun): boolean =>
