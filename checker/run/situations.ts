@@ -371,13 +371,13 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
     // A run that has tried to reach the situation knows best whether that is possible.
     const tried = counts.filter(({ trials }) => trials.length > 0);
     const witnesses = tried.length > 0 ? tried : counts;
-    const decisive = witnesses.find((one) => one.obstacle === null) ?? witnesses[0];
+    const decisive = witnesses.find((one) => one.obstacle === null) ?? witnesses[0]!;
     return {
       id,
       name,
       count: counts.reduce((sum, { count }) => sum + count, 0),
-      obstacle: decisive?.obstacle ?? null,
-      isRuledOut: decisive?.isRuledOut,
+      obstacle: decisive.obstacle,
+      isRuledOut: decisive.isRuledOut,
       trials: [...new Set(tried.flatMap(({ trials }) => trials))],
     };
   });
