@@ -45,7 +45,8 @@ interface Column {
   readonly name: string;
   /** The checker that decides the property for the whole run, if there is such a checker. */
   readonly verdict?: Result;
-  readonly status: Validity;
+  /** The answer for the whole run. The cells of lost writes do not need it. */
+  readonly status?: Validity;
   readonly isRequired: boolean;
 }
 
@@ -220,11 +221,7 @@ function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): rea
     if (checker === "linearizable" && isLinear && status !== "unknown") continue;
     if (checker === "converges" && lostWrites !== null) {
       const isKeptRequired = isLinear || claims.includes("durable");
-      add({
-        name: LOST,
-        status: lostWrites.count === 0 ? "valid" : "invalid",
-        isRequired: isKeptRequired,
-      });
+      add({ name: LOST, isRequired: isKeptRequired });
     }
     if (isShown || isOwn) add({ name: nameColumn(checker, evidence), verdict, status, isRequired });
   }
