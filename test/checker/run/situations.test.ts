@@ -82,6 +82,7 @@ const STORIES: { [id in SituationId]: readonly [has: string, ...nearMisses: stri
   "long-isolated-read": [
     "cut n3, write n1, read n3, back n3 10",
     "cut n3, write n1, read n3, back n3 9",
+    "cut n2, back n2 10, cut n3, write n1, read n3, back n3",
   ],
   "returning-read": [
     "kill n3, write n1, back n3, read n3",
@@ -175,6 +176,31 @@ test.each<[SituationId, string, number]>([
   expect(tell(story).situations.find((one) => one.id === id)!.count).toBe(count);
 });
 
+const countIn = (id: SituationId, story: string): number =>
+  tell(story).situations.find((one) => one.id === id)!.count;
+
+test.each<[SituationId, string, number]>([
+  ["early-read", "kill n1, takeover N, read n2, back n1", 1],
+  ["open-write", "cut n1, takeover N, write n1 info, back n1, read n2", 1],
+  ["behind-votes", "cut n3, write n2, kill n1, takeover N, back n3, back n1", 1],
+  ["second-loss", "kill n1, takeover N, cut n3, back n3, back n1", 2],
+])("for %s, the first event after a takeover is too late", (id, story, event) => {
+  const countWithTakeoverBefore = (n: number) => countIn(id, story.replace("N", String(n)));
+
+  expect([event, event + 1].map(countWithTakeoverBefore)).toEqual([0, 1]);
+});
+
+test("a write shows no new leader if some keys never needed one", () => {
+  const story = "kill n1, write n2 elsewhere, read n2, takeover 0 partly, back n1";
+
+  expect(countIn("early-read", story)).toBe(1);
+});
+
+test("outages that overlap count once if they are of the same node", () => {
+  expect(countIn("all-served", "cut n3, pause n3, probe atOnce, back n3")).toBe(1);
+  expect(countIn("all-served", "cut n3, pause n2, probe atOnce, back n2, back n3")).toBe(2);
+});
+
 test("where clients look for a node themselves, any write counts while a majority is down", () => {
   const count = (nodes: string) =>
     tell(`kill ${nodes}, write n2 fail, back ${nodes}`, { start: { serving: [] } }).situations.find(
@@ -185,6 +211,7 @@ test("where clients look for a node themselves, any write counts while a majorit
 });
 
 const FIXED = { baseline: { failover: { ms: null } } };
+const BLOCKED = { baseline: { failover: { ms: null, blocked: "keys stayed blocked" } } };
 const withoutEach = (nodes: readonly string[]) =>
   nodes.map((node) => `cut ${node}, probe atOnce, back ${node}`).join(", ");
 const TOO_SLOW = note("left-out", {
@@ -209,9 +236,15 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
   ["early-read", null, "kill n1, read n2 fail, read n2, write n2, back n1"],
   ["failover", "no key had to wait", withoutEach(NODES)],
   ["failover", null, withoutEach(["n1", "n2"])],
+  ["failover", null, `${withoutEach(["n2", "n3"])}, ${STALLED}`],
+  ["failover", null, `${withoutEach(["n2", "n3"])}, ${STORIES.failover[0]}`],
+  ["second-loss", null, `${STALLED}, ${STORIES.failover[0]}`, FIXED],
+  ["second-loss", null, `${STALLED}, ${STORIES.failover[0]}`, BLOCKED],
+  ["early-read", null, STALLED],
   ["isolated-read", "had no registers", STALLED, { start: { hasRegisters: false } }],
   ["isolated-read", "do not stay with each node", STALLED, { start: { serving: ["n1"] } }],
   ["far-behind", "no write succeeded", "kill n3, write n1 info, back n3", FIXED],
+  ["far-behind", "no write succeeded", "kill n3, back n3, kill n2+n3, back n2+n3", FIXED],
   ["far-behind", null, "kill n3, write n1 info, back n3"],
   ["far-behind", null, "kill n2+n3, write n1 info, back n2+n3", FIXED],
   ["far-behind", null, "kill n3, back n3, kill n2, write n1, back n2", FIXED],
@@ -248,6 +281,16 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
     "   2  other nodes took over the keys of a node that was away",
     "not tested, because no trial of this test waits for it; try --trials all:",
   ]);
+});
+
+test("the summary begins with the total even if nothing happened", () => {
+  expect(listSituationLines(tell(STALLED))[0]).toBe("0 situations seen:");
+});
+
+test("a trial that missed its situation on several clusters is named once", () => {
+  const one = tell(STALLED, AIMED);
+
+  expect(listMissed(sumReached([one, one]))).toMatchObject([{ id: "failover", trials: ["churn"] }]);
 });
 
 test("a gate counts the situations that were not tested by their reason", () => {
@@ -303,7 +346,6 @@ const READS = [
   ...CONFLICTS,
   ...MISSED_READS,
 ];
-const BLOCKED = { baseline: { failover: { ms: null, blocked: "keys stayed blocked" } } };
 
 test.each<[string, Parameters<typeof tell>[1], string[]]>([
   ["a database that states no failover", FIXED, ["all-served", ...ELECTIONS]],

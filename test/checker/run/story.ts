@@ -11,6 +11,8 @@ const HOW = { cut: "cut off", pause: "paused", kill: "down" };
  * `read n2` succeed on one key, unless `fail`, `info` or `elsewhere` follows.
  * The first write of another node while n1 is away takes over a probe key too.
  * With `slowly` they end only at `replies`, and with `keyless` they name no key.
+ * `takeover 2` takes a key over just before the second event from here. If `partly` follows, another
+ * key was served at once.
  */
 export function recordStory(
   story: string,
@@ -62,6 +64,10 @@ export function recordStory(
     } else if (verb === "probe") {
       const served = [{ key: "p", node: "n2", ms: 5, index: lines.length }];
       lines.push(...note("keys", { [who]: served, blocked: detail === undefined ? [] : ["q"] }));
+    } else if (verb === "takeover") {
+      const served = { key: "p", node: "n2", ms: 5, index: lines.length + Number(who) };
+      const atOnce = detail === "partly" ? [{ ...served, key: "q" }] : [];
+      lines.push(...note("keys", { takenOver: [served], atOnce }));
     } else if (verb === "replies") {
       lines.push(...replies.splice(0));
     } else if (verb === "trial") {
