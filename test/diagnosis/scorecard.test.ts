@@ -71,6 +71,13 @@ test.each<[string, Validity, object | null, string]>([
   expect(answer(checks, { status })).toEqual([`set: ${expected}`, "linearizable: no"]);
 });
 
+test("an answer that an idle run leaves open says what it needs", () => {
+  const idle = check("not-vacuous", "unknown", { details: { okReads: 0 } });
+  const [row] = score([check("set", "valid"), idle], { status: "unknown" });
+
+  expect(row!.detail).toBe("that needs successful reads and writes");
+});
+
 test("a yes explains the property, a no the defect, and a question mark gives only its reason", () => {
   const explain = (status: Validity, more: Partial<Check>) =>
     score([check("linearizable", status, more)])[0]!.detail;

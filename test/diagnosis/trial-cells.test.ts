@@ -67,6 +67,16 @@ test("stale reads add up over the turns of a trial, and are none only if somethi
   expect(read([counts], { trials: "abcab" })).toEqual(["stale reads*: 3 none ?"]);
 });
 
+test("each cell has the status of its answer", () => {
+  const { rows } = tabulate([fresh("invalid", [1, 9], [0, 9], [0, 0])], { trials: "abc" })!;
+
+  expect(rows.flatMap(({ cells }) => cells)).toEqual([
+    { text: "1", status: "invalid" },
+    { text: "none", status: "valid" },
+    { text: "?", status: "unknown" },
+  ]);
+});
+
 test("an undecided check has a column only if it is required", () => {
   const checks = [fresh("unknown", [0, 9], [0, 9]), check("converges", "unknown")];
 
@@ -228,6 +238,12 @@ test("in a joined table, a column that a run lacks is open for its trials", () =
     "set: yes ?",
     "stale reads*: ? 2",
   ]);
+});
+
+test("a trial is available for the kinds of operations that it had itself", () => {
+  const { rows } = tabulate([check("statistics", "valid")], { more: call("n1", "read", 1) })!;
+
+  expect(rows.map(({ available }) => available)).toEqual(["yes, for writes", "yes"]);
 });
 
 const withAvailability = (...answers: string[]): TrialTable => ({

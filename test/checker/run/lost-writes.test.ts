@@ -39,6 +39,7 @@ test.each<[string, string, LostWrites | null]>([
     "invalid",
     { count: 2, possibly: 0, invoked: [] },
   ],
+  ["2 of the acknowledged writes", "invalid", { count: 2, possibly: 0, invoked: [4, 6] }],
   ["1,204 of the acknowledged writes", "invalid", { count: 1204, possibly: 0 }],
   [
     "1 of the acknowledged writes; the last reads lack 2 more writes, but may have been stale",
