@@ -21,6 +21,16 @@ test("the rarer a violation was, the more attempts it takes to confirm its fix",
   expect(rates.map(count)).toEqual([10, 12, 43, null]);
 });
 
+test("a confirmation may take 100 attempts, but no more", () => {
+  expect(countConfirmations({ hits: 5, attempts: 68 })).toBe(100);
+  expect(countConfirmations({ hits: 5, attempts: 69 })).toBeNull();
+});
+
+test("a risk of exactly 1 in 100 confirms a fix", async () => {
+  const { status, tally } = await play("p", { before: { ...BEFORE, hits: 1, attempts: 1 } });
+  expect([status, tally.passed]).toEqual(["valid", 99]);
+});
+
 test("a frequent violation is measured in ten attempts of its own trial", async () => {
   const { status, measured } = await play("sps");
   expect([status, measured]).toMatchObject(["invalid", BEFORE]);
@@ -37,6 +47,14 @@ test("earlier trials are repeated only if the violation needs them", async () =>
   ]);
 });
 
+test("once the violation has shown, another one does not end the search for fewer trials", async () => {
+  const results: AttemptResult[] = ["other"];
+  const attempt = async (series: readonly Trial[]): Promise<AttemptResult> =>
+    /b.*d/.test(nameTrials(series)) ? (results.pop() ?? "same") : "passed";
+
+  expect(nameTrials((await play("", { attempt })).series)).toBe("bd");
+});
+
 test("a fix is confirmed only by attempts that count", async () => {
   expect(await play("pm", { before: { ...BEFORE, hits: 10, missed: 10 } })).toMatchObject({
     status: "valid",
@@ -48,6 +66,8 @@ test("a fix is confirmed only by attempts that count", async () => {
 test.each([
   ["the rate was never measured", "p", null],
   ["the violation was too rare", "p", { ...BEFORE, hits: 1, attempts: 30 }],
+  ["it was too rare, although fewer attempts miss now", "p", { ...BEFORE, hits: 1, missed: 10 }],
+  ["an attempt has no verdict after enough have passed", "mppppppppppu", BEFORE],
   ["no attempt reaches the situation", "m", BEFORE],
   ["the store no longer starts", "u", BEFORE],
   ["a single attempt has no verdict", `pppppppppu${"p".repeat(100)}`, BEFORE],
@@ -113,6 +133,18 @@ test("a split brain needs a takeover to be confirmed as fixed, even if its hits 
   expect(measured!.trials[0]!.aims).toEqual(["failover"]);
 });
 
+test("a single hit with a conflict shows a split brain", async () => {
+  const { measured } = await play("s", { situations: ["failover"], seen: [[], ["conflict"]] });
+  expect(measured!.trials[0]!.aims).toEqual(["failover"]);
+});
+
+test("an attempt that has no record of situations went through none", async () => {
+  const script: Script = { situations: ["failover"], seen: [["failover"], undefined] };
+
+  expect((await play("s", script)).measured!.trials[0]!.aims).toEqual([]);
+  expect((await play("sp", script)).measured).toMatchObject({ hits: 5, attempts: 5, missed: 5 });
+});
+
 test("what the failing trial aimed at does not count", async () => {
   const { series, measured } = await play("S", { trials: [{ ...TRIALS[0]!, aims: ["all-down"] }] });
   expect([series[0]!.aims, measured!.trials[0]!.aims]).toEqual([undefined, []]);
@@ -136,6 +168,7 @@ const ALONE = { trials: TRIALS.slice(-1) };
 
 test.each<[string, string, Script, string]>([
   ["one trial never shows it", "p", ALONE, "unknown after 66"],
+  ["one trial always shows it", "s", ALONE, "invalid after 10"],
   ["two trials never show it", "p", { trials: TRIALS.slice(-2) }, "unknown after 53"],
   ["it shows only once", `s${"p".repeat(99)}`, ALONE, "invalid after 66"],
   ["it was too rare", "p", { before: { ...BEFORE, hits: 1 } }, "unknown after 66"],
