@@ -11,6 +11,7 @@ import {
   listUnreached,
   listSituationsByTrial,
   listSplits,
+  reachedSchema,
 } from "../../../checker/run/situations.js";
 import { fault, note, toHistory } from "./complete-run.js";
 import { NODES, recordStory } from "./story.js";
@@ -291,6 +292,12 @@ test("a trial that missed its situation on several clusters is named once", () =
   const one = tell(STALLED, AIMED);
 
   expect(listMissed(sumReached([one, one]))).toMatchObject([{ id: "failover", trials: ["churn"] }]);
+});
+
+test("saved counts are read back unchanged, with what was ruled out", () => {
+  const reached = tell(STALLED, { ...AIMED, ...FIXED });
+
+  expect(reachedSchema.parse(JSON.parse(JSON.stringify(reached)))).toEqual(reached);
 });
 
 test("a gate counts the situations that were not tested by their reason", () => {
