@@ -246,6 +246,14 @@ test("a trial is available for the kinds of operations that it had itself", () =
   expect(rows.map(({ available }) => available)).toEqual(["yes, for writes", "yes"]);
 });
 
+test("the availability of a trial without requests is open", () => {
+  const { rows } = tabulate([check("statistics", "valid")], {
+    more: note("trial", { name: "c" }),
+  })!;
+
+  expect(rows[2]!.available).toBe("? (too few requests; raise --rate)");
+});
+
 const withAvailability = (...answers: string[]): TrialTable => ({
   columns: [],
   rows: answers.map((available) => ({ name: "a", trial: "a", cells: [], available })),
