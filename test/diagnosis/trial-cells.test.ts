@@ -243,7 +243,7 @@ test("in a joined table, a column that a run lacks is open for its trials", () =
 test("a trial is available for the kinds of operations that it had itself", () => {
   const { rows } = tabulate([check("statistics", "valid")], { more: call("n1", "read", 1) })!;
 
-  expect(rows.map(({ available }) => available)).toEqual(["yes, for writes", "yes"]);
+  expect(rows.map(({ available }) => available)).toEqual(["reads ?, writes yes", "yes"]);
 });
 
 test("the availability of a trial without requests is open", () => {
