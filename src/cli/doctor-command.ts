@@ -7,7 +7,7 @@ import { Command } from "commander";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import { withOptions } from "../config/loaded-test.js";
 import { choosePrograms } from "../database/choose-programs.js";
-import { DefinitionError } from "../database/preflight/mistake.js";
+import { DefinitionError } from "../database/smoke-test/mistake.js";
 import {
   DATABASE_OPTIONS,
   findProjectDatabase,
@@ -20,7 +20,7 @@ import { ProgramError } from "../cluster/installed-program.js";
 import { checkEnvironment, type EnvironmentCheck } from "../setup/doctor/check-environment.js";
 import { checkHosts } from "../setup/doctor/check-hosts.js";
 import { describeDatabase } from "../setup/doctor/describe-database.js";
-import { describePreflight } from "../setup/doctor/try-database.js";
+import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { REFERENCE } from "../reference/reference.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, hideUnlessAll, listGivenOptions } from "./given-options.js";
@@ -62,7 +62,7 @@ Examples:
   kvtest doctor --hosts db-1,db-2,db-3
 
 With a definition, also that of a kvtest.config file in this folder, it starts
-the cluster and runs the preflight. Otherwise, or with --db reference, it tries
+the cluster and runs the smoke test. Otherwise, or with --db reference, it tries
 out every feature of this machine. It installs nothing.
 Exit codes: 0 kvtest run works, 254 something is missing or wrong`,
     )
@@ -133,19 +133,19 @@ const hasOwnDefinition = async (): Promise<boolean> =>
   !isBuiltIn((await findProjectDatabase())?.loaded.database.name ?? REFERENCE);
 
 /**
- * Starts the cluster of a definition and runs the preflight, which sends a few requests to find
+ * Starts the cluster of a definition and runs the smoke test, which sends a few requests to find
  * mistakes in the definition.
  */
 async function tryDefinition(file: string, flags: object, isJson: boolean): Promise<void> {
   const loaded = withOptions(await requireDatabase(file), readTestFlags(flags));
-  const facts = await tryOut(loaded, async ({ cluster, preflight }, { definition, locate }) => {
+  const facts = await tryOut(loaded, async ({ cluster, smokeTest }, { definition, locate }) => {
     const started = `${cluster.nodes.map(({ name }) => name).join(", ")} are ready`;
-    const { survey, mistake } = await preflight(definition);
+    const { survey, mistake } = await smokeTest(definition);
     if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
     if (survey.results.firstWrites === undefined) {
       return [started, "the client has no read and write to try out"];
     }
-    return [started, ...describePreflight(survey)];
+    return [started, ...describeSmokeTest(survey)];
   });
 
   const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE} checks this machine.`;

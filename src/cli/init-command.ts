@@ -19,7 +19,7 @@ import { SUITE_FILES } from "../config/read-file.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import { FAILOVER_PATIENCE_MS } from "../plan/scripts.js";
-import { describePreflight } from "../setup/doctor/try-database.js";
+import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
 import { listShellLimits } from "../database/templates/shell.js";
 import { type PastedTemplates, readCommands } from "../setup/init/commands.js";
@@ -248,13 +248,13 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
       async (started, { definition }) => {
         process.stderr.write(`trying ${flags.client ?? describeRequests(tried)}\n`);
-        // If the preflight fails, the error shows the requests as they have been corrected so far.
-        const preflight: typeof started.preflight = (corrected) => {
+        // If the smoke test fails, the error shows the requests as they have been corrected so far.
+        const smokeTest: typeof started.smokeTest = (corrected) => {
           const templates = findTemplates(corrected);
           if (templates !== null) tried = { [templates.name]: templates.requests };
-          return started.preflight(corrected);
+          return started.smokeTest(corrected);
         };
-        return learnReplies(preflight, definition, { ...intended, ...tried });
+        return learnReplies(smokeTest, definition, { ...intended, ...tried });
       },
     ).catch((error: unknown) => {
       const { cause } = error instanceof UsageError ? error : {};
@@ -295,7 +295,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     flags.expect?.replace(/^converges$/, "converges,durable") ??
     "linearizable (--expect, or promises in the file, changes that)";
   const shellLimits = tried.shell === undefined ? [] : listShellLimits(tried.shell);
-  const lines = [...describePreflight(survey), "", ...facts, ...shellLimits];
+  const lines = [...describeSmokeTest(survey), "", ...facts, ...shellLimits];
   process.stdout.write(`${lines.join("\n")}\nruns will expect: ${expected}\n\n`);
   if (open !== null) {
     process.stdout.write(`One thing is open: ${describeOpen(open).join("\n")}\n\n`);

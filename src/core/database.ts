@@ -271,8 +271,8 @@ export interface StartContext {
    * The shapes of keys and values to leave out, because an earlier cluster has failed with them.
    */
   readonly failedShapes?: readonly string[];
-  /** Set by callers that run the preflight of a definition themselves. */
-  readonly skipsPreflight?: boolean;
+  /** Set by callers that run the smoke test of a definition themselves. */
+  readonly skipsSmokeTest?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
   readonly cancelStart?: AbortSignal;
 }
@@ -329,7 +329,7 @@ export interface ClusterClients {
   /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */
   readonly unreadable?: readonly string[];
   /**
-   * Maps each node that has served the workload's reads in a preflight to whether it fails for a
+   * Maps each node that has served the workload's reads in a smoke test to whether it fails for a
    * key that does not exist. The baseline does not ask these nodes again. Default: none.
    */
   readonly knownReaders?: ReadonlyMap<string, boolean>;

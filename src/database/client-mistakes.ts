@@ -78,6 +78,6 @@ export async function requireWaiting<Result>(
 
   if (!hasSucceeded || pending.size === 0) return done;
   throw new ClientMistake(
-    `${f} returned before its request was answered (an await or a return is missing; if that is intended, set preflight: false)`,
+    `${f} returned before its request was answered (an await or a return is missing; if that is intended, set smokeTest: false)`,
   );
 }

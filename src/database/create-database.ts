@@ -2,7 +2,7 @@
  * Turns a definition, built in or written by a user, into a `Database`. kvtest starts its nodes, or
  * attaches to a running cluster.
  *
- * Before a run, the preflight sends a few requests to check the definition. It also tries the
+ * Before a run, the smoke test sends a few requests to check the definition. It also tries the
  * shapes: kinds of unusual keys and values, such as very long keys. A shape is harmful if the
  * cluster stops working after it.
  */
@@ -38,9 +38,9 @@ import { readVersion, ProgramError } from "../cluster/installed-program.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { Encoding } from "./encoding.js";
-import { checkDefinition } from "./preflight/check-definition.js";
+import { checkDefinition } from "./smoke-test/check-definition.js";
 import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
-import type { TriedShapes } from "./preflight/survey.js";
+import type { TriedShapes } from "./smoke-test/survey.js";
 import {
   type ChosenPrograms,
   choosePrograms,
@@ -241,7 +241,7 @@ interface EarlierHarm {
 }
 
 /**
- * Starts the cluster and connects its clients. If a key or value of the preflight harms it, a new
+ * Starts the cluster and connects its clients. If a key or value of the smoke test harms it, a new
  * cluster tries the shapes one by one to find out which. The run then gets a fresh cluster, and
  * goes on without that shape. `running` is the cluster of an earlier run, if it is used again.
  */
@@ -298,9 +298,9 @@ async function startUnharmed(
 }
 
 /**
- * Runs the preflight on a cluster that is ready, and makes its clients. Their timeouts use the
+ * Runs the smoke test on a cluster that is ready, and makes its clients. Their timeouts use the
  * cluster's clock.
- * @throws DefinitionError if the preflight shows that the definition is wrong
+ * @throws DefinitionError if the smoke test shows that the definition is wrong
  */
 export async function connectClients(
   cluster: ReachableCluster,
@@ -334,7 +334,7 @@ export async function connectClients(
   const direct = {
     ...describeClients(context, cluster, { definition, cwd, encoding }),
     unreadable: survey?.unreadable,
-    // Other workloads read with other methods than the preflight.
+    // Other workloads read with other methods than the smoke test.
     knownReaders: hasShapes ? survey?.describeReaders(test.timeoutMs) : undefined,
   };
   const routed = routeClients(direct, {
@@ -383,11 +383,11 @@ export async function connectClients(
 const UNREAD_NODES: Remark = { what: "reads at each node", why: "the client chooses its node" };
 
 /**
- * Whether the preflight tries all shapes by default. A `client` in code may be written for numbers
+ * Whether the smoke test tries all shapes by default. A `client` in code may be written for numbers
  * alone, so it gets only the shapes that its definition asks for.
  */
-const triesShapes = ({ client, preflight = true }: DatabaseDefinition): boolean =>
-  typeof client !== "function" && preflight;
+const triesShapes = ({ client, smokeTest = true }: DatabaseDefinition): boolean =>
+  typeof client !== "function" && smokeTest;
 
 function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] {
   const { shapes = triesShapes(definition) ? SHAPE_NAMES : [] } = definition;
@@ -396,7 +396,9 @@ function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] 
   );
 }
 
-/** Describes what a register workload sends and leaves out. `tried` is what the preflight found. */
+/**
+ * Describes what a register workload sends and leaves out. `tried` is what the smoke test found.
+ */
 function describeData(
   definition: DatabaseDefinition,
   { test, failedShapes = [] }: StartContext,
@@ -532,7 +534,7 @@ function describeClients(
         isFresh: test.claims.includes("linearizable"),
         isOwn,
         isShared: typeof definition.client === "object" && !hasSession,
-        checksWaiting: !isOwn && !test.database.isBuiltIn && definition.preflight !== false,
+        checksWaiting: !isOwn && !test.database.isBuiltIn && definition.smokeTest !== false,
         onExchange,
         onUncaught: (message) => {
           const error = `${home} ${message}`;

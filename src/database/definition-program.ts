@@ -81,7 +81,7 @@ export function createExternalProgram({
   const { leader, formed, prepare, maintain, membership } = database;
   const boundary = clientFiles?.boundary;
   const config = compileProbes(database.hardware, database.tls);
-  // TLS belongs to the nodes that serve clients. The preflight checks their certificates, because
+  // TLS belongs to the nodes that serve clients. The smoke test checks their certificates, because
   // it can explain a failure better than a node that never seems to get ready.
   const servingRole = listNodes(database, "router").length > 0 ? "router" : "replica";
   const uncheckedTls = database.tls && { ...database.tls, insecure: true };

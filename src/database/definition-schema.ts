@@ -420,7 +420,7 @@ export const databaseDefinition = z
         `expected a list, or { except: [...] }, with some of ${SHAPE_NAMES.join(", ")}`,
       )
       .exactOptional(),
-    preflight: z.boolean().exactOptional(),
+    smokeTest: z.boolean().exactOptional(),
     mayExit: z
       .strictObject({
         codes: z.array(z.int().min(0).max(255)).min(1).exactOptional(),

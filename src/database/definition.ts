@@ -170,13 +170,13 @@ export interface DatabaseDefinition<F extends string = never>
   readonly clientNodes?: readonly string[] | "leader";
   /**
    * The nodes that get the writes of all clients. "leader": those that accept writes at the time.
-   * Default: "leader" if `clientNodes` is, else as the preflight finds, or else each client's own
+   * Default: "leader" if `clientNodes` is, else as the smoke test finds, or else each client's own
    * node.
    */
   readonly writeNodes?: readonly string[] | "leader";
   /**
    * The number of nodes that hold each key, if not all do. It requires a dump. Nodes that hold a key
-   * must agree on it, and fewer copies are a violation. Default: "all", but the preflight asks for
+   * must agree on it, and fewer copies are a violation. Default: "all", but the smoke test asks for
    * the number if the dumps show that keys are spread over the nodes.
    */
   readonly copies?: number | "all";
@@ -188,12 +188,12 @@ export interface DatabaseDefinition<F extends string = never>
   readonly clientChoosesNode?: boolean;
   /**
    * The shapes of keys and values that register workloads send, such as ["large values"] or
-   * { except: ["very long keys"] }. Default: all that the store accepts in the preflight; none for
-   * a `client` in code, or without a preflight.
+   * { except: ["very long keys"] }. Default: all that the store accepts in the smoke test; none for
+   * a `client` in code, or without a smoke test.
    */
   readonly shapes?: readonly ShapeName[] | { readonly except: readonly ShapeName[] };
   /** If false, the requests or the client are not tried out before a run. */
-  readonly preflight?: boolean;
+  readonly smokeTest?: boolean;
   /**
    * Whether the nodes have formed a cluster, for example whether all replicas follow a primary.
    * Clients and faults begin when it returns true; after the faults kvtest waits for it again.

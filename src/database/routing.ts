@@ -23,7 +23,7 @@ import { OPERATIONS } from "./templates/template.js";
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;
   readonly test: TestSpec;
-  /** The nodes that accepted writes in the preflight, if there was one. */
+  /** The nodes that accepted writes in the smoke test, if there was one. */
   readonly writers: readonly string[];
   readonly time: Time;
   /** Opens a client that follows no redirect. */

@@ -23,7 +23,7 @@ const RETRY_MS = 100;
 
 /**
  * Measures which services the cluster gives, how fast it is, and which node leads. Only probes are
- * sent, so the history of the workload is not affected. What the preflight of a definition has
+ * sent, so the history of the workload is not affected. What the smoke test of a definition has
  * found out about reads is not measured again.
  */
 export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {

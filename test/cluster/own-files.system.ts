@@ -51,7 +51,7 @@ test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
     const nodes = `nodes:
   a: { role: task, start: { command: sh, args: [-c, "echo 1 >data/from-a"] } }
   b: { after: [a], start: { env: { BEFORE: ls data } } }`;
-    const definition = ["name: db", START, nodes, HTTP, "preflight: false"].join("\n");
+    const definition = ["name: db", START, nodes, HTTP, "smokeTest: false"].join("\n");
     const home = createHome({ "db.yaml": definition, "data/customer": "precious" });
     const { stderr } = await kvtestAsUser([...RUN, "--network", network], home);
     expect(readFileSync(join(home, "runs/latest/logs/b.log"), "utf8")).toMatch(/^customer\n\/kv/);

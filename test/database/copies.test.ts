@@ -9,7 +9,7 @@ import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
-import { inspectCluster } from "../../src/database/preflight/check-definition.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import { run } from "../../src/run/run.js";
 import { formatOwnSuite } from "../../src/setup/init/files.js";
@@ -134,11 +134,11 @@ test.each<[string, string | undefined, Delay]>([
 ])("for a store with %s, the copies that init writes are %s", async (_, copies, delay) => {
   const cluster = startStore(delay);
   let count = 0;
-  const preflight = (definition: DatabaseDefinition) =>
+  const smokeTest = (definition: DatabaseDefinition) =>
     cluster.drive(
       inspectCluster(cluster, { definition, cwd: ".", keyPrefix: `kvtest${count++}`, signal }),
     );
-  const { learned } = await learnReplies(preflight, { name: "ring", http }, { http });
+  const { learned } = await learnReplies(smokeTest, { name: "ring", http }, { http });
   const suite = formatOwnSuite({ name: "ring", ...learned }, { nodes: 3, slowestMs: 0 });
   expect(/^ {2}copies: (.*)/m.exec(suite)?.[1]).toBe(copies);
 });

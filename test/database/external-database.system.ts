@@ -181,7 +181,7 @@ test("the client can be a program in any language", async () => {
   };
   const broken = {
     ...definition,
-    preflight: false,
+    smokeTest: false,
     client: { command: "python3", args: ["no-client.py"] },
   };
   writeFileSync(join(dir, "broken.yaml"), JSON.stringify(broken));

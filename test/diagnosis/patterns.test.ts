@@ -249,7 +249,7 @@ test("a cycle that does not show what its type says is only a dependency cycle",
 
 type Changes = Partial<typeof COMPLETE>;
 
-const preflight = (finding: string): Changes => ({
+const smokeTest = (finding: string): Changes => ({
   start: note("start", { [finding]: [{ what: "long keys", why: "it went wrong" }] }),
 });
 const replicasHold = (first: number, second: number): Changes => ({
@@ -275,8 +275,8 @@ const giveUpOn = (kind: string): Changes => ({
 });
 /** The changes to a correct run that show the pattern, and similar ones that do not. */
 const TWINS_OF_RUNS: readonly (readonly [string, Changes, Changes])[] = [
-  ["changed data", preflight("changed"), preflight("harmful")],
-  ["harmful data", preflight("harmful"), preflight("changed")],
+  ["changed data", smokeTest("changed"), smokeTest("harmful")],
+  ["harmful data", smokeTest("harmful"), smokeTest("changed")],
   ["lost write", replicasHold(1, 1), replicasHold(2, 1)],
   ["diverged replicas", replicasHold(2, 1), replicasHold(1, 1)],
   ["crash", exitWhile("running"), exitWhile("starting")],

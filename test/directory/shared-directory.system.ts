@@ -13,7 +13,7 @@ import { freshDir, kvtestHere, program } from "../cli/kvtest.js";
 const TALKATIVE = `export default {
   name: "talkative",
   start: { command: "node", args: ["-e", 'console.log("panic: \\\\x07 \\\\x1b[2Jtitle " + process.env.DB_PASSWORD); require("net").createServer().listen({port})'] },
-  preflight: false,
+  smokeTest: false,
   client: () => ({
     read: async () => { throw new Error("cannot log in with " + process.env.DB_PASSWORD); },
     write: async () => { throw new Error("cannot reach db://ann:canary-in-url@host"); },

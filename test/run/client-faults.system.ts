@@ -31,7 +31,7 @@ test.each([[[]], [["--network", "links"]]])(
       name: "lines",
       start: { command: process.execPath, args: ["server.cjs", "{host}", "{port}"] },
       client: { command: process.execPath, args: [join(dir, "client.cjs"), "{nodes}"] },
-      preflight: false,
+      smokeTest: false,
       run: { nodes: 1, concurrency: 4, rate: 200, timeLimit: "6s", timeout: "20s" },
     };
     for (const [name, text] of Object.entries({

@@ -5,7 +5,7 @@ import { type DatabaseClient, DefiniteError } from "../../src/database/database-
 import { applySteps } from "../../src/database/run-steps.js";
 import { type Library, sleep } from "./virtual-service.js";
 
-/** The preflight and the baseline are over by then. */
+/** The smoke test and the baseline are over by then. */
 const HONEST_MS = 2000;
 /** Of the answers in which it could lie, one in so many is a lie. */
 const LIE_EVERY = 3;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { inspectCluster } from "../../src/database/preflight/check-definition.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
@@ -33,12 +33,12 @@ function learn(replies: { readonly n1: object; readonly n2: object }, { n1JoinsA
 
   let count = 0;
   const { signal } = new AbortController();
-  const preflight = (definition: DatabaseDefinition) =>
+  const smokeTest = (definition: DatabaseDefinition) =>
     time.advanceUntil(
       inspectCluster(cluster, { definition, cwd: ".", keyPrefix: `kvtest${count++}`, signal }),
     );
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  return learnReplies(preflight, { name: "notes", http }, { http });
+  return learnReplies(smokeTest, { name: "notes", http }, { http });
 }
 
 test("init lists the reply of the writes that took effect, and shows the one that it leaves out", async () => {

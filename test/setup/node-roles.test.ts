@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
-import { inspectCluster } from "../../src/database/preflight/check-definition.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import {
   chooseNodes,
@@ -14,7 +14,7 @@ import { VirtualTime } from "../nemesis/virtual-time.js";
 
 const DEFINITION = { name: "db", http: { read: { path: "/{key}" }, write: { path: "/{key}" } } };
 
-/** Runs the preflight on nodes with these handlers. */
+/** Runs the smoke test on nodes with these handlers. */
 async function askNodes(
   handlers: readonly Parameters<typeof serveInMemory>[0][],
   definition: DatabaseDefinition,

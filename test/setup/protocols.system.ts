@@ -28,7 +28,7 @@ import {
   type DatabaseDefinition,
   DefiniteError,
 } from "../../src/database/definition.js";
-import { inspectCluster } from "../../src/database/preflight/check-definition.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import { findEndpoint, type ReachableCluster } from "../../src/database/reachable-cluster.js";
 import { loadTls } from "../../src/database/tls.js";
 import { readCommands } from "../../src/setup/init/commands.js";
@@ -53,7 +53,7 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
   const endpointOf = (node: string) => nodes.find(({ name }) => name === node)!;
   const cluster = { nodes, time: REAL_TIME, endpointOf } as unknown as ReachableCluster;
   let count = 0;
-  const preflight = (definition: DatabaseDefinition, shapes: typeof SHAPE_NAMES = []) =>
+  const smokeTest = (definition: DatabaseDefinition, shapes: typeof SHAPE_NAMES = []) =>
     inspectCluster(cluster, {
       definition,
       cwd,
@@ -71,7 +71,7 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
     ...(clientNodes && { clientNodes }),
     attach: { endpoints: ports.map((port) => `127.0.0.1:${port}`) },
   };
-  const { learned } = await learnReplies(preflight, draft, templates);
+  const { learned } = await learnReplies(smokeTest, draft, templates);
   const definition = { ...draft, ...learned };
   expect(parseDefinition(definition)).toMatchObject({ ok: true });
   const open = (node: string, given: DatabaseDefinition = definition) => {
@@ -84,7 +84,7 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
     return client;
   };
   const tryShapes = async () => {
-    const { untested, changed } = (await preflight(definition, SHAPE_NAMES)).survey.results.shapes!;
+    const { untested, changed } = (await smokeTest(definition, SHAPE_NAMES)).survey.results.shapes!;
     return { untested: untested.map(({ what }) => what), changed };
   };
   return { definition, open, tryShapes };

@@ -18,9 +18,9 @@ export const defineKnownDatabase = <Shape extends Options>(
     readonly define: (settings: Values<Shape>) => DatabaseDefinition;
   },
 ): KnownDatabase<Shape> => {
-  // The built-in clients need no preflight: they are known to fit, so the run judges any failure.
+  // The built-in clients need no smoke test: they are known to fit, so the run judges any failure.
   const define = (settings: Values<Shape>): DatabaseDefinition => ({
-    preflight: false,
+    smokeTest: false,
     ...known.define(settings),
   });
   return Object.assign(createPreset(name, known.settings, define), { results: known.results });

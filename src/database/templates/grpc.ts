@@ -188,7 +188,7 @@ async function call(
   const { status } = await import("@grpc/grpc-js");
   const input = method.resolvedRequestType!;
   const output = method.resolvedResponseType!;
-  // The preflight has checked that the body is JSON.
+  // The smoke test has checked that the body is JSON.
   const message = encode(input, toMessage(input, JSON.parse(request.body) as Json));
   const answer = await sendUnary(client, { ...request, message }, signal);
 

@@ -322,7 +322,7 @@ export const FOLLOWER =
 
 /**
  * Guesses a status for protocols whose errors do not distinguish a refusal from a failure. This
- * only guides the preflight: the outcome of a write is unknown in both cases.
+ * only guides the smoke test: the outcome of a write is unknown in both cases.
  */
 export const createErrorReply = (code: string, text: string, status = 500): Reply => {
   if (FOLLOWER.test(text)) return { status: 421, code, text };

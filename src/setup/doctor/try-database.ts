@@ -5,11 +5,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import { inspectCluster, type PreflightResult } from "../../database/preflight/check-definition.js";
+import {
+  inspectCluster,
+  type SmokeTestResult,
+} from "../../database/smoke-test/check-definition.js";
 import type { ReachableCluster } from "../../database/reachable-cluster.js";
-import { listWarnings } from "../../database/preflight/diagnose.js";
-import { DefinitionError } from "../../database/preflight/mistake.js";
-import type { Survey } from "../../database/preflight/survey.js";
+import { listWarnings } from "../../database/smoke-test/diagnose.js";
+import { DefinitionError } from "../../database/smoke-test/mistake.js";
+import type { Survey } from "../../database/smoke-test/survey.js";
 import { NodeStartError } from "../../cluster/node.js";
 import { OWN_PREFIX } from "../../core/client.js";
 import { NO_NEEDS } from "../../core/trial.js";
@@ -25,7 +28,7 @@ export interface TriedCluster {
    * Tries a definition on the cluster with a few requests. Each call uses new keys.
    * @throws UsageError if a node exits
    */
-  readonly preflight: (definition: DatabaseDefinition) => Promise<PreflightResult>;
+  readonly smokeTest: (definition: DatabaseDefinition) => Promise<SmokeTestResult>;
 }
 
 /**
@@ -38,7 +41,7 @@ export async function tryDatabase<T>(
   signal: AbortSignal,
   work: (started: TriedCluster) => Promise<T>,
 ): Promise<T> {
-  const dir = mkdtempSync(join(tmpdir(), "kvtest-preflight-"));
+  const dir = mkdtempSync(join(tmpdir(), "kvtest-smoke-test-"));
   const keyPrefix = OWN_PREFIX + Date.now().toString(36);
   const context = {
     test,
@@ -54,13 +57,13 @@ export async function tryDatabase<T>(
     const started = await database.start({
       ...context,
       observer: SILENT_OBSERVER,
-      skipsPreflight: true,
+      skipsSmokeTest: true,
     });
     // The cluster of a definition has endpoints.
     const cluster = started.cluster as ReachableCluster;
     const { cwd } = (database as DefinedDatabase).chosen;
 
-    const preflight: TriedCluster["preflight"] = async (definition) => {
+    const smokeTest: TriedCluster["smokeTest"] = async (definition) => {
       const result = await inspectCluster(cluster, {
         definition,
         cwd,
@@ -73,14 +76,14 @@ export async function tryDatabase<T>(
       if (result.mistake !== null) throw new DefinitionError(database.info.name, result.mistake);
       const hint = cluster.explainFiles?.("") ?? [];
       throw new UsageError(
-        `${exit.node} exited during the preflight (${exit.status}):`,
+        `${exit.node} exited during the smoke test (${exit.status}):`,
         exit.log.concat(hint),
       );
     };
 
     let result: T;
     try {
-      result = await work({ cluster, preflight });
+      result = await work({ cluster, smokeTest });
     } finally {
       await cluster.stop();
     }
@@ -98,8 +101,8 @@ export async function tryDatabase<T>(
   }
 }
 
-/** What the preflight saw, one fact per line. */
-export const describePreflight = (survey: Survey): readonly string[] => [
+/** What the smoke test saw, one fact per line. */
+export const describeSmokeTest = (survey: Survey): readonly string[] => [
   `writes are accepted by ${survey.writers.join(", ") || "no node"}`,
   `written values are read from ${survey.readers.join(", ") || "no node"}`,
   ...(survey.results.overwrite?.isStale

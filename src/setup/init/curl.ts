@@ -271,7 +271,7 @@ export function readCurlLines(
   const http = mapPasted(requests, (request, f) => {
     if (f === "dump") return toTemplate(request, "GET");
 
-    // The preflight sees in the reply to a read whether its value is in base64.
+    // The smoke test sees in the reply to a read whether its value is in base64.
     const operands =
       f === "write" || f === "cas" ? (["key", "value"] as const) : (["key"] as const);
     const base64 = operands.filter((name) => encoded.has(name));

@@ -6,7 +6,7 @@ import { listWorkflowCommands } from "../../cluster/packages.js";
 import { hideSecrets } from "../../core/secrets.js";
 import type { KnownDatabase } from "../../database/known/built-in.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
-import type { Mistake } from "../../database/preflight/mistake.js";
+import type { Mistake } from "../../database/smoke-test/mistake.js";
 import { findTemplates, PROTOCOL_NAMES } from "../../database/templates/protocols.js";
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { listSettings } from "../doctor/describe-database.js";
@@ -113,7 +113,7 @@ export const describeOpen = ({
 interface SuiteFacts {
   /** The number of nodes, or null if the definition names them. */
   readonly nodes: number | null;
-  /** The duration of the slowest operation of the preflight. */
+  /** The duration of the slowest operation of the smoke test. */
   readonly slowestMs: number;
   /** What only the user can decide. Default: nothing. */
   readonly open?: Mistake | null;
@@ -157,7 +157,7 @@ ${ABOUT_TRIALS}`;
 
 /**
  * Chooses the rate and the timeout of runs. The timeout has a margin, because under load and with a
- * larger quorum, operations take longer than the slowest of the preflight.
+ * larger quorum, operations take longer than the slowest of the smoke test.
  */
 export const chooseRunDefaults = (learned: DatabaseDefinition, slowestMs: number) => ({
   rate: learned.shell === undefined ? 200 : 20,

@@ -1,13 +1,13 @@
 /**
- * Completes a definition from the replies of its running store. The preflight tries the definition
+ * Completes a definition from the replies of its running store. The smoke test tries the definition
  * with a few requests, and proposes a correction for each mistake that it finds.
  */
 
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
-import { describeSuccess } from "../../database/preflight/corrections.js";
-import { listWarnings } from "../../database/preflight/diagnose.js";
-import { DefinitionError, type Mistake } from "../../database/preflight/mistake.js";
-import type { Survey } from "../../database/preflight/survey.js";
+import { describeSuccess } from "../../database/smoke-test/corrections.js";
+import { listWarnings } from "../../database/smoke-test/diagnose.js";
+import { DefinitionError, type Mistake } from "../../database/smoke-test/mistake.js";
+import type { Survey } from "../../database/smoke-test/survey.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import { UsageError } from "../../core/usage-error.js";
@@ -25,7 +25,7 @@ type Learned = ServingNodes & TemplateFields & Pick<DatabaseDefinition, "copies"
 
 interface Lesson {
   readonly learned: Learned;
-  /** The results of the last preflight. */
+  /** The results of the last smoke test. */
   readonly survey: Survey;
   /** What each node answered, and what follows from that. */
   readonly facts: readonly string[];
@@ -37,13 +37,13 @@ interface Lesson {
 const CORRECTIONS_MAX = 16;
 
 /**
- * Applies the corrections of the preflight until it passes. The nodes that `first` names are the
+ * Applies the corrections of the smoke test until it passes. The nodes that `first` names are the
  * user's choice.
  * @throws DefinitionError for a mistake without a correction, unless a value was written and read;
  * UsageError if no write succeeds
  */
 export async function learnReplies(
-  preflight: TriedCluster["preflight"],
+  smokeTest: TriedCluster["smokeTest"],
   definition: DatabaseDefinition,
   first: Learned,
 ): Promise<Lesson> {
@@ -74,7 +74,7 @@ export async function learnReplies(
   let isSecondLook = false;
   for (let count = 0; ; count++) {
     const current = { ...definition, ...learned };
-    const { survey, mistake: reported } = await preflight(current);
+    const { survey, mistake: reported } = await smokeTest(current);
     const warnings = listWarnings(survey);
     const [improvement] = warnings.flatMap((warning) => warning.improvement ?? []);
     const mistake = (count < CORRECTIONS_MAX ? improvement : null) ?? reported;
@@ -91,7 +91,7 @@ export async function learnReplies(
       throw new UsageError(`${definition.name} acknowledges no write:`, lines);
     }
 
-    // The preflight passes. A node that fails or lags may only have been joining the others.
+    // The smoke test passes. A node that fails or lags may only have been joining the others.
     const answers = listAnswers(survey);
     const kinds = answers.flatMap(({ write, read }) => [write.kind, read.kind]);
     if (!isSecondLook && (kinds.includes("failed") || kinds.includes("behind"))) {
@@ -99,7 +99,7 @@ export async function learnReplies(
       continue;
     }
 
-    // If the answers of the nodes change `clientNodes`, the preflight must pass again.
+    // If the answers of the nodes change `clientNodes`, the smoke test must pass again.
     const nodes = chooseNodes(answers, current);
     learned = { ...learned, ...nodes };
     if (!sameJson(nodes.clientNodes ?? null, current.clientNodes ?? null)) continue;
@@ -107,19 +107,19 @@ export async function learnReplies(
     const facts = [...describeAnswers(answers, { ...definition, ...nodes }), ...reasons];
     const role = findOpenRole(answers, nodes, first);
     const open = role && { ...role, hint: survey.cluster.explainFiles?.(lines.join("\n")) };
-    return { learned: await addAcknowledgement(learned, survey, preflight), survey, facts, open };
+    return { learned: await addAcknowledgement(learned, survey, smokeTest), survey, facts, open };
   }
 }
 
 /**
- * Adds `ok` to the write of an HTTP store, if the preflight still passes with it. The preflight has
- * asked for `ok` in other protocols, and where it has seen a refusal. Other stores may refuse with
- * the status of a success only under faults.
+ * Adds `ok` to the write of an HTTP store, if the smoke test still passes with it. The smoke test
+ * has asked for `ok` in other protocols, and where it has seen a refusal. Other stores may refuse
+ * with the status of a success only under faults.
  */
 async function addAcknowledgement(
   learned: Learned,
   before: Survey,
-  preflight: TriedCluster["preflight"],
+  smokeTest: TriedCluster["smokeTest"],
 ): Promise<Learned> {
   const { http } = learned;
   const { reply } = before.kept[0]!;
@@ -128,7 +128,7 @@ async function addAcknowledgement(
 
   // Other nodes may acknowledge with other words.
   const stricter = { ...learned, http: { ...http, write: { ...http.write, ok: [ok] } } };
-  const { survey, mistake } = await preflight({ ...before.definition, ...stricter });
+  const { survey, mistake } = await smokeTest({ ...before.definition, ...stricter });
   const fits =
     mistake === null &&
     sameJson(survey.writers, before.writers) &&

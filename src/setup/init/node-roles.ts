@@ -1,5 +1,5 @@
 /**
- * Derives from the preflight, the first requests to a store, which nodes serve reads and writes. A
+ * Derives from the smoke test, the first requests to a store, which nodes serve reads and writes. A
  * node that refuses a request has another role, whereas a node that fails may have a defect.
  */
 
@@ -11,10 +11,10 @@ import {
   hasSucceeded,
   isAbsent,
   isNotItsJob,
-} from "../../database/preflight/attempt.js";
-import type { Mistake } from "../../database/preflight/mistake.js";
-import { GRACE_MS } from "../../database/preflight/sender.js";
-import type { Survey } from "../../database/preflight/survey.js";
+} from "../../database/smoke-test/attempt.js";
+import type { Mistake } from "../../database/smoke-test/mistake.js";
+import { GRACE_MS } from "../../database/smoke-test/sender.js";
+import type { Survey } from "../../database/smoke-test/survey.js";
 
 /**
  * - refused: the node says that this is not its job.

@@ -1,6 +1,6 @@
 /**
- * Runs the preflight on a cluster that has just started, and decides whether the run goes on. The
- * preflight sends a few requests (probes) to find mistakes in the definition of the database.
+ * Runs the smoke test on a cluster that has just started, and decides whether the run goes on. The
+ * smoke test sends a few requests (probes) to find mistakes in the definition of the database.
  */
 
 import type { StartContext } from "../../core/database.js";
@@ -10,9 +10,9 @@ import { listShellLimits } from "../templates/shell.js";
 import { listWarnings } from "./diagnose.js";
 import { DefinitionError, type Mistake } from "./mistake.js";
 import { runProbes } from "./probes.js";
-import { type PreflightOptions, Survey } from "./survey.js";
+import { type SmokeTestOptions, Survey } from "./survey.js";
 
-export interface PreflightResult {
+export interface SmokeTestResult {
   readonly survey: Survey;
   /** Null if the definition fits. */
   readonly mistake: Mistake | null;
@@ -28,8 +28,8 @@ const EXIT_LINES = 8;
  */
 export async function inspectCluster(
   cluster: ReachableCluster,
-  options: PreflightOptions,
-): Promise<PreflightResult> {
+  options: SmokeTestOptions,
+): Promise<SmokeTestResult> {
   const survey = new Survey(cluster, options);
   const stopWatching = cluster.watchExits?.((exit) => void survey.exits.push(exit));
   const mistake = await runProbes(survey).finally(stopWatching);
@@ -49,22 +49,22 @@ export async function inspectCluster(
 }
 
 /**
- * Runs the preflight of a test. Resolves with null if the test has none, or was interrupted.
+ * Runs the smoke test of a test. Resolves with null if the test has none, or was interrupted.
  * @throws DefinitionError if the definition does not fit the database
  */
 export async function checkDefinition(
   cluster: ReachableCluster,
   { definition, locate, cwd }: ChosenDatabase,
   context: StartContext,
-  shapeOptions: Partial<PreflightOptions>,
+  shapeOptions: Partial<SmokeTestOptions>,
 ): Promise<Survey | null> {
   const { test, keyPrefix, observer, signal = new AbortController().signal } = context;
-  const { client, shell, preflight = true } = definition;
+  const { client, shell, smokeTest = true } = definition;
   for (const limit of shell === undefined ? [] : listShellLimits(shell)) observer.warning(limit);
 
   // In a custom workload, the methods of a client may mean anything.
   const hasOwnMeaning = client !== undefined && !test.workload.isBuiltIn;
-  if (!preflight || context.skipsPreflight === true || hasOwnMeaning) return null;
+  if (!smokeTest || context.skipsSmokeTest === true || hasOwnMeaning) return null;
 
   const options = { definition, cwd, keyPrefix, signal, ...shapeOptions };
   try {

@@ -250,7 +250,7 @@ test.each<[string, object, RegExp, object?, Follower?]>([
   [
     "nodes that do not know each other",
     {},
-    /no write to n1 reached another node[^]*preflight: false/,
+    /no write to n1 reached another node[^]*smokeTest: false/,
     {},
     ownData(false),
   ],
@@ -392,7 +392,7 @@ test("the right definition passes, and no write goes to the follower that refuse
   expect(history).not.toMatch(/HTTP 403|(?<!"f":")probe/);
 });
 
-test("the baseline takes from the preflight which nodes serve reads, and which fail for a missing key", async () => {
+test("the baseline takes from the smoke test which nodes serve reads, and which fail for a missing key", async () => {
   const asked: string[] = [];
   const failsAbsent: Follower = (data, request) => {
     if (request.method === "GET") asked.push(request.path);
@@ -835,7 +835,7 @@ test("a value that only a follower changes is a violation, also of the weakest m
   ]);
 });
 
-test("a store that breaks on a value of the preflight does not pass, and a warning names the cause", async () => {
+test("a store that breaks on a value of the smoke test does not pass, and a warning names the cause", async () => {
   let isBroken = false;
   const breaks: Follower = (data, request) => {
     isBroken ||= request.body.includes("😀");

@@ -1,5 +1,5 @@
 /**
- * The preflight: a list of probes that try the templates or the client of a definition before the
+ * The smoke test: a list of probes that try the templates or the client of a definition before the
  * database is judged, because a mistake in the definition would look like a lost write.
  *
  * A probe only sends requests, and returns what came back (`survey.ts`). What that means for the

@@ -157,7 +157,7 @@ const VALUE_TEXT_LENGTH_MAX = 200;
  */
 export function findValue(reply: ParsedReply, key: string, value: Json): string | null {
   const { json, text, code } = reply;
-  // A reply with all keys may have the same value under the key of an earlier preflight.
+  // A reply with all keys may have the same value under the key of an earlier smoke test.
   const isValue = (member: Json): boolean =>
     sameJson(decodeText(member), value) || isEncodedValue(member, value);
   const match = listMembers(json ?? null, key).find(

@@ -1,5 +1,5 @@
 /**
- * A probe of the preflight that finds out which shapes of keys and values a store accepts, and
+ * A probe of the smoke test that finds out which shapes of keys and values a store accepts, and
  * whether it keeps them.
  *
  * A shape is a kind of unusual key or value, such as a very long key. A shape of keys has pads:

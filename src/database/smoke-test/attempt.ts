@@ -1,6 +1,6 @@
 /**
- * The preflight tries a definition with a few requests before a run. An attempt is one such request
- * with its outcome. This file defines attempts, and the predicates on them.
+ * The smoke test tries a definition with a few requests before a run. An attempt is one such
+ * request with its outcome. This file defines attempts, and the predicates on them.
  */
 
 import type { Json } from "../../../checker/base/json.js";

@@ -1,4 +1,4 @@
-/** Sends and repeats the requests with which the preflight tries a definition before a run. */
+/** Sends and repeats the requests with which the smoke test tries a definition before a run. */
 
 import { isArray, type Json, type JsonObject } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";

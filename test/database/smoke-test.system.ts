@@ -1,4 +1,4 @@
-/** The preflight with nodes that are real processes. */
+/** The smoke test with nodes that are real processes. */
 
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -43,7 +43,7 @@ test("a node that is not ready is explained with its output and its ports", asyn
   expect(stderr).toContain("allow more time with `readyWithin`");
 });
 
-test("a node that crashes once in the preflight fails the run", async () => {
+test("a node that crashes once in the smoke test fails the run", async () => {
   const script = `const data = {}, fs = require("fs");
     require("http").createServer(async (request, response) => {
       const body = await require("stream/consumers").text(request);

@@ -1,7 +1,8 @@
 /**
- * Derives from the results of the preflight what is wrong with a definition, and how to correct it.
+ * Derives from the results of the smoke test what is wrong with a definition, and how to correct
+ * it.
  *
- * The preflight tries a definition before a run, with the probes of probes.ts. A writer is a node
+ * The smoke test tries a definition before a run, with the probes of probes.ts. A writer is a node
  * that has accepted a write, and a value shows when a read returns it.
  *
  * A mistake is only what a change of the definition can explain. Slow, stale and failing nodes get
@@ -80,7 +81,7 @@ export const listWarnings = (survey: Survey) =>
 
 const RETURN_NULL = "return null for a key that does not exist";
 const COMPARE = "compare the request with one that works";
-const TEST_ANYWAY = "if this is a defect of the store, preflight: false tests it";
+const TEST_ANYWAY = "if this is a defect of the store, smokeTest: false tests it";
 
 /** The rule for each probe. It may assume that the earlier probes have shown no mistake. */
 const RULES: {
@@ -272,7 +273,7 @@ const RULES: {
 const quote = (...attempts: Attempts) => attempts.flatMap(({ lines }) => lines);
 
 const warn = (what: string, ...attempts: Attempts): Warning => ({
-  warning: `preflight: ${what}: ${quote(...attempts).join("; ")}`,
+  warning: `smoke test: ${what}: ${quote(...attempts).join("; ")}`,
 });
 
 /**

@@ -1,6 +1,6 @@
 /**
- * The results of the preflight's probes, and the facts that follow from them. The preflight tries a
- * definition before a run. probes.ts sends its requests, and diagnose.ts words its findings.
+ * The results of the smoke test's probes, and the facts that follow from them. The smoke test tries
+ * a definition before a run. probes.ts sends its requests, and diagnose.ts words its findings.
  */
 
 import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
@@ -82,11 +82,11 @@ export interface TriedShapes {
   readonly harm: { readonly shape: ShapeName | null; readonly why: string } | null;
 }
 
-export interface PreflightOptions {
+export interface SmokeTestOptions {
   readonly definition: DatabaseDefinition;
   /** The folder of the definition. */
   readonly cwd: string;
-  /** All keys that the preflight writes begin with this prefix. */
+  /** All keys that the smoke test writes begin with this prefix. */
   readonly keyPrefix: string;
   readonly signal: AbortSignal;
   /** The shapes to try. Default: none. */
@@ -128,7 +128,7 @@ export class Survey {
   readonly waitMs;
   readonly keyPrefix;
 
-  constructor(cluster: ReachableCluster, options: PreflightOptions) {
+  constructor(cluster: ReachableCluster, options: SmokeTestOptions) {
     const { definition } = options;
     const { clientNodes, readyWithin } = definition;
     this.cluster = cluster;

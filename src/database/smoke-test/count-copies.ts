@@ -62,7 +62,7 @@ export function checkHolders(
   const isEven = holders.every(({ length }) => length === copies);
   if (!isEven || replicas.some((node) => countKeys(node) === 0)) {
     return {
-      warning: `preflight: ${seen}. Runs expect every key in every dump; if only some nodes should hold a key, set copies to their number`,
+      warning: `smoke test: ${seen}. Runs expect every key in every dump; if only some nodes should hold a key, set copies to their number`,
     };
   }
   return {
