@@ -83,7 +83,7 @@ export const assumeOtherShape =
       const [row, value] = first;
       return {
         history: withUnknownOutcome(history, [...odd.keys()]),
-        because: `the ${name} of line ${columns.lines[columns.invoked[row]!]} has ${formatShort(value)}, but written values look like ${formatShort(example)}, so they could never match: give both one shape with --map`,
+        because: `the ${name} of line ${columns.lines[columns.invoked[row]!]} has ${formatShort(value)}, but written values look like ${formatShort(example)}, so they could never match: give both the same form with --map`,
         // What such an operation wrote may have the wrong shape too.
         isOpen: signatureOf(name)!.writes,
       };

@@ -8,7 +8,7 @@ import type { StalenessDetails } from "./staleness/details.js";
 import type { Verdict, Result } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { EventualSetDetails } from "./workload/eventual-set.js";
-import type { checkIntact } from "./shapes.js";
+import type { checkIntact } from "./edge-cases.js";
 import type { IsolationDetails } from "./isolation/details.js";
 import type { SurvivalDetails } from "./run/survival.js";
 import type { StrongestDetails } from "./consistency/strongest-details.js";

@@ -25,7 +25,7 @@ import { checkPerformance } from "./run/performance.js";
 import { checkProtocol } from "./run/protocol.js";
 import { checkStaleness } from "./staleness/staleness.js";
 import { checkVacuity } from "./run/vacuity.js";
-import { checkIntact } from "./shapes.js";
+import { checkIntact } from "./edge-cases.js";
 import {
   type LostWrites,
   SEVERITY,

@@ -200,8 +200,8 @@ const trialStart = z.object({
 });
 
 /**
- * A trial or a kind of data, such as "deletes" or the name of a shape, and what was found out about
- * it.
+ * A trial or a kind of data, such as "deletes" or the name of an edge case, and what was found out
+ * about it.
  */
 export type Remark = Parsed<typeof remark>;
 const remark = z.object({ what: z.string(), why: z.string() });
@@ -210,12 +210,12 @@ const remarks = listOf(remark);
 /** Which data an external database gets, and what the run leaves out. */
 export type DataCoverage = Parsed<typeof dataCoverage>;
 const dataCoverage = z.object({
-  /** The names of the shapes in use; see `../shapes.ts`. */
-  shapes: z.optional(texts),
+  /** The names of the edge cases in use; see `../edge-cases.ts`. */
+  edgeCases: z.optional(texts),
   untested: z.optional(remarks),
-  /** The shapes that the database accepted before the run, and did not return as they were. */
+  /** The edge cases that the database accepted before the run, and did not return as they were. */
   changed: z.optional(remarks),
-  /** The shapes after which a node exited or the writes failed, before the run. */
+  /** The edge cases after which a node exited or the writes failed, before the run. */
   harmful: z.optional(remarks),
   /** How to correct the definition, should it mistake another reply for a refused cas. */
   refusalAdvice: maybe(z.string()),

@@ -83,7 +83,7 @@ export class Runner {
   /** The failover that runs have measured for each database (see `identifyDatabase`). */
   readonly #failovers = new Map<string, Learned["failover"]>();
   /** The unusual data that has been reported for each database, whatever its settings. */
-  readonly #failedShapes = new Map<string, Learned["failedShapes"]>();
+  readonly #failedEdgeCases = new Map<string, Learned["failedEdgeCases"]>();
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -135,12 +135,12 @@ export class Runner {
       const database = identifyDatabase(test);
       const known = {
         failover: this.#failovers.get(database),
-        failedShapes: this.#failedShapes.get(name),
+        failedEdgeCases: this.#failedEdgeCases.get(name),
       };
       const options = kept && { ...kept, learned: usesLearned ? known : undefined };
-      const learned = ({ failover, failedShapes }: Learned): void => {
+      const learned = ({ failover, failedEdgeCases }: Learned): void => {
         if (failover !== undefined) this.#failovers.set(database, failover);
-        if (failedShapes !== undefined) this.#failedShapes.set(name, failedShapes);
+        if (failedEdgeCases !== undefined) this.#failedEdgeCases.set(name, failedEdgeCases);
       };
 
       // A job with an evaluation returns the result of `evaluateTest`.
@@ -163,7 +163,7 @@ export class Runner {
     } catch (error) {
       // The failed run may have learned of a finding about unusual data that no verdict reports. So
       // what was learned is forgotten, and the next run makes the finding again.
-      this.#failedShapes.delete(name);
+      this.#failedEdgeCases.delete(name);
       if (signal.aborted) return null;
       return {
         result: null,

@@ -308,7 +308,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
       ...chooseRunDefaults(definition, survey.slowestMs),
       ...(countNodes() !== null && { nodes: countNodes()! }),
     };
-    failover = await learnFailover({ ...definition, run, shapes: [] }, dir);
+    failover = await learnFailover({ ...definition, run, edgeCases: [] }, dir);
   }
 
   return {

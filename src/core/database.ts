@@ -268,9 +268,9 @@ export interface StartContext {
   /** When aborted, `start` skips the checks that remain. */
   readonly signal?: AbortSignal;
   /**
-   * The shapes of keys and values to leave out, because an earlier cluster has failed with them.
+   * The edge cases to leave out, because an earlier cluster has failed with them.
    */
-  readonly failedShapes?: readonly string[];
+  readonly failedEdgeCases?: readonly string[];
   /** Set by callers that run the smoke test of a definition themselves. */
   readonly skipsSmokeTest?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */

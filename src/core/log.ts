@@ -1,6 +1,6 @@
 /** How the parts of a run write to kvtest's own log. */
 
-import { shortenFiller } from "../../checker/shapes.js";
+import { shortenFiller } from "../../checker/edge-cases.js";
 import type { Time } from "../../nemesis/time.js";
 import { shorten } from "./exchange-text.js";
 

@@ -9,10 +9,10 @@ export interface Learned {
   /** Whether and how soon the database replaces its leader. */
   readonly failover?: Failover;
   /**
-   * The shapes of keys and values that the database was reported to change, or to be harmed by.
-   * While a run looks for the shape that did harm, all shapes are listed.
+   * The edge cases that the database was reported to change, or to be harmed by.
+   * While a run looks for the edge case that did harm, all edge cases are listed.
    */
-  readonly failedShapes?: readonly string[];
+  readonly failedEdgeCases?: readonly string[];
 }
 
 /** Called while a run is in progress, to show it to the user. */

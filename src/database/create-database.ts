@@ -3,15 +3,15 @@
  * attaches to a running cluster.
  *
  * Before a run, the smoke test sends a few requests to check the definition. It also tries the
- * shapes: kinds of unusual keys and values, such as very long keys. A shape is harmful if the
- * cluster stops working after it.
+ * edge cases: kinds of unusual keys and values, such as very long keys. An edge case is harmful if
+ * the cluster stops working after it.
  */
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { DUMP } from "../../checker/history/operation.js";
 import type { DataCoverage, NodeExit, Remark } from "../../checker/run/run-record.js";
-import { SHAPE_NAMES, type ShapeName } from "../../checker/shapes.js";
+import { EDGE_CASE_NAMES, type EdgeCaseName } from "../../checker/edge-cases.js";
 import { describePlacement } from "../cluster/cluster.js";
 import { READ_ONLY } from "../cluster/node-files.js";
 import { listMissing } from "../cluster/packages.js";
@@ -40,7 +40,7 @@ import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { Encoding } from "./encoding.js";
 import { checkDefinition } from "./smoke-test/check-definition.js";
 import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
-import type { TriedShapes } from "./smoke-test/survey.js";
+import type { TriedEdgeCases } from "./smoke-test/survey.js";
 import {
   type ChosenPrograms,
   choosePrograms,
@@ -230,27 +230,27 @@ function openNodes(
   });
 }
 
-/** After this many harmful shapes, further harm is taken to have another cause. */
+/** After this many harmful edge cases, further harm is taken to have another cause. */
 const HARMFUL_MAX = 5;
 
 /** What earlier clusters of this run have shown. */
 interface EarlierHarm {
   readonly harmful: readonly Remark[];
-  /** The exits that no shape explains so far, or null if no cluster was harmed. */
+  /** The exits that no edge case explains so far, or null if no cluster was harmed. */
   readonly exits: readonly NodeExit[] | null;
 }
 
 /**
  * Starts the cluster and connects its clients. If a key or value of the smoke test harms it, a new
- * cluster tries the shapes one by one to find out which. The run then gets a fresh cluster, and
- * goes on without that shape. `running` is the cluster of an earlier run, if it is used again.
+ * cluster tries the edge cases one by one to find out which. The run then gets a fresh cluster, and
+ * goes on without that edge case. `running` is the cluster of an earlier run, if it is used again.
  */
 async function startUnharmed(
   chosen: ChosenDatabase,
   context: StartContext,
   running?: ReachableCluster,
 ): Promise<StartedDatabase> {
-  const { observer, failedShapes = [] } = context;
+  const { observer, failedEdgeCases = [] } = context;
   const canRestart = chosen.definition.attach === undefined && context.hosts === undefined;
   let earlier: EarlierHarm = { harmful: [], exits: null };
   for (;;) {
@@ -268,10 +268,10 @@ async function startUnharmed(
     );
     const exits = [...(earlier.exits ?? []), ...(started.exits ?? [])];
 
-    // Harm that no shape explains, or that recurs with shape after shape, has another cause. The
-    // run then judges what is left of the cluster.
+    // Harm that no edge case explains, or that recurs with one after the other, has another cause.
+    // The run then judges what is left of the cluster.
     const hasOtherCause =
-      (harm?.shape === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
+      (harm?.edgeCase === null && earlier.exits !== null) || earlier.harmful.length >= HARMFUL_MAX;
     const isFinal =
       harm === null ||
       !canRestart ||
@@ -279,20 +279,20 @@ async function startUnharmed(
       isDiskFull(context.dir, [harm.why]) ||
       READ_ONLY.test(harm.why);
     if (isFinal) {
-      if (earlier.exits !== null) observer.learned({ failedShapes });
+      if (earlier.exits !== null) observer.learned({ failedEdgeCases });
       return { ...started, exits, reconnect };
     }
 
-    // The search for the shape may take minutes. Other runs go on meanwhile, with plain data.
-    observer.learned({ failedShapes: SHAPE_NAMES });
+    // The search for the edge case may take minutes. Other runs go on meanwhile, with plain data.
+    observer.learned({ failedEdgeCases: EDGE_CASE_NAMES });
     observer.waiting();
 
     await cluster.stop();
     rmSync(join(context.dir, "data"), { recursive: true, force: true });
-    const newlyHarmful = harm.shape === null ? [] : [{ what: harm.shape, why: harm.why }];
+    const newlyHarmful = harm.edgeCase === null ? [] : [{ what: harm.edgeCase, why: harm.why }];
     earlier = {
       harmful: [...earlier.harmful, ...newlyHarmful],
-      exits: harm.shape === null ? exits : [],
+      exits: harm.edgeCase === null ? exits : [],
     };
   }
 }
@@ -307,35 +307,35 @@ export async function connectClients(
   chosen: ChosenDatabase,
   context: StartContext,
   { harmful, exits: earlierExits }: EarlierHarm = { harmful: [], exits: null },
-): Promise<StartedDatabase & Pick<TriedShapes, "harm">> {
+): Promise<StartedDatabase & Pick<TriedEdgeCases, "harm">> {
   const { definition, cwd } = chosen;
   const { time } = cluster;
-  const { test, keyPrefix, failedShapes = [] } = context;
+  const { test, keyPrefix, failedEdgeCases = [] } = context;
 
   // Workloads of users choose their own data.
-  const hasShapes = test.workload.isBuiltIn && isRegister(test.workload);
-  const wanted = (hasShapes ? listWantedShapes(definition) : []).filter(
-    (name) => !failedShapes.includes(name) && !harmful.some(({ what }) => what === name),
+  const hasEdgeCases = test.workload.isBuiltIn && isRegister(test.workload);
+  const wanted = (hasEdgeCases ? listWantedEdgeCases(definition) : []).filter(
+    (name) => !failedEdgeCases.includes(name) && !harmful.some(({ what }) => what === name),
   );
   const survey = await checkDefinition(cluster, chosen, context, {
-    shapes: wanted,
+    edgeCases: wanted,
     isOneByOne: earlierExits !== null,
     isFresh: test.claims.includes("linearizable"),
   });
   const exits = survey?.exits ?? [];
-  const tried = survey?.results.shapes ?? null;
-  const shaped = hasShapes ? describeData(definition, context, tried, harmful) : {};
+  const tried = survey?.results.edgeCases ?? null;
+  const unusual = hasEdgeCases ? describeData(definition, context, tried, harmful) : {};
   const harm = tried?.harm ?? null;
   if (harm !== null) {
-    context.observer.warning(`unusual keys and values (\`shapes: []\` sends none): ${harm.why}`);
+    context.observer.warning(`unusual keys and values (\`edgeCases: []\` sends none): ${harm.why}`);
   }
 
-  const encoding = new Encoding(keyPrefix, shaped.shapes);
+  const encoding = new Encoding(keyPrefix, unusual.edgeCases);
   const direct = {
     ...describeClients(context, cluster, { definition, cwd, encoding }),
     unreadable: survey?.unreadable,
     // Other workloads read with other methods than the smoke test.
-    knownReaders: hasShapes ? survey?.describeReaders(test.timeoutMs) : undefined,
+    knownReaders: hasEdgeCases ? survey?.describeReaders(test.timeoutMs) : undefined,
   };
   const routed = routeClients(direct, {
     definition,
@@ -358,8 +358,8 @@ export async function connectClients(
   } = await confirmRefusals(addressed, chosen, context);
   const unread = clients.serving === "unaddressed" ? [UNREAD_NODES] : [];
   const data = {
-    ...shaped,
-    untested: [...unread, ...(shaped.untested ?? []), ...untested],
+    ...unusual,
+    untested: [...unread, ...(unusual.untested ?? []), ...untested],
     refusalAdvice,
   };
 
@@ -383,16 +383,16 @@ export async function connectClients(
 const UNREAD_NODES: Remark = { what: "reads at each node", why: "the client chooses its node" };
 
 /**
- * Whether the smoke test tries all shapes by default. A `client` in code may be written for numbers
- * alone, so it gets only the shapes that its definition asks for.
+ * Whether the smoke test tries all edge cases by default. A `client` in code may be written for
+ * numbers alone, so it gets only the edge cases that its definition asks for.
  */
-const triesShapes = ({ client, smokeTest = true }: DatabaseDefinition): boolean =>
+const triesEdgeCases = ({ client, smokeTest = true }: DatabaseDefinition): boolean =>
   typeof client !== "function" && smokeTest;
 
-function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] {
-  const { shapes = triesShapes(definition) ? SHAPE_NAMES : [] } = definition;
-  return SHAPE_NAMES.filter((name) =>
-    "except" in shapes ? !shapes.except.includes(name) : shapes.includes(name),
+function listWantedEdgeCases(definition: DatabaseDefinition): readonly EdgeCaseName[] {
+  const { edgeCases = triesEdgeCases(definition) ? EDGE_CASE_NAMES : [] } = definition;
+  return EDGE_CASE_NAMES.filter((name) =>
+    "except" in edgeCases ? !edgeCases.except.includes(name) : edgeCases.includes(name),
   );
 }
 
@@ -401,14 +401,14 @@ function listWantedShapes(definition: DatabaseDefinition): readonly ShapeName[] 
  */
 function describeData(
   definition: DatabaseDefinition,
-  { test, failedShapes = [] }: StartContext,
-  tried: TriedShapes | null,
+  { test, failedEdgeCases = [] }: StartContext,
+  tried: TriedEdgeCases | null,
   harmful: readonly Remark[],
 ): DataCoverage {
-  const wanted = listWantedShapes(definition);
+  const wanted = listWantedEdgeCases(definition);
   const { untested: refused, changed } = tried ?? {
     changed: undefined,
-    untested: triesShapes(definition)
+    untested: triesEdgeCases(definition)
       ? wanted.map((what) => ({ what, why: "the first requests, which try them, ended early" }))
       : [],
   };
@@ -421,7 +421,7 @@ function describeData(
   const excluded =
     wanted.length === 0
       ? ["unusual keys and values"]
-      : SHAPE_NAMES.filter((name) => !wanted.includes(name));
+      : EDGE_CASE_NAMES.filter((name) => !wanted.includes(name));
 
   const operationsLeftOut: Remark[] = [];
   if (!deleteRate) {
@@ -435,19 +435,19 @@ function describeData(
     ...operationsLeftOut,
     ...excluded.map((what) => ({
       what,
-      why: "the field shapes of the definition leaves them out",
+      why: "the field edgeCases of the definition leaves them out",
     })),
     ...refused,
-    ...failedShapes.map((what) => ({
+    ...failedEdgeCases.map((what) => ({
       what,
-      why: "another cluster has failed with some shape; see its report",
+      why: "another cluster has failed with an edge case; see its report",
     })),
   ];
 
-  // A shape that came back changed is not sent: it would repeat that defect, and hide others.
+  // An edge case that came back changed is not sent: it would repeat that defect, and hide others.
   const failed = [...refused, ...(changed ?? []), ...harmful].map(({ what }) => what);
   return {
-    shapes: wanted.filter((name) => !failed.includes(name) && !failedShapes.includes(name)),
+    edgeCases: wanted.filter((name) => !failed.includes(name) && !failedEdgeCases.includes(name)),
     untested,
     changed,
     ...(harmful.length > 0 && { harmful }),

@@ -5,7 +5,7 @@
 
 import { split } from "shlex";
 import * as z from "zod";
-import { SHAPE_NAMES } from "../../checker/shapes.js";
+import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 import { NODE_NAME } from "../../nemesis/system.js";
 import {
@@ -414,10 +414,13 @@ export const databaseDefinition = z
     copies: z
       .union([z.int().min(1), z.literal("all")], 'expected a number of nodes, or "all"')
       .exactOptional(),
-    shapes: z
+    edgeCases: z
       .union(
-        [z.array(z.enum(SHAPE_NAMES)), z.strictObject({ except: z.array(z.enum(SHAPE_NAMES)) })],
-        `expected a list, or { except: [...] }, with some of ${SHAPE_NAMES.join(", ")}`,
+        [
+          z.array(z.enum(EDGE_CASE_NAMES)),
+          z.strictObject({ except: z.array(z.enum(EDGE_CASE_NAMES)) }),
+        ],
+        `expected a list, or { except: [...] }, with some of ${EDGE_CASE_NAMES.join(", ")}`,
       )
       .exactOptional(),
     smokeTest: z.boolean().exactOptional(),

@@ -4,7 +4,7 @@
  * can describe a database too.
  */
 
-import type { ShapeName } from "../../checker/shapes.js";
+import type { EdgeCaseName } from "../../checker/edge-cases.js";
 import type { ClusterDefinition, HardwareAccess, NodeAction } from "../cluster/launch.js";
 import type { Tolerance } from "../core/database.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
@@ -187,11 +187,11 @@ export interface DatabaseDefinition<F extends string = never>
    */
   readonly clientChoosesNode?: boolean;
   /**
-   * The shapes of keys and values that register workloads send, such as ["large values"] or
+   * The unusual keys and values that register workloads send, such as ["large values"] or
    * { except: ["very long keys"] }. Default: all that the store accepts in the smoke test; none for
    * a `client` in code, or without a smoke test.
    */
-  readonly shapes?: readonly ShapeName[] | { readonly except: readonly ShapeName[] };
+  readonly edgeCases?: readonly EdgeCaseName[] | { readonly except: readonly EdgeCaseName[] };
   /** If false, the requests or the client are not tried out before a run. */
   readonly smokeTest?: boolean;
   /**

@@ -1,13 +1,14 @@
 /**
  * Translates between the keys and values of a history and those that an external database gets.
  *
- * A history has short keys and small numbers. To test unusual data, a key may have a shape, which
- * either adds a text (its pad) to the name of the key, or replaces its numbers by unusual values.
+ * A history has short keys and small numbers. To test unusual data, a key may have an edge case,
+ * which either adds a text (its pad) to the name of the key, or replaces its numbers by unusual
+ * values.
  */
 
 import type { Json } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
-import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
+import { findEdgeCase, type EdgeCase, EDGE_CASES } from "../../checker/edge-cases.js";
 import { PROBE_PREFIX } from "../run/prober.js";
 import { hideSecrets } from "../core/secrets.js";
 
@@ -29,13 +30,13 @@ export function previewValue(value: Json): string {
  * Only about this many numbers of a key are replaced by unusual values. Each sent value is
  * remembered, so the limit bounds the memory of a key that is written throughout a long run.
  */
-const SHAPED_MAX = 1000;
+const UNUSUAL_MAX = 1000;
 
 /** Stands in for 0. No built-in workload writes this number, and it fits in 32 bits. */
 const INSTEAD_OF_ZERO = 1_000_000_000;
 
-interface ShapedKey {
-  readonly shape: Shape;
+interface UnusualKey {
+  readonly edgeCase: EdgeCase;
   /**
    * The number that each value stands for, by its text, in the order in which they were first sent.
    */
@@ -49,23 +50,23 @@ interface ShapedKey {
 export class Encoding {
   /** Put before every key, so that runs on the same database do not see each other's data. */
   readonly prefix: string;
-  readonly #shapes: readonly string[];
-  readonly #keys = new Map<string, ShapedKey | null>();
+  readonly #edgeCases: readonly string[];
+  readonly #keys = new Map<string, UnusualKey | null>();
   /** The keys that have a pad, by their names in the database. */
   readonly #padded = new Map<string, string>();
 
-  constructor(prefix = "", shapes: readonly string[] = []) {
+  constructor(prefix = "", edgeCases: readonly string[] = []) {
     this.prefix = prefix;
-    this.#shapes = shapes;
+    this.#edgeCases = edgeCases;
   }
 
   /**
-   * Adds the prefix, and the pad of the key's shape. Keys that are padded in front differ only at
-   * the end, so they collide if the database cuts them. Their end looks like any other key, for
+   * Adds the prefix, and the pad of the key's edge case. Keys that are padded in front differ only
+   * at the end, so they collide if the database cuts them. Their end looks like any other key, for
    * searches in logs.
    */
   encodeKey(key: string): string {
-    const { pads: [pad] = [], isPaddedAtEnd = false } = this.#find(key)?.shape ?? {};
+    const { pads: [pad] = [], isPaddedAtEnd = false } = this.#find(key)?.edgeCase ?? {};
     if (pad === undefined) return this.prefix + key;
     const name = isPaddedAtEnd ? this.prefix + key + pad : this.prefix + pad + this.prefix + key;
     this.#padded.set(name, key);
@@ -78,22 +79,22 @@ export class Encoding {
 
   /** Returns the value that the database gets for the number `n` of the history. */
   encodeValue(key: string, n: Json): Json {
-    const shaped = this.#find(key);
-    if (shaped === null || shaped.shape.pads !== undefined || typeof n !== "number") {
+    const unusual = this.#find(key);
+    if (unusual === null || unusual.edgeCase.pads !== undefined || typeof n !== "number") {
       return this.#avoidZero(n);
     }
 
-    const { shape, sent } = shaped;
+    const { edgeCase, sent } = unusual;
     const [first = n] = sent.values();
     // Every fourth value stays a small number, so that long values are also overwritten by short
-    // ones. The key's first number is sent as `shape.first`. If that is a number such as 0, the two
-    // numbers swap places, so that different values stay different.
-    const isSmall = shape.value === undefined || n % 4 === 3 || n > first + SHAPED_MAX;
+    // ones. The key's first number is sent as `edgeCase.first`. If that is a number such as 0, the
+    // two numbers swap places, so that different values stay different.
+    const isSmall = edgeCase.value === undefined || n % 4 === 3 || n > first + UNUSUAL_MAX;
     let usualValue: Json;
-    if (isSmall) usualValue = n === shape.first ? first : n;
-    else usualValue = shape.value(n);
+    if (isSmall) usualValue = n === edgeCase.first ? first : n;
+    else usualValue = edgeCase.value(n);
 
-    const value = this.#avoidZero(n === first ? (shape.first ?? usualValue) : usualValue);
+    const value = this.#avoidZero(n === first ? (edgeCase.first ?? usualValue) : usualValue);
     sent.set(formatText(value), n);
     return value;
   }
@@ -103,29 +104,29 @@ export class Encoding {
    * checker finds no write that explains it.
    */
   decodeValue(key: string, value: Json): Json {
-    const shaped = this.#find(key);
-    if (shaped === null || shaped.shape.pads !== undefined || value === null) {
+    const unusual = this.#find(key);
+    if (unusual === null || unusual.edgeCase.pads !== undefined || value === null) {
       return this.#avoidZero(value);
     }
-    return shaped.sent.get(formatText(value)) ?? `changed to ${previewValue(value)}`;
+    return unusual.sent.get(formatText(value)) ?? `changed to ${previewValue(value)}`;
   }
 
   /**
-   * Swaps 0 and `INSTEAD_OF_ZERO` if the shape "zero" is left out, because a workload would
+   * Swaps 0 and `INSTEAD_OF_ZERO` if the edge case "zero" is left out, because a workload would
    * otherwise send 0 as an ordinary number. The swap is its own inverse.
    */
   #avoidZero(value: Json): Json {
-    if (this.#shapes.length === 0 || this.#shapes.includes("zero")) return value;
+    if (this.#edgeCases.length === 0 || this.#edgeCases.includes("zero")) return value;
     if (value === 0) return INSTEAD_OF_ZERO;
     return value === INSTEAD_OF_ZERO ? 0 : value;
   }
 
-  /** The shape of a key and the values sent for it, or null if the key has no shape. */
-  #find(key: string): ShapedKey | null {
-    if (this.#shapes.length === 0) return null;
+  /** The edge case of a key and the values sent for it, or null if the key has no edge case. */
+  #find(key: string): UnusualKey | null {
+    if (this.#edgeCases.length === 0) return null;
     if (!this.#keys.has(key)) {
-      const name = key.startsWith(PROBE_PREFIX) ? null : findShape(key, this.#shapes);
-      this.#keys.set(key, name && { shape: SHAPES[name], sent: new Map() });
+      const name = key.startsWith(PROBE_PREFIX) ? null : findEdgeCase(key, this.#edgeCases);
+      this.#keys.set(key, name && { edgeCase: EDGE_CASES[name], sent: new Map() });
     }
     return this.#keys.get(key)!;
   }

@@ -75,7 +75,7 @@ export function tabulateTrials(
   const trials = listTrials(history).filter(({ name }) => name !== "");
   if (trials.length === 0) return null;
 
-  // The checker "intact" reports each shape of key or value only once, so a column for it could not
+  // The checker "intact" reports each edge case only once, so a column for it could not
   // say in which trials the data was intact.
   const located = symptoms.filter(
     ({ checker, occurrences }) =>

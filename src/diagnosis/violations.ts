@@ -21,7 +21,7 @@ import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { listLeaderChanges } from "../../checker/run/leaders.js";
 import { listTrials, markLoad, readRunRecord } from "../../checker/run/run-record.js";
 import { joinSentences, type Sentence } from "../../checker/sentence.js";
-import { findShape, type Shape, SHAPES } from "../../checker/shapes.js";
+import { findEdgeCase, type EdgeCase, EDGE_CASES } from "../../checker/edge-cases.js";
 import { findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -176,11 +176,13 @@ function place(occurrence: Occurrence, context: Context): Placed {
   return { ...occurrence, causes: findCauses(occurrence, context), trial };
 }
 
-/** Returns a test for whether an occurrence is on a key of a shape that the database changes. */
+/**
+ * Returns a test for whether an occurrence is on a key of an edge case that the database changes.
+ */
 function markDamagedKeys({ history, verdict }: Context): (occurrence: Occurrence) => boolean {
-  const used = readRunRecord(history)?.shapes ?? [];
-  const damaged = findDetails(verdict.verdicts, "intact")?.shapes ?? [];
-  return ({ key }) => key !== null && damaged.includes(findShape(key, used) ?? "");
+  const used = readRunRecord(history)?.edgeCases ?? [];
+  const damaged = findDetails(verdict.verdicts, "intact")?.edgeCases ?? [];
+  return ({ key }) => key !== null && damaged.includes(findEdgeCase(key, used) ?? "");
 }
 
 /* Distinct defects */
@@ -324,7 +326,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
       : "",
     at === null ? "" : describeTakeover(at, history),
     nodes,
-    describeSharedShape(symptom, history),
+    describeSharedEdgeCase(symptom, history),
     describeEffects(defect),
     describeAlias(key, picture, history, config?.database.keyPrefix),
   ];
@@ -590,22 +592,24 @@ function describeAlias(
   const name = key ?? (edge === undefined ? null : formatKey(edge.key));
   if (prefix === undefined || name === null) return "";
 
-  const shape = findShape(name, readRunRecord(history)?.shapes ?? []);
-  const { pads, isPaddedAtEnd = false }: Shape = shape === null ? {} : SHAPES[shape];
+  const edgeCase = findEdgeCase(name, readRunRecord(history)?.edgeCases ?? []);
+  const { pads, isPaddedAtEnd = false }: EdgeCase = edgeCase === null ? {} : EDGE_CASES[edgeCase];
   if (isPaddedAtEnd) return `The database's name for key ${name} is "${prefix}${name}${pads![0]}".`;
   return `The database's name for key ${name} is ${pads === undefined ? "" : "…"}${prefix}${name}.`;
 }
 
-/** Names the shape that all affected keys share, which the operations themselves do not show. */
-function describeSharedShape({ occurrences }: Symptom, history: History): string {
+/**
+ * Names the edge case that all affected keys share, which the operations themselves do not show.
+ */
+function describeSharedEdgeCase({ occurrences }: Symptom, history: History): string {
   const keys = new Set(occurrences.flatMap(({ key }) => key ?? []));
-  const [shape = null, ...others] = new Set(
-    [...keys].map((key) => findShape(key, readRunRecord(history)?.shapes ?? [])),
+  const [edgeCase = null, ...others] = new Set(
+    [...keys].map((key) => findEdgeCase(key, readRunRecord(history)?.edgeCases ?? [])),
   );
-  // Most keys have a shape, so the shape of a single key says nothing.
-  return shape === null || others.length > 0 || keys.size < 2
+  // Most keys have an edge case, so the edge case of a single key says nothing.
+  return edgeCase === null || others.length > 0 || keys.size < 2
     ? ""
-    : `All these keys are among those that test ${shape}.`;
+    : `All these keys are among those that test ${edgeCase}.`;
 }
 
 const toAccess = (op: Operation, value: Json): Access => ({

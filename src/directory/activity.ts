@@ -7,7 +7,7 @@
 
 import { statSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
-import { shortenFiller } from "../../checker/shapes.js";
+import { shortenFiller } from "../../checker/edge-cases.js";
 import { OMISSION } from "../cluster/log-limit.js";
 import type { Exchange } from "../core/client.js";
 import { listLogs, readLogFrom } from "./node-logs.js";

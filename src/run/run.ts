@@ -135,7 +135,7 @@ async function runInDirectory(
       log,
       signal,
       cancelStart: options.cancelStart,
-      failedShapes: options.learned?.failedShapes,
+      failedEdgeCases: options.learned?.failedEdgeCases,
     });
     observer.cluster(started.cluster);
 
@@ -213,11 +213,11 @@ async function record(
     if (failFast) refuted.abort();
   };
 
-  const failedShapes = [...(data?.harmful ?? []), ...(data?.changed ?? [])];
-  if (failedShapes[0] !== undefined) {
-    const known = options.learned?.failedShapes ?? [];
-    observer.learned({ failedShapes: [...known, ...failedShapes.map(({ what }) => what)] });
-    announce(`${failedShapes[0].what}: ${failedShapes[0].why}`);
+  const failedEdgeCases = [...(data?.harmful ?? []), ...(data?.changed ?? [])];
+  if (failedEdgeCases[0] !== undefined) {
+    const known = options.learned?.failedEdgeCases ?? [];
+    observer.learned({ failedEdgeCases: [...known, ...failedEdgeCases.map(({ what }) => what)] });
+    announce(`${failedEdgeCases[0].what}: ${failedEdgeCases[0].why}`);
   }
 
   const file = join(dir, RUN_FILES.history);
@@ -293,7 +293,7 @@ async function record(
       refuted,
       failover: options.learned?.failover,
       onTrials: (trials) => saveTrials(dir, trials, observer),
-      hasViolation: () => failedShapes.length > 0 || check(1, false),
+      hasViolation: () => failedEdgeCases.length > 0 || check(1, false),
       readHistory: () => readSoFar(file, history),
       onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),
     });

@@ -185,7 +185,10 @@ function defineAgingStore(): readonly string[] {
   const start = { command: "node", args: [join(dir, "store.cjs"), "{port}"] };
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   writeFileSync(join(dir, "store.cjs"), store);
-  writeFileSync(join(dir, "db.yaml"), JSON.stringify({ name: "aging", start, http, shapes: [] }));
+  writeFileSync(
+    join(dir, "db.yaml"),
+    JSON.stringify({ name: "aging", start, http, edgeCases: [] }),
+  );
   return "--db db.yaml --nodes 1 --nemesis none --operations 200 --workload unique-register --jobs 1 --out results".split(
     " ",
   );

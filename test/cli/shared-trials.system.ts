@@ -73,7 +73,7 @@ test("a store that cannot run twice runs once", async () => {
 database:
   name: single
   network: links
-  shapes: []
+  edgeCases: []
   start: { command: node, args: [store.cjs, "{port}"] }
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } }
 run: { nodes: 1, rate: 50, concurrency: 2, nemesis: pause, trials: all }`);
@@ -121,7 +121,7 @@ test.each([
     const dir = project(`
 database:
   name: fixed
-  shapes: []
+  edgeCases: []
   start:
     command: node
     args: [store.mjs, "{host}", "{port}", "{data}", "{name}", "{n1.host}:{n1.port}"]

@@ -18,7 +18,7 @@ export function createQuirkyProject(quirks: string, { fields = "", rest = "" } =
 database:
   name: quirky
   network: links
-  shapes: []
+  edgeCases: []
   start: { command: node, args: [store.cjs, "{port}", "{data}", ${quirks}] }
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } }
   promises: { registers: linearizable }

@@ -130,11 +130,11 @@ test("no two isolation levels have the same explanation", () => {
 
 test("a long list of what was not tested is shortened, and says how much it leaves out", () => {
   const trials = { what: ["a", "b", "c", "d", "e"], why: "no time" };
-  const shapes = ["s1", "s2", "s3", "s4", "s5", "s6", "s7"].map((name) => ({
+  const edgeCases = ["s1", "s2", "s3", "s4", "s5", "s6", "s7"].map((name) => ({
     what: [name],
     why: `no ${name}`,
   }));
-  expect(abbreviateUntested([trials, ...shapes], 4)).toEqual([
+  expect(abbreviateUntested([trials, ...edgeCases], 4)).toEqual([
     "a and 4 more (no time)",
     "s1 (no s1)",
     "s2 (no s2)",

@@ -68,7 +68,7 @@ async function createMachine() {
   const define = (definition: object): void =>
     writeFileSync(
       join(home, "db.yaml"),
-      JSON.stringify({ name: "nosy", shapes: [], ...definition }),
+      JSON.stringify({ name: "nosy", edgeCases: [], ...definition }),
     );
   return { home, paths, reached, listen, define };
 }

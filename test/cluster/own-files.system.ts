@@ -32,7 +32,7 @@ const readFiles = (dir: string, isWanted: (path: string) => boolean): Record<str
 
 const START = 'start: { command: node, args: [store.mjs], env: { PORT: "{port}" } }';
 // The store uses keys as names of files.
-const HTTP = 'shapes: []\nhttp: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }';
+const HTTP = 'edgeCases: []\nhttp: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }';
 const RUN = [
   "run",
   "--db",
@@ -111,7 +111,7 @@ test.runIf(HAS_NAMESPACES)(
 );
 
 const DEFINITION = `{
-  name: db, shapes: [], hide: [data, old.log], secrets: [LICENCE], settings: { API_TOKEN: none, LICENCE: none, LEVEL: info },
+  name: db, edgeCases: [], hide: [data, old.log], secrets: [LICENCE], settings: { API_TOKEN: none, LICENCE: none, LEVEL: info },
   start: { command: node, args: [store.mjs], env: { PORT: "{port}", UPSTREAM: "db://ann:canary-url@host",
     BEFORE: "cat data/* old.log .env; ln -s ~/documents {data}; ln ~/documents/thesis {data}; echo >>~/documents/thesis; env" } },
   http: {

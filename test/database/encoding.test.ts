@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { findShape, SHAPE_NAMES } from "../../checker/shapes.js";
+import { findEdgeCase, EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { Encoding } from "../../src/database/encoding.js";
 
 const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
 
 test("every key and value is decoded to what was encoded, whichever value came first", () => {
-  expect(new Set(KEYS.map((key) => findShape(key, SHAPE_NAMES)))).toEqual(
-    new Set([null, ...SHAPE_NAMES]),
+  expect(new Set(KEYS.map((key) => findEdgeCase(key, EDGE_CASE_NAMES)))).toEqual(
+    new Set([null, ...EDGE_CASE_NAMES]),
   );
-  const encoding = new Encoding("run", SHAPE_NAMES);
+  const encoding = new Encoding("run", EDGE_CASE_NAMES);
   expect(
     KEYS.map((key) => encoding.encodeKey(key)).map((name) => encoding.decodeKey(name)),
   ).toEqual(KEYS);
@@ -20,10 +20,10 @@ test("every key and value is decoded to what was encoded, whichever value came f
   }
 });
 
-test("if the shape zero is left out, no key gets a 0", () => {
+test("if the edge case zero is left out, no key gets a 0", () => {
   const encoding = new Encoding(
     "",
-    SHAPE_NAMES.filter((name) => name !== "zero"),
+    EDGE_CASE_NAMES.filter((name) => name !== "zero"),
   );
   const numbers = [1, 0, 3];
   for (const key of KEYS) {
@@ -34,15 +34,15 @@ test("if the shape zero is left out, no key gets a 0", () => {
 });
 
 test("an integer that was cut to 32 bits does not pass for the number that it stands for", () => {
-  const key = KEYS.find((one) => findShape(one, SHAPE_NAMES) === "integers beyond 32 bits")!;
-  const encoding = new Encoding("", SHAPE_NAMES);
+  const key = KEYS.find((one) => findEdgeCase(one, EDGE_CASE_NAMES) === "integers beyond 32 bits")!;
+  const encoding = new Encoding("", EDGE_CASE_NAMES);
   expect([encoding.encodeValue(key, 2), encoding.decodeValue(key, 2)]).toEqual([
     2 ** 40 + 2,
     "changed to 2",
   ]);
 });
 
-test("without shapes, only the prefix is added", () => {
+test("without edge cases, only the prefix is added", () => {
   const encoding = new Encoding("run");
   for (const key of KEYS) {
     expect([encoding.encodeKey(key), encoding.encodeValue(key, 1)]).toEqual([`run${key}`, 1]);

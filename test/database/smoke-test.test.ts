@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
 import type { DataCoverage } from "../../checker/run/run-record.js";
-import { SHAPE_NAMES } from "../../checker/shapes.js";
+import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { withOptions } from "../../src/config/loaded-test.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
@@ -705,16 +705,16 @@ const DELETE = { delete: { path: "/kv/{key}" } };
 const MANY_KEYS = { rate: "1000", set: { "workload.ops-per-key": "6" } };
 
 function readCoverage(history: string): {
-  readonly shapes: readonly string[];
+  readonly edgeCases: readonly string[];
   readonly untested: object;
 } {
-  const { shapes = [], untested = [] } = (
+  const { edgeCases = [], untested = [] } = (
     JSON.parse(history.split("\n")[0]!) as { value: DataCoverage }
   ).value;
-  return { shapes, untested: Object.fromEntries(untested.map(({ what, why }) => [what, why])) };
+  return { edgeCases, untested: Object.fromEntries(untested.map(({ what, why }) => [what, why])) };
 }
 
-test("a correct store gets every shape and deletes, and its history has only small numbers", async () => {
+test("a correct store gets every edge case and deletes, and its history has only small numbers", async () => {
   const [store, seen] = [keepTexts(), [] as string[]];
   const listens: Follower = (data, request) => {
     if (!request.path.includes("probe")) {
@@ -726,7 +726,10 @@ test("a correct store gets every shape and deletes, and its history has only sma
     onBoth(listens, { http: { cas, dump, ...DELETE } }),
     MANY_KEYS,
   );
-  expect([status, readCoverage(history)]).toEqual(["valid", { shapes: SHAPE_NAMES, untested: {} }]);
+  expect([status, readCoverage(history)]).toEqual([
+    "valid",
+    { edgeCases: EDGE_CASE_NAMES, untested: {} },
+  ]);
   for (const sent of [
     /^DELETE/,
     /"value":""/,
@@ -769,18 +772,21 @@ test.each<[string, Follower]>([
         request,
       ),
   ],
-])("a store that accepts and changes %s is invalid, however short the run", async (shape, node) => {
-  const { status, because, dir } = await runStore(onBoth(node), { operations: "20" });
-  expect([status, because.toLowerCase()]).toEqual([
-    "invalid",
-    expect.stringContaining(shape.toLowerCase()),
-  ]);
-  const checked = await kvtestHere(["check", dir], dir);
-  expect([checked.exitCode, checked.stdout], checked.stderr).toEqual([
-    1,
-    expect.stringMatching(/^INVALID {2}.*, \d nodes: data came back changed/),
-  ]);
-});
+])(
+  "a store that accepts and changes %s is invalid, however short the run",
+  async (edgeCase, node) => {
+    const { status, because, dir } = await runStore(onBoth(node), { operations: "20" });
+    expect([status, because.toLowerCase()]).toEqual([
+      "invalid",
+      expect.stringContaining(edgeCase.toLowerCase()),
+    ]);
+    const checked = await kvtestHere(["check", dir], dir);
+    expect([checked.exitCode, checked.stdout], checked.stderr).toEqual([
+      1,
+      expect.stringMatching(/^INVALID {2}.*, \d nodes: data came back changed/),
+    ]);
+  },
+);
 
 test.each<[string, (count: number) => boolean]>([
   ["three of four writes", (count) => count % 4 !== 0],
@@ -788,7 +794,7 @@ test.each<[string, (count: number) => boolean]>([
   ["eight writes in a row", (count) => count % 12 >= 4],
   ["seconds after its first write", (count) => count > 0 && count < 16],
 ])(
-  "a store that is busy for %s gets every shape, and its cut values are found",
+  "a store that is busy for %s gets every edge case, and its cut values are found",
   async (_, isBusy) => {
     const store = keepTexts((text) => text.slice(0, 255));
     let count = 0;
@@ -814,7 +820,7 @@ test("a refusal that differs only in its id says what the store cannot do", asyn
 test.each([
   ["the same reply", ["no"], true],
   ["changing replies", ["locked", "busy"], false],
-])("a read that fails with %s (%j) switches its shape off: %s", async (_, errors, isOff) => {
+])("a read that fails with %s (%j) switches its edge case off: %s", async (_, errors, isOff) => {
   let count = 0;
   const node: Follower = (data, request) => {
     const reply = keepTexts()(data, request);
@@ -917,10 +923,10 @@ test.each<[string, Store, { readonly [what: string]: string }, string]>([
     "has a definition that excludes its defect",
     onBoth(
       keepTexts((text) => text.trim()),
-      { more: { shapes: { except: ["values with separators"] } } },
+      { more: { edgeCases: { except: ["values with separators"] } } },
     ),
     {
-      "values with separators": "the field shapes of the definition leaves them out",
+      "values with separators": "the field edgeCases of the definition leaves them out",
       deletes: "no request",
       "compare-and-set operations": "no request",
     },
@@ -937,7 +943,7 @@ test.each<[string, Store, { readonly [what: string]: string }, string]>([
     ]);
     const coverage = readCoverage(history);
     expect(coverage.untested).toMatchObject(Object.fromEntries(reasons));
-    expect(coverage.shapes.filter((name) => name === used || name in untested)).toEqual([used]);
+    expect(coverage.edgeCases.filter((name) => name === used || name in untested)).toEqual([used]);
   },
 );
 

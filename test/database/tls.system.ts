@@ -11,7 +11,7 @@ ready: { http: /health }
 afterStart: { path: /open }
 tls: { ca: ca.pem, cert: client.pem, key: client.key }
 http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }
-shapes: [large values]`;
+edgeCases: [large values]`;
 
 function createStore(): string {
   const dir = createCertificates();

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { SHAPES } from "../../checker/shapes.js";
+import { EDGE_CASES } from "../../checker/edge-cases.js";
 import type { Trace } from "../../src/diagnosis/trace.js";
 import type { Violation } from "../../src/diagnosis/violations.js";
 import { ActivityRecorder, type LogLine } from "../../src/directory/activity.js";
@@ -227,8 +227,8 @@ test("log lines get their number and the times between which they appeared", () 
 });
 
 test("kvtest's long keys and values lose their filler, so that the rest of a line stays", () => {
-  const key = `run${SHAPES["very long keys"].pads[0]}runk1`;
-  const text = `put ${key} = ${SHAPES["large values"].value(57)} at index 9`;
+  const key = `run${EDGE_CASES["very long keys"].pads[0]}runk1`;
+  const text = `put ${key} = ${EDGE_CASES["large values"].value(57)} at index 9`;
   const request = { method: "PUT", path: `/${key}`, headers: {}, body: text };
 
   const recorder = recordLog([text]);

@@ -4,13 +4,13 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { SHAPE_NAMES } from "../../checker/shapes.js";
+import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { freshDir, isDecided, kvtest, repeatUntil, repoRoot } from "../cli/kvtest.js";
 
 test.each([
   ["python3 client.py {host} {port}", "true"],
   ["./client {host}:{port}", "go build client.go"],
-])("%s carries every shape, outlives a crash, and shows a cut value", async (client, build) => {
+])("%s carries every edge case, outlives a crash, and shows a cut value", async (client, build) => {
   const dir = freshDir();
   const read = (file: string) => readFileSync(join(dir, file), "utf8");
   cpSync(join(repoRoot, "src/docs/examples/store"), dir, { recursive: true });
@@ -30,7 +30,7 @@ test.each([
   ];
   const correct = await repeatUntil(isDecided, async () => kvtest(crash, dir), 1);
   expect(correct.exitCode, correct.stdout + correct.stderr).toBe(0);
-  expect(read("runs/latest/history.jsonl")).toContain(JSON.stringify(SHAPE_NAMES));
+  expect(read("runs/latest/history.jsonl")).toContain(JSON.stringify(EDGE_CASE_NAMES));
 
   writeFileSync(
     join(dir, "store.mjs"),

@@ -19,7 +19,7 @@ import protobuf from "protobufjs";
 import descriptor from "protobufjs/ext/descriptor/index.js";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { parse } from "yaml";
-import { SHAPE_NAMES } from "../../checker/shapes.js";
+import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { REAL_TIME } from "../../nemesis/time.js";
 import { parseDefinition } from "../../src/database/definition-schema.js";
@@ -53,13 +53,13 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
   const endpointOf = (node: string) => nodes.find(({ name }) => name === node)!;
   const cluster = { nodes, time: REAL_TIME, endpointOf } as unknown as ReachableCluster;
   let count = 0;
-  const smokeTest = (definition: DatabaseDefinition, shapes: typeof SHAPE_NAMES = []) =>
+  const smokeTest = (definition: DatabaseDefinition, edgeCases: typeof EDGE_CASE_NAMES = []) =>
     inspectCluster(cluster, {
       definition,
       cwd,
       keyPrefix: `kvtest${count++}`,
       signal,
-      shapes,
+      edgeCases,
       isFresh: true,
     });
   const { templates, tls } = readCommands(lines);
@@ -83,11 +83,12 @@ async function learn(ports: readonly number[], lines: Pasted<string>, clientNode
     onTestFinished(() => client.close?.());
     return client;
   };
-  const tryShapes = async () => {
-    const { untested, changed } = (await smokeTest(definition, SHAPE_NAMES)).survey.results.shapes!;
+  const tryEdgeCases = async () => {
+    const { untested, changed } = (await smokeTest(definition, EDGE_CASE_NAMES)).survey.results
+      .edgeCases!;
     return { untested: untested.map(({ what }) => what), changed };
   };
-  return { definition, open, tryShapes };
+  return { definition, open, tryEdgeCases };
 }
 
 const findOutcome = (operation: Promise<unknown>): Promise<unknown> =>
@@ -128,7 +129,7 @@ test("base64: values are decoded, and an empty one that the reply leaves out is 
     return [200, { header: {}, kvs: [{ key, value: data.get(key) || undefined }] }];
   });
 
-  const { definition, tryShapes } = await learn([port], {
+  const { definition, tryEdgeCases } = await learn([port], {
     write: `curl localhost/put -d '{"key":"Zm9v","value":"YmFy"}'`,
     read: `curl localhost/range -d '{"key":"Zm9v"}'`,
   });
@@ -137,7 +138,7 @@ test("base64: values are decoded, and an empty one that the reply leaves out is 
     base64: ["key", "value"],
     absent: [{ "/kvs": null }],
   });
-  expect((await tryShapes()).changed).toEqual([]);
+  expect((await tryEdgeCases()).changed).toEqual([]);
 });
 
 const nc = (line: string): string => `echo ${line} | nc localhost 7000`;
@@ -150,7 +151,7 @@ test("lines: every reply is learned, any other is unknown, and what a line canno
     await serveLines((words) => trouble ?? store(words)),
     await serveLines(() => "NOT_LEADER n1\n"),
   ];
-  const { definition, open, tryShapes } = await learn(
+  const { definition, open, tryEdgeCases } = await learn(
     ports,
     { ...NETCAT, delete: nc("DEL a"), cas: nc("CAS a b c") },
     "leader",
@@ -163,7 +164,7 @@ test("lines: every reply is learned, any other is unknown, and what a line canno
       cas: { ok: [{ reply: "UPDATED {number}" }], mismatch: [{ reply: "DIFFERS" }] },
     },
   });
-  const { untested, changed } = await tryShapes();
+  const { untested, changed } = await tryEdgeCases();
   expect(changed).toEqual([]);
   expect(untested).toEqual(
     expect.arrayContaining(["values with line breaks", "keys with punctuation", "empty text"]),
@@ -199,16 +200,16 @@ test("lines: every reply is learned, any other is unknown, and what a line canno
 test("lines: a long value that follows in a second line is not tested, and has not changed", async () => {
   const store = createLineStore();
   const port = await serveLines((words) => store(words).replace(/^VALUE (?=.{100})/, "LONG\n"));
-  expect(await (await learn([port], NETCAT)).tryShapes()).toEqual({
+  expect(await (await learn([port], NETCAT)).tryEdgeCases()).toEqual({
     untested: expect.arrayContaining(["long values"]),
     changed: [],
   });
 });
 
 test("lines: replies without a line break are learned, and get no values that could arrive in parts", async () => {
-  const { definition, tryShapes } = await learn([await serveLines(createLineStore(""))], NETCAT);
+  const { definition, tryEdgeCases } = await learn([await serveLines(createLineStore(""))], NETCAT);
   expect(definition.tcp?.replies).toBe("packet");
-  expect(await tryShapes()).toEqual({
+  expect(await tryEdgeCases()).toEqual({
     untested: expect.arrayContaining(["large values"]),
     changed: [],
   });
@@ -349,8 +350,8 @@ const grpcurl = (flags: string, put = "Put", body = '{"key":"a","value":"Yg=="}'
   delete: `grpcurl -plaintext ${flags} -d '{"key":"a"}' localhost:7000 kv.Store/Delete`,
 });
 
-test("gRPC: an error inside of a message is neither a success nor a missing key, and all shapes are carried", async () => {
-  const { definition, open, tryShapes } = await learn(
+test("gRPC: an error inside of a message is neither a success nor a missing key, and all edge cases are carried", async () => {
+  const { definition, open, tryEdgeCases } = await learn(
     [await serveGrpc(new Map()), await serveGrpc(null)],
     grpcurl("-proto kv.proto"),
   );
@@ -362,7 +363,7 @@ test("gRPC: an error inside of a message is neither a success nor a missing key,
   expect(await findOutcome(follower.write!("k", 1, { signal }))).toBe("unknown");
   expect(await findOutcome(follower.read!("k", { signal }))).toBe("unknown");
   expect(await findOutcome(follower.delete!("k", { signal }))).toBe("unknown");
-  expect(await tryShapes()).toEqual({ untested: [], changed: [] });
+  expect(await tryEdgeCases()).toEqual({ untested: [], changed: [] });
   const down = createDatabaseClient(definition, "n3", {
     endpoints: [{ name: "n3", host: "127.0.0.1", port: 1, connect: () => connect(1) }],
     cwd,
@@ -373,11 +374,11 @@ test("gRPC: an error inside of a message is neither a success nor a missing key,
 });
 
 test("gRPC: reflection replaces the files, and a field is not given what its type cannot hold", async () => {
-  const { tryShapes } = await learn(
+  const { tryEdgeCases } = await learn(
     [await serveGrpc(new Map(), true)],
     grpcurl("", "PutNumber", '{"key":"a","value":1}'),
   );
-  expect(await tryShapes()).toEqual({
+  expect(await tryEdgeCases()).toEqual({
     untested: expect.arrayContaining(["integers beyond 32 bits", "text values"]),
     changed: [],
   });

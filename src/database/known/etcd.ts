@@ -89,7 +89,7 @@ export const etcd = defineKnownDatabase("etcd", {
     },
     ready: { http: "/health" },
     run: RUN_DEFAULTS,
-    shapes: { except: [] },
+    edgeCases: { except: [] },
     failover: `${1.5 * Number(electionTimeout)}ms`,
     // By default, etcd takes its first snapshot later than a trial can wait.
     ...(Number(snapshotCount) < KEPT_ENTRIES && {

@@ -75,7 +75,7 @@ export const patroni = defineKnownDatabase("patroni", {
       ),
     // A failover takes about 20 s, and the run must go on after it.
     run: { ...RUN_DEFAULTS, timeLimit: "45s" },
-    shapes: { except: ["very long keys"] },
+    edgeCases: { except: ["very long keys"] },
     failover: "20s",
     campaign: { set: { synchronous_mode: [true, true, true, false] } },
   }),

@@ -121,7 +121,7 @@ export const postgres = defineKnownDatabase("postgres", {
       url: ({ host, port }) => `postgres://${password.formatLogin(LOGIN)}${host}:${port}/postgres`,
       scans: true,
       run: RUN_DEFAULTS,
-      shapes: { except: ["very long keys"] },
+      edgeCases: { except: ["very long keys"] },
       // No other node takes over, so this is about the time of a restart.
       failover: "1s",
       survives: ["power-failure"],

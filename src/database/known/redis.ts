@@ -66,7 +66,7 @@ const defineServer =
         createClient(() => RedisConnection.open(at, { password: password.forClient() }), settings),
       url: ({ host, port }) => `redis://${password.formatLogin("")}${host}:${port}`,
       packages: ["@redis/client"],
-      shapes: { except: [] },
+      edgeCases: { except: [] },
       // Sentinel needs some seconds for a failover, and so do the replicas to follow.
       run: { ...RUN_DEFAULTS, ...(hasSentinel ? { timeLimit: "20" } : {}) },
       failover: "2s",

@@ -56,7 +56,7 @@ export async function checkDefinition(
   cluster: ReachableCluster,
   { definition, locate, cwd }: ChosenDatabase,
   context: StartContext,
-  shapeOptions: Partial<SmokeTestOptions>,
+  edgeCaseOptions: Partial<SmokeTestOptions>,
 ): Promise<Survey | null> {
   const { test, keyPrefix, observer, signal = new AbortController().signal } = context;
   const { client, shell, smokeTest = true } = definition;
@@ -66,7 +66,7 @@ export async function checkDefinition(
   const hasOwnMeaning = client !== undefined && !test.workload.isBuiltIn;
   if (!smokeTest || context.skipsSmokeTest === true || hasOwnMeaning) return null;
 
-  const options = { definition, cwd, keyPrefix, signal, ...shapeOptions };
+  const options = { definition, cwd, keyPrefix, signal, ...edgeCaseOptions };
   try {
     const { survey, mistake } = await inspectCluster(cluster, options);
     if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);

@@ -97,8 +97,8 @@ const RULES: {
   // The roles of the nodes are judged only now, because an earlier mistake can distort them.
   otherReads: (_, survey) => [checkReaders(survey), ...checkReplication(survey)],
 
-  // A shape that fails is a fact about the store, which goes into the history.
-  shapes: () => null,
+  // An edge case that fails is a fact about the store, which goes into the history.
+  edgeCases: () => null,
 
   /** Some write must be stored, and the nodes that the definition names must not refuse theirs. */
   firstWrites(result, survey) {

@@ -37,7 +37,7 @@ import {
   type Survey,
   VALUES,
 } from "./survey.js";
-import { tryShapes } from "./try-shapes.js";
+import { tryEdgeCases } from "./try-edge-cases.js";
 
 /** The name of a probe determines the type of its result. */
 type Probe = {
@@ -238,7 +238,7 @@ const PROBES: readonly Probe[] = [
   },
 
   // All requests are sent with unusual keys and values.
-  { name: "shapes", applies: ({ overwritten }) => overwritten !== null, send: tryShapes },
+  { name: "edgeCases", applies: ({ overwritten }) => overwritten !== null, send: tryEdgeCases },
 
   // A transaction reads a missing key. If the definition lists its own workloads, such a read may
   // mean anything, so it is not sent.

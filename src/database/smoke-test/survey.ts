@@ -4,7 +4,7 @@
  */
 
 import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
-import type { ShapeName } from "../../../checker/shapes.js";
+import type { EdgeCaseName } from "../../../checker/edge-cases.js";
 import { PROBE_PREFIX } from "../../run/prober.js";
 import { type DatabaseDefinition, DefiniteError, listOperations } from "../definition.js";
 import type { ReachableCluster } from "../reachable-cluster.js";
@@ -44,7 +44,7 @@ export interface Results {
   secondDeletion: Attempt;
   deletionAtFollowers: IdleRequests;
   dumpAfterDeletion: Attempts;
-  shapes: TriedShapes;
+  edgeCases: TriedEdgeCases;
   transactions: Attempts;
 }
 
@@ -71,15 +71,17 @@ export interface IdleRequests {
   readonly idle: Attempts;
 }
 
-/** A shape that is neither `untested` nor `changed` was kept, or is left to the run to judge. */
-export interface TriedShapes {
+/**
+ * An edge case that is neither `untested` nor `changed` was kept, or is left to the run to judge.
+ */
+export interface TriedEdgeCases {
   readonly untested: readonly Remark[];
   readonly changed: readonly Remark[];
   /**
-   * What ended the attempts, or null if the store still works. The shape that did the harm is known
-   * only if the shapes were tried one by one.
+   * What ended the attempts, or null if the store still works. The edge case that did the harm is
+   * known only if the edge cases were tried one by one.
    */
-  readonly harm: { readonly shape: ShapeName | null; readonly why: string } | null;
+  readonly harm: { readonly edgeCase: EdgeCaseName | null; readonly why: string } | null;
 }
 
 export interface SmokeTestOptions {
@@ -89,9 +91,9 @@ export interface SmokeTestOptions {
   /** All keys that the smoke test writes begin with this prefix. */
   readonly keyPrefix: string;
   readonly signal: AbortSignal;
-  /** The shapes to try. Default: none. */
-  readonly shapes?: readonly ShapeName[];
-  /** If true, one shape is tried after the other, so that harm can be traced to one of them. */
+  /** The edge cases to try. Default: none. */
+  readonly edgeCases?: readonly EdgeCaseName[];
+  /** If true, one edge case is tried after the other, so that harm can be traced to one of them. */
   readonly isOneByOne?: boolean;
   /** Whether the test claims that a read returns the latest write. Default: no. */
   readonly isFresh?: boolean;
@@ -234,8 +236,8 @@ export class Survey {
    * of the run would have given up on some request.
    */
   describeReaders(timeoutMs: number) {
-    const { shapes, missingKey = [] } = this.results;
-    if (shapes?.harm !== null || this.exits.length > 0 || this.slowestMs >= timeoutMs) {
+    const { edgeCases, missingKey = [] } = this.results;
+    if (edgeCases?.harm !== null || this.exits.length > 0 || this.slowestMs >= timeoutMs) {
       return undefined;
     }
     return new Map(missingKey.map((read) => [read.node, !hasSucceeded(read)]));

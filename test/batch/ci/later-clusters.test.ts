@@ -92,8 +92,8 @@ test("after an interruption none does", async () => {
 test("data that a cluster failed with is tried again if that cluster ends without a verdict", async () => {
   const leftOut: unknown[] = [];
   const runOnCluster = async ({ pickTrial, observer, learned }: RunTestOptions) => {
-    const isFirst = leftOut.push(learned?.failedShapes) === 1;
-    if (isFirst) observer!.learned!({ failedShapes: ["large values"] });
+    const isFirst = leftOut.push(learned?.failedEdgeCases) === 1;
+    if (isFirst) observer!.learned!({ failedEdgeCases: ["large values"] });
     await pickTrial!(TRIALS);
     if (isFirst) throw new Error("killed");
     return { verdict: { status: "valid", verdicts: [] } } as unknown as RunResult;

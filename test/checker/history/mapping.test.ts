@@ -179,7 +179,7 @@ describe("values of another shape", () => {
     ['txn [[:append 1 8]]; txn [[:r 1 nil]] -> [[:r 1 ["8"]]]', 'txn of line 3 has "8"', "8"],
   ])("are a question: %s", (operations, seen, written) => {
     expect(verdictOf(inTurn(...operations.split("; ")))).toBe(
-      `unknown: the ${seen}, but written values look like ${written}, so they could never match: give both one shape with --map`,
+      `unknown: the ${seen}, but written values look like ${written}, so they could never match: give both the same form with --map`,
     );
   });
 

@@ -14,7 +14,7 @@ test("the plan, the baseline and the trials are read as they were recorded", () 
     operations: { take: "write" },
     seesExits: true,
     load: LOAD,
-    shapes: ["long keys"],
+    edgeCases: ["long keys"],
     refusalAdvice: "Ask again.",
   };
   const baseline = { rate: 10, leader: "n1" };

@@ -1,15 +1,15 @@
 /**
- * A probe of the smoke test that finds out which shapes of keys and values a store accepts, and
+ * A probe of the smoke test that finds out which edge cases a store accepts, and
  * whether it keeps them.
  *
- * A shape is a kind of unusual key or value, such as a very long key. A shape of keys has pads:
- * texts that are added to the name of a key. A shape harms a store if a node exits after it, or
- * fewer nodes accept writes than before.
+ * An edge case is a kind of unusual key or value, such as a very long key. An edge case of keys has
+ * pads: texts that are added to the name of a key. An edge case harms a store if a node exits after
+ * it, or fewer nodes accept writes than before.
  */
 
 import type { Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
-import { type Shape, type ShapeName, SHAPES } from "../../../checker/shapes.js";
+import { type EdgeCase, type EdgeCaseName, EDGE_CASES } from "../../../checker/edge-cases.js";
 import { sleep } from "../../../nemesis/timeout.js";
 import { shorten } from "../../core/exchange-text.js";
 import { formatText, previewValue } from "../encoding.js";
@@ -27,10 +27,10 @@ import {
   type Request,
 } from "./attempt.js";
 import { GRACE_MS, type Sender } from "./sender.js";
-import type { Survey, TriedShapes } from "./survey.js";
+import type { Survey, TriedEdgeCases } from "./survey.js";
 
 /**
- * - untested: the store or a request cannot carry the shape.
+ * - untested: the store or a request cannot carry the edge case.
  * - changed: the store has returned another value than it got.
  * - missing: the store has lost the value, unless the reads were stale.
  * - unsettled: a request has failed, but perhaps only because the store was busy.
@@ -44,7 +44,7 @@ const untested = (why: string): Problem => ({ kind: "untested", why });
 
 /** The number of concurrent clients. It is small, because small servers queue few connections. */
 const CLIENTS = 4;
-/** No shape is begun after the store has kept none for so long. */
+/** No edge case is begun after the store has kept none for so long. */
 const WAIT_MS = 20_000;
 /** How long it may take until a value has reached a follower and its exit is seen. */
 const EXIT_MS = 150;
@@ -53,18 +53,18 @@ const WEDGED_MS = 30_000;
 /** The pauses between the repetitions of a write that was refused. */
 const REPEAT_PAUSES_MS = [10, 20, 40, 80];
 
-/** Tries the shapes on a store whose requests work with plain keys and numbers. */
-export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedShapes> {
-  const { shapes: names = [], isOneByOne = false, isFresh = false } = survey.options;
+/** Tries the edge cases on a store whose requests work with plain keys and numbers. */
+export async function tryEdgeCases(sender: Sender, survey: Survey): Promise<TriedEdgeCases> {
+  const { edgeCases: names = [], isOneByOne = false, isFresh = false } = survey.options;
   const { time } = survey.cluster;
   let deadlineMs = time.nowMs() + WAIT_MS;
   let isAlone = isOneByOne;
   let count = 0;
   // A wrong value counts only if it repeats with other keys.
-  const tryTwice = async (shape: Shape, writer: string): Promise<Problem | null> => {
+  const tryTwice = async (edgeCase: EdgeCase, writer: string): Promise<Problem | null> => {
     const tryOnce = () => {
-      const entries = listEntries(shape, writer, `${survey.keyPrefix}${count++}s`);
-      return tryShape(sender, survey, { shape, entries, isAlone });
+      const entries = listEntries(edgeCase, writer, `${survey.keyPrefix}${count++}s`);
+      return tryEdgeCase(sender, survey, { edgeCase, entries, isAlone });
     };
     const problem = await tryOnce();
     if (problem === null) deadlineMs = time.nowMs() + WAIT_MS;
@@ -72,23 +72,23 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
   };
 
   const controls = new Map<string, Promise<Problem | null>>();
-  const judge = async (shape: Shape, writer: string): Promise<Problem | null> => {
+  const judge = async (edgeCase: EdgeCase, writer: string): Promise<Problem | null> => {
     if (time.nowMs() > deadlineMs) {
       return untested(`the store did not answer within ${WAIT_MS / 1000} s`);
     }
-    const obstacle = findObstacle(shape, survey);
+    const obstacle = findObstacle(edgeCase, survey);
     if (obstacle !== null) return untested(obstacle);
 
     // A plain sample of the same type is tried first, as a control. A store that converts every
     // text or boolean simply does not have this type, which is no defect.
-    const type = typeof sampleOf(shape);
-    const control: Shape =
+    const type = typeof sampleOf(edgeCase);
+    const control: EdgeCase =
       type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
     if (!controls.has(type)) controls.set(type, tryTwice(control, writer));
     const failed = await controls.get(type)!;
     if (failed?.kind === "unsettled" && !isAlone) return failed;
     return failed === null || failed.kind === "unsettled"
-      ? tryTwice(shape, writer)
+      ? tryTwice(edgeCase, writer)
       : untested(`the store does not keep a plain ${type}: ${failed.why}`);
   };
 
@@ -96,23 +96,27 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
   const before = await sender.sendAll(names.length === 0 ? [] : listPlainWrites(survey, writers));
   const working = listNodes(before.filter(hasSucceeded));
 
-  const problems = new Map<ShapeName, Problem | null>();
-  let harm = null as TriedShapes["harm"];
-  const lookForHarm = async (shape: ShapeName | null): Promise<void> => {
+  const problems = new Map<EdgeCaseName, Problem | null>();
+  let harm = null as TriedEdgeCases["harm"];
+  const lookForHarm = async (edgeCase: EdgeCaseName | null): Promise<void> => {
     const damage = await findHarm(sender, survey, working);
     if (damage === null) return;
     const why =
-      shape === null ? damage : `after ${describeSample(SHAPES[shape])} was sent, ${damage}`;
-    harm ??= { shape, why };
+      edgeCase === null
+        ? damage
+        : `after ${describeSample(EDGE_CASES[edgeCase])} was sent, ${damage}`;
+    harm ??= { edgeCase, why };
   };
 
   // The clients take turns among the writers, which saves time if each node is slow.
-  const work = async (pending: Iterable<ShapeName>, client: number): Promise<void> => {
+  const work = async (pending: Iterable<EdgeCaseName>, client: number): Promise<void> => {
     const writer = writers[client % writers.length]!;
     for (const name of pending) {
       problems.set(
         name,
-        harm === null ? await judge(SHAPES[name], writer) : untested("the store no longer worked"),
+        harm === null
+          ? await judge(EDGE_CASES[name], writer)
+          : untested("the store no longer worked"),
       );
       if (harm === null && (isOneByOne || problems.get(name) !== null)) {
         await lookForHarm(isOneByOne ? name : null);
@@ -122,8 +126,8 @@ export async function tryShapes(sender: Sender, survey: Survey): Promise<TriedSh
   const queue = names.values();
   await Promise.all(Array.from({ length: isAlone ? 1 : CLIENTS }, (_, i) => work(queue, i)));
 
-  // The clients may have been in each other's way, so what has failed is tried again alone. A shape
-  // that stays unsettled even then is left to the run.
+  // The clients may have been in each other's way, so what has failed is tried again alone. An edge
+  // case that stays unsettled even then is left to the run.
   if (!isAlone) {
     isAlone = true;
     controls.clear();
@@ -186,19 +190,19 @@ async function findHarm(
   return `no write succeeded any more at ${failed.node} ("${describeFailure(failed)}")`;
 }
 
-const sampleOf = ({ first, value }: Shape): Json => first ?? value?.(1) ?? 1;
-const describeSample = (shape: Shape): string =>
-  shape.pads === undefined
-    ? `the value ${previewValue(sampleOf(shape))}`
-    : `a key with ${previewValue(shape.pads[0])}`;
+const sampleOf = ({ first, value }: EdgeCase): Json => first ?? value?.(1) ?? 1;
+const describeSample = (edgeCase: EdgeCase): string =>
+  edgeCase.pads === undefined
+    ? `the value ${previewValue(sampleOf(edgeCase))}`
+    : `a key with ${previewValue(edgeCase.pads[0])}`;
 const isWord = (text: string): boolean => /^\w+$/.test(text);
 
-/** Why the requests cannot carry the shape, whatever the store does. */
-function findObstacle(shape: Shape, { templates, results }: Survey): string | null {
+/** Why the requests cannot carry the edge case, whatever the store does. */
+function findObstacle(edgeCase: EdgeCase, { templates, results }: Survey): string | null {
   if (templates === null) return null;
   const { read } = templates.requests;
-  const text = shape.pads?.[0] ?? formatText(sampleOf(shape));
-  const places = listPlaces(templates, shape.pads === undefined ? "value" : "key");
+  const text = edgeCase.pads?.[0] ?? formatText(sampleOf(edgeCase));
+  const places = listPlaces(templates, edgeCase.pads === undefined ? "value" : "key");
   const isInText = places.includes("text") || read.value?.includes("{value}") === true;
   if (!isWord(text) && isInText) return "a request or reply has them in a header or in plain text";
   if (text === "" && places.some((place) => place !== "json")) {
@@ -220,10 +224,12 @@ function findObstacle(shape: Shape, { templates, results }: Survey): string | nu
 /** The value of the first of several similar keys. It differs from those of the other probes. */
 const FIRST_KEY_VALUE = 731_001;
 
-/** Lists one entry for a shape of values, and three with similar keys for a shape of keys. */
-function listEntries(shape: Shape, writer: string, prefix: string): readonly Entry[] {
-  const { pads, isPaddedAtEnd = false } = shape;
-  if (pads === undefined) return [{ writer, key: prefix, value: sampleOf(shape) }];
+/**
+ * Lists one entry for an edge case of values, and three with similar keys for an edge case of keys.
+ */
+function listEntries(edgeCase: EdgeCase, writer: string, prefix: string): readonly Entry[] {
+  const { pads, isPaddedAtEnd = false } = edgeCase;
+  if (pads === undefined) return [{ writer, key: prefix, value: sampleOf(edgeCase) }];
 
   const pad = (name: string, text: string): string => (isPaddedAtEnd ? name + text : text + name);
   const names = [pad("0", pads[0]), pad("1", pads[0]), pad("0", pads[1])];
@@ -279,11 +285,15 @@ function omitIds(attempt: Attempt): Attempt {
   return { ...attempt, reply: { ...reply, text: words.join(" ") } };
 }
 
-/** Sends every request with a shape. Resolves with null if all is well. */
-async function tryShape(
+/** Sends every request with an edge case. Resolves with null if all is well. */
+async function tryEdgeCase(
   sender: Sender,
   survey: Survey,
-  { shape, entries, isAlone }: { shape: Shape; entries: readonly Entry[]; isAlone: boolean },
+  {
+    edgeCase,
+    entries,
+    isAlone,
+  }: { edgeCase: EdgeCase; entries: readonly Entry[]; isAlone: boolean },
 ): Promise<Problem | null> {
   const { templates, operations } = survey;
   const reader = survey.chooseReader(entries[0]!.writer);
@@ -309,7 +319,7 @@ async function tryShape(
     if (!hasSucceeded(read) && (!isAnswer || read.error instanceof AbsentOrFailed)) {
       return explainFailure(read, isAlone && (await failsAlike(sender, read)));
     }
-    if (!showsAsText(read)) return explainRead(shape, read, templates);
+    if (!showsAsText(read)) return explainRead(edgeCase, read, templates);
   }
 
   // A template may spell the key or value differently here. In a run, the resulting refusal of a
@@ -331,7 +341,7 @@ async function tryShape(
     }
   }
 
-  if (!operations.includes("delete") || shape.pads === undefined) return null;
+  if (!operations.includes("delete") || edgeCase.pads === undefined) return null;
   const problem = await change(ask("delete", entry));
   if (problem !== null) return problem;
   if (templates === null || new Set(listPlaces(templates, "key")).size === 1) return null;
@@ -347,7 +357,7 @@ const hasAnyValue = ({ value = null }: Attempt): boolean => value !== null;
 const showsAsText = ({ value = null, of }: Attempt): boolean =>
   value !== null && formatText(value) === formatText(of.value);
 
-/** The reason for a shape must fit into a line of the summary. */
+/** The reason for an edge case must fit into a line of the summary. */
 const ERROR_LENGTH = 80;
 
 const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), ERROR_LENGTH);
@@ -360,14 +370,14 @@ function explainFailure(attempt: Attempt, isSettled: boolean): Problem {
 
 /** Explains a read that was answered, but not with the value that was sent. */
 function explainRead(
-  shape: Shape,
+  edgeCase: EdgeCase,
   { node, value, reply, of }: Attempt,
   templates: Templates | null,
 ): Problem {
   const sent = of.value;
   const returned =
     value === undefined ? `the reply ${previewValue(reply!.text)}` : previewValue(value);
-  const pad = shape.pads?.[0];
+  const pad = edgeCase.pads?.[0];
   const to = pad === undefined ? "" : ` to one of three similar keys with ${previewValue(pad)}`;
   // A client of the user may have changed the key or the value itself.
   const source = templates === null ? `the client of ${node}` : node;

@@ -1,7 +1,7 @@
 /**
- * The shapes of the keys and values that an external database gets in place of the short keys and
- * small numbers of a register history, and the check that they come back unchanged. The name of a
- * key decides its shape.
+ * Edge cases: the unusual keys and values that an external database gets in place of the short keys
+ * and small numbers of a register history, and the check that they come back unchanged. The name of
+ * a key decides its edge case.
  */
 
 import { isObject, type Json } from "./base/json.js";
@@ -11,7 +11,7 @@ import { readRunRecord } from "./run/run-record.js";
 import type { Verdict } from "./verdict.js";
 
 /** How a key, and the numbers that are written to it, are sent to the database. */
-export interface Shape {
+export interface EdgeCase {
   /** What a number is sent as. Different numbers give different values. */
   readonly value?: (n: number) => Json;
   /** What the first number of a key is sent as. */
@@ -23,7 +23,7 @@ export interface Shape {
   readonly pads?: readonly [string, string];
   /** Whether the pads are put after the key instead. Default: no. */
   readonly isPaddedAtEnd?: boolean;
-  /** The share of its keys that get the shape. Default: all. */
+  /** The share of its keys that get the edge case. Default: all. */
   readonly share?: number;
 }
 
@@ -35,7 +35,7 @@ export const shortenFiller = (text: string): string =>
   text.replaceAll(/(?:abcdefg){8,}[a-f]{0,6}/g, "abc…").replaceAll(/a{59,}/g, "aaa…");
 
 /** The lengths exceed common limits: 64, 255, 4,096 and 65,535. */
-export const SHAPES = {
+export const EDGE_CASES = {
   "text values": { value: (n) => `v${n}` },
   "long values": { value: (n) => fill(300, n) },
   "large values": { value: (n) => fill(5000, n) },
@@ -60,48 +60,48 @@ export const SHAPES = {
   "keys with combining accents": { pads: ["ae\u0301", "a\u00e9"] },
   "keys with percent-encoding": { pads: ["a%41", "aA"] },
   "keys that end in a space": { pads: [" ", ""], isPaddedAtEnd: true },
-} as const satisfies { readonly [name: string]: Shape };
+} as const satisfies { readonly [name: string]: EdgeCase };
 
-/** The name of a shape of keys or values. */
-export type ShapeName = keyof typeof SHAPES;
+/** The name of an edge case. */
+export type EdgeCaseName = keyof typeof EDGE_CASES;
 
-/** The names of all shapes. The order matters, because `findShape` draws a position. */
-export const SHAPE_NAMES = Object.keys(SHAPES) as readonly ShapeName[];
+/** The names of all edge cases. The order matters, because `findEdgeCase` draws a position. */
+export const EDGE_CASE_NAMES = Object.keys(EDGE_CASES) as readonly EdgeCaseName[];
 
 /**
- * The shape of a key in a run that uses these shapes. Null: it is sent as it is, like at least a
- * fifth of all keys.
+ * The edge case of a key in a run that uses these edge cases. Null: it is sent as it is, like at
+ * least a fifth of all keys.
  */
-export function findShape(key: string, used: readonly string[]): ShapeName | null {
+export function findEdgeCase(key: string, used: readonly string[]): EdgeCaseName | null {
   // A fifth of the positions lie beyond the end of the list.
-  const name = SHAPE_NAMES[uniformIndex(draw(0, 0, key), 1.25 * SHAPE_NAMES.length)];
+  const name = EDGE_CASE_NAMES[uniformIndex(draw(0, 0, key), 1.25 * EDGE_CASE_NAMES.length)];
   if (name === undefined || !used.includes(name)) return null;
-  const { share = 1 }: Shape = SHAPES[name];
+  const { share = 1 }: EdgeCase = EDGE_CASES[name];
   return draw(0, 1, key) < share ? name : null;
 }
 
 /**
  * Finds keys and values that the database has changed: in the probes before the run, or in a read
- * of a key with a shape. Where a client received something that was never sent, the history has a
- * text instead of a number. No consistency model allows that, so the verdict is invalid. Returns
- * null if nothing was changed.
+ * of a key with an edge case. Where a client received something that was never sent, the history
+ * has a text instead of a number. No consistency model allows that, so the verdict is invalid.
+ * Returns null if nothing was changed.
  */
 export function checkIntact(
   history: History,
-): Verdict<{ readonly shapes: readonly string[] }> | null {
-  const { shapes = [], changed = [] } = readRunRecord(history) ?? {};
+): Verdict<{ readonly edgeCases: readonly string[] }> | null {
+  const { edgeCases = [], changed = [] } = readRunRecord(history) ?? {};
   const found = new Map(changed.map(({ what, why }) => [what, why]));
   const witness: number[] = [];
 
   const inspect = ({ node, invoked }: Operation, key: string, value: Json | undefined): void => {
     if (typeof value !== "string") return;
-    const name = findShape(key, shapes);
+    const name = findEdgeCase(key, edgeCases);
     if (name === null || found.has(name)) return;
     found.set(name, `${node ?? "the database"} returned ${key} ${value} (#${invoked})`);
     witness.push(invoked);
   };
 
-  for (const op of shapes.length === 0 ? [] : history.operations) {
+  for (const op of edgeCases.length === 0 ? [] : history.operations) {
     if (op.f === "read" && op.key !== null) inspect(op, op.key, op.result);
   }
   for (const dump of history.dumps ?? []) {
@@ -117,6 +117,6 @@ export function checkIntact(
     status: "invalid",
     because,
     witness,
-    details: { shapes: [...found.keys()] },
+    details: { edgeCases: [...found.keys()] },
   };
 }
