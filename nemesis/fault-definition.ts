@@ -10,7 +10,7 @@ import type * as z from "zod";
 import type { Begin, InjectionContext } from "./inject/injection-context.js";
 import type { LabelledDraw } from "./schedule/draw.js";
 import type { Draws, FaultParams, Param, Values } from "./schedule/fault-params.js";
-import type { PartitionShape } from "./schedule/grudge.js";
+import type { PartitionPattern } from "./schedule/grudge.js";
 import type { FaultLimits, FaultSupport } from "./fault-support.js";
 import type { InjectionResult, NodeName, NodeSelector, System, Target } from "./system.js";
 
@@ -72,7 +72,7 @@ export interface FaultDefinition<F extends z.ZodRawShape = z.ZodRawShape> {
 
 export interface StatementOptions {
   readonly nodes: readonly NodeName[];
-  /** The seed for targets that are drawn: a shape, `one`, `minority` or `majority`. */
+  /** The seed for targets that are drawn: a pattern, `one`, `minority` or `majority`. */
   readonly seed: number;
   /** The number of the statement, so that each statement has draws of its own. */
   readonly index: number;
@@ -96,10 +96,11 @@ export interface DrawContext extends Draws {
   /** Whether a crash hits all nodes at once. Default: it hits at most a minority. */
   readonly stopsAll?: boolean;
   /**
-   * The shapes that partitions have in turn. There must be at least one, and enough nodes for each.
+   * The patterns that partitions have in turn. There must be at least one, and enough nodes for
+   * each.
    */
-  readonly shapes: readonly PartitionShape[];
-  /** The nodes of each data centre, for the shape `datacenter`. */
+  readonly patterns: readonly PartitionPattern[];
+  /** The nodes of each data centre, for the pattern `datacenter`. */
   readonly datacenters?: readonly (readonly NodeName[])[];
   /**
    * The node that all traffic between nodes goes through, such as a fixed leader. Every partition

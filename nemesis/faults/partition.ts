@@ -27,7 +27,7 @@ import {
   isolate,
   listCutLinks,
   minorityOf,
-  PARTITION_SHAPES,
+  PARTITION_PATTERNS,
   renameNodes,
 } from "../schedule/grudge.js";
 import { areClients, ENDPOINT, listOf, parseLinks, parseNames } from "../schedule/target-fields.js";
@@ -59,8 +59,8 @@ const GRUDGE: z.ZodType<Grudge> = z
 const MODES = wordParam("partition.modes", CUT_MODES, ["drop"]);
 
 const fields = {
-  /** Drawn partitions have one of the shapes; hand-written ones may be "by-hand". */
-  shape: oneOf([...PARTITION_SHAPES, "by-hand"]),
+  /** Drawn partitions have one of the patterns; hand-written ones may be "by-hand". */
+  pattern: oneOf([...PARTITION_PATTERNS, "by-hand"]),
   grudge: z.union(
     [z.literal("isolate-leader"), GRUDGE],
     '"isolate-leader" or { receiver: [sender, ...] }',
@@ -68,7 +68,7 @@ const fields = {
   mode: MODES.schema.exactOptional(),
   flap: FLAP.exactOptional(),
 };
-type PartitionSubject = Pick<Values<typeof fields>, "shape" | "grudge">;
+type PartitionSubject = Pick<Values<typeof fields>, "pattern" | "grudge">;
 
 export const PARTITION: FaultDefinition<typeof fields> = {
   fields,
@@ -84,7 +84,7 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   shorthands: {
     isolate: parseIsolation,
     cut: (subject, options): PartitionSubject => ({
-      shape: "by-hand",
+      pattern: "by-hand",
       grudge: createGrudge(parseLinks(subject, options).links),
     }),
   },
@@ -93,12 +93,12 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   takesAway: "cut off",
   draw: drawPartition,
   aimAtClient: (client, nodes, pick) => ({
-    shape: "by-hand",
+    pattern: "by-hand",
     grudge: drawClientGrudge(client, nodes, pick),
   }),
   inject: cutLinks,
-  describe: ({ shape, grudge, mode = "drop" }) => {
-    const prefix = shape === "by-hand" ? "" : `${shape}: `;
+  describe: ({ pattern, grudge, mode = "drop" }) => {
+    const prefix = pattern === "by-hand" ? "" : `${pattern}: `;
     const what =
       grudge === "isolate-leader"
         ? "cut the leader off from everyone"
@@ -108,21 +108,21 @@ export const PARTITION: FaultDefinition<typeof fields> = {
 };
 
 /**
- * The shapes that a statement can name. A statement has no shape for data centres, and lists them
- * as groups of nodes instead.
+ * The patterns that a statement can name. A statement has no pattern for data centres, and lists
+ * them as groups of nodes instead.
  */
-const SHAPES = PARTITION_SHAPES.filter((shape) => shape !== "datacenter");
+const PATTERNS = PARTITION_PATTERNS.filter((pattern) => pattern !== "datacenter");
 
 function parsePartition(subject: string, options: StatementOptions): PartitionSubject {
   const { nodes, seed, index } = options;
-  const shape = SHAPES.find((known) => known === subject);
-  if (shape !== undefined) {
-    return { shape, grudge: drawGrudge(shape, nodes, createDraw(seed, index, "script")) };
+  const pattern = PATTERNS.find((known) => known === subject);
+  if (pattern !== undefined) {
+    return { pattern, grudge: drawGrudge(pattern, nodes, createDraw(seed, index, "script")) };
   }
 
   if (!subject.includes("|")) {
     throw new StatementError(
-      `"partition ${subject}": expected groups such as n1 | n2,n3, or a shape: ${SHAPES.join(", ")}`,
+      `"partition ${subject}": expected groups such as n1 | n2,n3, or a pattern: ${PATTERNS.join(", ")}`,
     );
   }
 
@@ -132,18 +132,18 @@ function parsePartition(subject: string, options: StatementOptions): PartitionSu
   if (double !== undefined) {
     throw new StatementError(`"partition ${subject}": ${double} is in two groups`);
   }
-  return { shape: "by-hand", grudge: separate(groups) };
+  return { pattern: "by-hand", grudge: separate(groups) };
 }
 
 function parseIsolation(subject: string, options: StatementOptions): PartitionSubject {
-  if (subject === "leader") return { shape: "leader", grudge: "isolate-leader" };
+  if (subject === "leader") return { pattern: "leader", grudge: "isolate-leader" };
 
   const alone = parseNames(subject, options);
   const rest = options.nodes.filter((node) => !alone.includes(node));
   const [only] = alone;
   return alone.length === 1 && only !== undefined && !isClient(only)
-    ? { shape: "one", grudge: isolate(only, options.nodes) }
-    : { shape: "by-hand", grudge: separate([...alone.map((node) => [node]), rest]) };
+    ? { pattern: "one", grudge: isolate(only, options.nodes) }
+    : { pattern: "by-hand", grudge: separate([...alone.map((node) => [node]), rest]) };
 }
 
 /** Cuts the groups off from each other. Clients have no links among themselves to cut. */
@@ -180,17 +180,18 @@ function createGrudge(links: readonly LinkName[]): Grudge {
 }
 
 /**
- * Uses the shapes in turn, in a random order, so that a run covers as many of them as it has
+ * Uses the patterns in turn, in a random order, so that a run covers as many of them as it has
  * partitions.
  */
 function drawPartition(context: DrawContext): Values<typeof fields> {
-  const { shapes, seed, turn, nodes, pick, datacenters, hub } = context;
-  const shape = shuffle(shapes, createDraw(seed, 0, "partition"), "shapes")[turn % shapes.length]!;
-  const drawn = drawGrudge(shape, nodes, pick, datacenters);
+  const { patterns, seed, turn, nodes, pick, datacenters, hub } = context;
+  const order = shuffle(patterns, createDraw(seed, 0, "partition"), "shapes");
+  const pattern = order[turn % patterns.length]!;
+  const drawn = drawGrudge(pattern, nodes, pick, datacenters);
   const grudge =
-    drawn === "isolate-leader" || shape === "datacenter" ? drawn : includeHub(drawn, hub);
+    drawn === "isolate-leader" || pattern === "datacenter" ? drawn : includeHub(drawn, hub);
   return {
-    shape,
+    pattern,
     grudge,
     ...(MODES.draw(context, "mode") === "reset" && { mode: "reset" }),
     ...drawFlap(context),
@@ -217,7 +218,7 @@ async function cutLinks(
   context: InjectionContext,
   fault: Values<typeof fields>,
 ): Promise<InjectionResult> {
-  const { shape, grudge, mode = "drop", flap } = fault;
+  const { pattern, grudge, mode = "drop", flap } = fault;
   const { network, targets } = context.system;
   const why =
     PARTITION.findMissingCapability(context.system) ??
@@ -233,7 +234,7 @@ async function cutLinks(
 
   // A drawn partition is moved if it would cut no link with traffic.
   let actual = planned;
-  if (shape !== "by-hand" && grudge !== "isolate-leader") {
+  if (pattern !== "by-hand" && grudge !== "isolate-leader") {
     const counters = await context.withTimeout("counters", network.counters());
     actual = aimAtTraffic(planned, findBusyLinks(counters));
   }
@@ -254,7 +255,7 @@ async function cutLinks(
     ],
     otherCounts: [["resetConnections", "connections reset"]],
     record: {
-      shape,
+      pattern,
       grudge: actual,
       ...(actual === planned ? {} : { redrawn: "the drawn partition cut no link with traffic" }),
       ...(mode === "drop" ? {} : { mode }),

@@ -48,7 +48,7 @@ export const stopsNodes = (name: string): boolean =>
  * @param options the cluster, the settings, and the seed and number of this draw
  *
  * @example
- * const options = { nodes: ["n1", "n2", "n3"], shapes: ["one"], params: {}, hasLeader: false, forMs: 1000 } as const;
+ * const options = { nodes: ["n1", "n2", "n3"], patterns: ["one"], params: {}, hasLeader: false, forMs: 1000 } as const;
  * const [partition, kill] = drawFaults(["partition", "kill"], { ...options, seed: 1, turn: 0 });
  */
 export function drawFaults(names: readonly string[], options: DrawOptions): readonly Fault[] {

@@ -1,8 +1,8 @@
 /**
- * Partition shapes: which receivers do not hear which senders. Pure.
+ * Partition patterns: which receivers do not hear which senders. Pure.
  *
  * A grudge is written from the receiver's side: `{ n1: ["n2"] }` means that bytes from n2 do not
- * arrive at n1, while n2 still hears n1. Term and shapes are those of `jepsen.nemesis`.
+ * arrive at n1, while n2 still hears n1. Term and patterns are those of `jepsen.nemesis`.
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
@@ -15,7 +15,7 @@ import { CLIENTS, type LinkName, type NodeName } from "../system.js";
  */
 export type Grudge = { readonly [receiver: NodeName]: readonly NodeName[] };
 
-export const PARTITION_SHAPES = [
+export const PARTITION_PATTERNS = [
   "one",
   "halves",
   "majority",
@@ -28,7 +28,7 @@ export const PARTITION_SHAPES = [
   "clients",
   "datacenter",
 ] as const;
-export type PartitionShape = (typeof PARTITION_SHAPES)[number];
+export type PartitionPattern = (typeof PARTITION_PATTERNS)[number];
 
 /** Size of the largest minority; 0 for one or two nodes. */
 export const minorityOf = (nodes: number): number => nodes - majorityOf(nodes);
@@ -40,13 +40,13 @@ export const minorityOf = (nodes: number): number => nodes - majorityOf(nodes);
 export const minorityThirdOf = (nodes: number): number => Math.floor((nodes - 1) / 3);
 
 /**
- * Shapes used by default. The others are variants for special systems, or cut off clients instead
+ * Patterns used by default. The others are variants for special systems, or cut off clients instead
  * of nodes.
  */
-export const DEFAULT_SHAPES: readonly PartitionShape[] = PARTITION_SHAPES.slice(0, 8);
+export const DEFAULT_PATTERNS: readonly PartitionPattern[] = PARTITION_PATTERNS.slice(0, 8);
 
-/** Minimum number of nodes for which a shape cuts anything. */
-export const NODES_MIN: Readonly<Record<PartitionShape, number>> = {
+/** Minimum number of nodes for which a pattern cuts anything. */
+export const NODES_MIN: Readonly<Record<PartitionPattern, number>> = {
   one: 2,
   halves: 2,
   majority: 3,
@@ -95,28 +95,28 @@ export const listCutLinks = (grudge: Grudge): { from: NodeName; to: NodeName }[]
   Object.entries(grudge).flatMap(([to, senders]) => senders.map((from) => ({ from, to })));
 
 /**
- * Draws the grudge of a shape for these nodes.
+ * Draws the grudge of a pattern for these nodes.
  *
- * Returns "isolate-leader" for the shape `leader`, because the leader is known only when the fault
- * begins. With fewer than NODES_MIN nodes the grudge may be empty or cut less than its name says:
- * callers must check first.
+ * Returns "isolate-leader" for the pattern `leader`, because the leader is known only when the
+ * fault begins. With fewer than NODES_MIN nodes the grudge may be empty or cut less than its name
+ * says: callers must check first.
  */
 export function drawGrudge(
-  shape: PartitionShape,
+  pattern: PartitionPattern,
   nodes: readonly NodeName[],
   pick: LabelledDraw,
   datacenters: readonly (readonly NodeName[])[] = [],
 ): Grudge | "isolate-leader" {
-  if (shape === "leader") return "isolate-leader";
-  if (shape === "datacenter") return isolateOne(datacenters, pick);
-  return SHAPES[shape](shuffle(nodes, pick, "order"), pick);
+  if (pattern === "leader") return "isolate-leader";
+  if (pattern === "datacenter") return isolateOne(datacenters, pick);
+  return PATTERNS[pattern](shuffle(nodes, pick, "order"), pick);
 }
 
-type OrderedShape = Exclude<PartitionShape, "leader" | "datacenter">;
+type OrderedPattern = Exclude<PartitionPattern, "leader" | "datacenter">;
 
-/** The grudge of each shape for nodes in random order. */
-const SHAPES: Readonly<
-  Record<OrderedShape, (order: readonly NodeName[], pick: LabelledDraw) => Grudge>
+/** The grudge of each pattern for nodes in random order. */
+const PATTERNS: Readonly<
+  Record<OrderedPattern, (order: readonly NodeName[], pick: LabelledDraw) => Grudge>
 > = {
   one: (order) => split(order, 1),
   halves: (order) => split(order, Math.floor(order.length / 2)),
@@ -185,7 +185,7 @@ function cutClients(cut: readonly NodeName[], pick: LabelledDraw): Grudge {
 
 /**
  * Renames the nodes of a partition so that it cuts one of the busy links, if it would cut none. The
- * shape stays the same. The grudge is returned unchanged if no renaming helps.
+ * pattern stays the same. The grudge is returned unchanged if no renaming helps.
  */
 export function aimAtTraffic(grudge: Grudge, busy: readonly LinkName[]): Grudge {
   const cut = listCutLinks(grudge);

@@ -32,7 +32,7 @@ export interface ScriptOptions {
    * an end.
    */
   readonly durationMs?: number;
-  /** The seed for targets that are drawn: a shape, `one` or `minority`. Default 0. */
+  /** The seed for targets that are drawn: a pattern, `one` or `minority`. Default 0. */
   readonly seed?: number;
 }
 

@@ -8,7 +8,7 @@ import { definitionOf, listClients, nameFault, type TimedFault } from "../../nem
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { DRAWN_KINDS, drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
-import { NODES_MIN, type PartitionShape } from "../../nemesis/schedule/grudge.js";
+import { NODES_MIN, type PartitionPattern } from "../../nemesis/schedule/grudge.js";
 import { numberOfClient } from "../../nemesis/system.js";
 import type { NemesisConfig, ScheduledTest, TestSpec } from "../core/test-spec.js";
 import { listFaults, type Plan, type Trial } from "../core/trial.js";
@@ -22,7 +22,12 @@ import {
   PLAN_OPTIONS,
   splitSettings,
 } from "./options.js";
-import { describeDraws, drawIntervals, listUsualShapes, findKinds } from "../plan/drawn-faults.js";
+import {
+  describeDraws,
+  drawIntervals,
+  listUsualPatterns,
+  findKinds,
+} from "../plan/drawn-faults.js";
 import { createRandomPlan, type RandomInput, RANDOM_TRIALS } from "../plan/random-plan.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
@@ -72,22 +77,22 @@ export function readNemesis(
 
   // The settings have the types that their schemas return.
   const {
-    "partition.shapes": shapes,
+    "partition.patterns": patterns,
     "partition.between": between,
     ...ranges
   } = settings as FaultParams & {
-    readonly "partition.shapes"?: readonly PartitionShape[];
+    readonly "partition.patterns"?: readonly PartitionPattern[];
     readonly "partition.between"?: readonly string[];
   };
   const partitions =
-    shapes ?? (datacenters === undefined ? listUsualShapes(nodes) : ["datacenter"]);
+    patterns ?? (datacenters === undefined ? listUsualPatterns(nodes) : ["datacenter"]);
 
   const needsPeers = faults.filter(
     (kind) =>
       LINK_KINDS.includes(kind) && (kind !== "partition" || partitions.join() !== "clients"),
   );
   if (nodes.length < 2 && needsPeers.length > 0 && leaseMs === undefined) {
-    const or = needsPeers.join() === "partition" ? ", or --set partition.shapes=clients" : "";
+    const or = needsPeers.join() === "partition" ? ", or --set partition.patterns=clients" : "";
     problems.push(
       `--nemesis ${written} requires --nodes 2 or more${or} (a single node has no peers)`,
     );
@@ -103,7 +108,7 @@ export function readNemesis(
   const places = Object.keys(datacenters?.nodes ?? {});
   if (between !== undefined) problems.push(...findBetweenProblems(between, places));
   if (faults.includes("partition") && nodes.length > 1) {
-    problems.push(...findShapeProblems(partitions, nodes, places));
+    problems.push(...findPatternProblems(partitions, nodes, places));
   }
 
   const params = Object.entries(ranges).filter(([, value]) => value !== undefined);
@@ -133,18 +138,18 @@ function findBetweenProblems(between: readonly string[], places: readonly string
   return [invalidValue("--set partition.between", between.join(), expected)];
 }
 
-/** Each shape of partition needs a least number of nodes or data centres. */
-function findShapeProblems(
-  shapes: readonly PartitionShape[],
+/** Each pattern of partition needs a least number of nodes or data centres. */
+function findPatternProblems(
+  patterns: readonly PartitionPattern[],
   nodes: readonly string[],
   places: readonly string[],
 ): string[] {
-  return shapes.flatMap((shape) => {
-    const isDatacenter = shape === "datacenter";
-    if ((isDatacenter ? places : nodes).length >= NODES_MIN[shape]) return [];
+  return patterns.flatMap((pattern) => {
+    const isDatacenter = pattern === "datacenter";
+    if ((isDatacenter ? places : nodes).length >= NODES_MIN[pattern]) return [];
 
     const unit = isDatacenter ? "data centres" : "nodes";
-    return `the partition "${shape}" requires at least ${NODES_MIN[shape]} ${unit}`;
+    return `the partition "${pattern}" requires at least ${NODES_MIN[pattern]} ${unit}`;
   });
 }
 
@@ -195,7 +200,7 @@ export function findPlanProblems(input: RandomInput & ScheduledTest): readonly s
 function findUnsupportedKinds(input: PlanInput): string[] {
   const { faults: kinds, params = {} } = input.test.nemesis;
   const draws = { ...describeDraws(input), forMs: 1, turn: 0, clients: undefined };
-  if (kinds.includes("partition") && draws.shapes.length === 0) {
+  if (kinds.includes("partition") && draws.patterns.length === 0) {
     return ['the partition "leader" requires a database that reports its leader'];
   }
 

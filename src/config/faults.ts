@@ -1,7 +1,7 @@
 /** The kinds of faults as values, their settings, and the options that say how they are drawn. */
 
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
-import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
+import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
 import { CUT_MODES, DISTRIBUTIONS, type CustomFault } from "../../nemesis/system.js";
 import {
@@ -34,9 +34,9 @@ const numbers = (param: string) => numberRange(findLimits(param));
  */
 const SETTINGS = {
   partition: {
-    shapes: option(
-      "which links are cut (default: the usual shapes that fit the number of nodes)",
-      someOf(PARTITION_SHAPES),
+    patterns: option(
+      "which links are cut (default: the usual patterns that fit the number of nodes)",
+      someOf(PARTITION_PATTERNS),
     ),
     between: option("partition only these two data centres", list(), { placeholder: "<a,b>" }),
     modes: option("how a cut link behaves (default: drop)", someOf(CUT_MODES)),

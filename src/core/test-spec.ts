@@ -14,7 +14,7 @@ import { DELIVERIES } from "../../checker/workload/total-queue.js";
 import { type CheckableWorkload, WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import type { FaultParams, Values } from "../../nemesis/schedule/fault-params.js";
-import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
+import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 import { CLIENTS, nameClient, NODE_NAME } from "../../nemesis/system.js";
 import { parseExpectation } from "./expectation.js";
 import { NETWORKS } from "./network.js";
@@ -199,8 +199,8 @@ const nemesisFields = {
   faults: z.array(nodeName).readonly(),
   /** Names of the faults whose code the test brings. Absent: none. */
   own: z.array(nodeName).readonly().exactOptional(),
-  /** The shapes that `partition` draws from. */
-  partitions: z.array(z.enum(PARTITION_SHAPES)).readonly(),
+  /** The patterns that `partition` draws from. */
+  partitions: z.array(z.enum(PARTITION_PATTERNS)).readonly(),
   /**
    * Faults of each kind begin at this interval, in one trial. Without an interval, each trial has
    * its own faults.

@@ -3,7 +3,7 @@
  * Maelstrom's.
  */
 
-import { type PartitionShape, NODES_MIN } from "../../nemesis/schedule/grudge.js";
+import { type PartitionPattern, NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { NAMED_NODES_MAX } from "../core/test-spec.js";
 import { option, text, integer, list, type Given, readOptions } from "../option.js";
 import { MAELSTROM_SETTINGS } from "./create-database.js";
@@ -45,7 +45,7 @@ export const MAELSTROM_OPTIONS = {
 
 const NETWORK_FAULTS = ["partition", "delay", "packet"];
 /** The partitions that Maelstrom draws from. */
-const PARTITIONS: readonly PartitionShape[] = [
+const PARTITIONS: readonly PartitionPattern[] = [
   "one",
   "minority-third",
   "majority",
@@ -87,7 +87,7 @@ export function translateMaelstromOptions(
     return isUsable ? [[name, given[name]] as const] : [];
   });
 
-  const shapes = PARTITIONS.filter((shape) => NODES_MIN[shape] <= nodes.length);
+  const patterns = PARTITIONS.filter((pattern) => NODES_MIN[pattern] <= nodes.length);
   return {
     bin,
     testCount,
@@ -99,7 +99,7 @@ export function translateMaelstromOptions(
       nemesis: nemesis.length === 0 ? "none" : nemesis,
       set: {
         ...Object.fromEntries(settings),
-        ...(nemesis.includes("partition") && { "partition.shapes": shapes }),
+        ...(nemesis.includes("partition") && { "partition.patterns": patterns }),
       },
     },
   };

@@ -141,7 +141,7 @@ export const listLinks = (froms: readonly string[], tos: readonly string[]) =>
   froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => ({ from, to })));
 
 /** A partition. The grudge lists for each node the peers from which it hears nothing. */
-export const cut = (grudge: Grudge): Fault => ({ f: "partition", shape: "by-hand", grudge });
+export const cut = (grudge: Grudge): Fault => ({ f: "partition", pattern: "by-hand", grudge });
 
 export const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
 

@@ -10,19 +10,23 @@ import {
   stopsNodes,
 } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
-import { DEFAULT_SHAPES, NODES_MIN, type PartitionShape } from "../../nemesis/schedule/grudge.js";
+import {
+  DEFAULT_PATTERNS,
+  NODES_MIN,
+  type PartitionPattern,
+} from "../../nemesis/schedule/grudge.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
 import type { FaultNeeds, Trial } from "../core/trial.js";
 import { type PlanInput, awaitWrites, inject, injectAfterWrite, wait } from "./cast.js";
 import { createNumbering, limitWriteWait, listScheduleActions } from "./written-plan.js";
 
-/** The default shapes of partitions for which the cluster has enough nodes. */
-export const listUsualShapes = (nodes: readonly string[]): readonly PartitionShape[] =>
-  DEFAULT_SHAPES.filter((shape) => NODES_MIN[shape] <= Math.max(2, nodes.length));
+/** The default patterns of partitions for which the cluster has enough nodes. */
+export const listUsualPatterns = (nodes: readonly string[]): readonly PartitionPattern[] =>
+  DEFAULT_PATTERNS.filter((pattern) => NODES_MIN[pattern] <= Math.max(2, nodes.length));
 
 /** Whether the test says what the faults of this kind are drawn from. */
 export function hasSettings({ test: { nemesis, nodes } }: PlanInput, kind: string): boolean {
-  if (kind === "partition" && nemesis.partitions.join() !== listUsualShapes(nodes).join()) {
+  if (kind === "partition" && nemesis.partitions.join() !== listUsualPatterns(nodes).join()) {
     return true;
   }
   return Object.keys(nemesis.params ?? {}).some((param) => findKinds(param).includes(kind));
@@ -43,7 +47,7 @@ export function describeDraws(
     nodes,
     hub,
     hasLeader: supported.hasLeader,
-    shapes: nemesis.partitions.filter((shape) => shape !== "leader" || supported.hasLeader),
+    patterns: nemesis.partitions.filter((pattern) => pattern !== "leader" || supported.hasLeader),
     datacenters: between.map((name) => datacenters?.nodes[name] ?? []),
     ...(leaseMs !== undefined && {
       clients: { names: AIMED_CLIENTS, kinds: supported.clientKinds ?? [], share: 0.5 },

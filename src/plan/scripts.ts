@@ -413,7 +413,7 @@ export const CLIENT_SCRIPTS: Scripts = {
     const { nodes, leaders, holdMs } = cast;
     const [minority, majority] = splitOff(cast, nodes[0]!);
     const split = cut(completeGrudge([[HOLDER, ...minority], majority]));
-    const alone = { f: "partition", shape: "by-hand", grudge: isolate(HOLDER, nodes) } as const;
+    const alone = { f: "partition", pattern: "by-hand", grudge: isolate(HOLDER, nodes) } as const;
     return [
       single("one client cut off", alone, holdMs),
       ...(nodes.length < 3 ? [] : [single("one client in a minority", split, holdMs)]),

@@ -40,7 +40,7 @@ test.concurrent("a change that only delays the stale answer past the timeout is 
 test.concurrent("a fix is confirmed although it makes the followers refuse reads", async () => {
   const dir = freshDir();
   // The partition lasts for a number of writes, so that n3 is asked for some on any machine.
-  const fault = { f: "partition", shape: "by-hand", grudge: isolate("n3", ["n1", "n2", "n3"]) };
+  const fault = { f: "partition", pattern: "by-hand", grudge: isolate("n3", ["n1", "n2", "n3"]) };
   const actions = [
     { inject: fault, as: "f1" },
     { until: "writes", count: 60 },

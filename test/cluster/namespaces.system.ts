@@ -66,7 +66,7 @@ test.runIf(can)(
       // Writes fail until the leader has connected to a follower.
       await expect.poll(write).toBe(200);
       const grudge = { n1: ["n2", "n3"], n2: ["n1"], n3: ["n1"] };
-      const cut = await injector.inject({ f: "partition", shape: "leader", grudge });
+      const cut = await injector.inject({ f: "partition", pattern: "leader", grudge });
       // One follower must acknowledge, but none is reachable.
       expect(await write()).not.toBe(200);
       if (cut.kind !== "done") throw new Error(cut.why);

@@ -90,21 +90,25 @@ test("a flag without an effect is rejected", () => {
   expect(
     listProblems({ workload: "unique-register", set: { "workload.values": "9" } }),
   ).toHaveLength(1);
-  expect(listProblems({ set: { "partition.shapes": "one" } })).toHaveLength(1);
+  expect(listProblems({ set: { "partition.patterns": "one" } })).toHaveLength(1);
   expect(listProblems({ nodes: "1", nemesis: "partition" })[0]).toContain(
-    "or --set partition.shapes=clients",
+    "or --set partition.patterns=clients",
   );
   expect(
-    listProblems({ nodes: "1", nemesis: "partition", set: { "partition.shapes": "clients,one" } }),
+    listProblems({
+      nodes: "1",
+      nemesis: "partition",
+      set: { "partition.patterns": "clients,one" },
+    }),
   ).toHaveLength(1);
   expect(
-    listProblems({ nodes: "1", nemesis: "partition", set: { "partition.shapes": "clients" } }),
+    listProblems({ nodes: "1", nemesis: "partition", set: { "partition.patterns": "clients" } }),
   ).toEqual([]);
   expect(
     listProblems({
       nodes: "1",
       nemesis: "partition,delay",
-      set: { "partition.shapes": "clients" },
+      set: { "partition.patterns": "clients" },
     }),
   ).toHaveLength(1);
 });
@@ -309,7 +313,7 @@ test("parameters configure the faults, and are rejected without faults", () => {
     }),
   ).toEqual([
     expect.stringMatching(
-      /^invalid value for --set: "clock.colour=red" \(the nemesis has partition.shapes, /,
+      /^invalid value for --set: "clock.colour=red" \(the nemesis has partition.patterns, /,
     ),
     'invalid value for --set flap.rate: "2" (expected LOW..HIGH or a number from 0 to 1)',
     "--set delay.latency=5 requires --nemesis delay",

@@ -13,7 +13,7 @@ const flap = { onMs: 50, offMs: 1_500 };
 /** Planned faults with their descriptions. */
 const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
   [
-    { f: "partition", shape: "halves", grudge: { n1: ["n2"], n2: ["n1"] }, mode: "reset", flap },
+    { f: "partition", pattern: "halves", grudge: { n1: ["n2"], n2: ["n1"] }, mode: "reset", flap },
     "halves: n1 cut off from n2, both ways (by reset), flapping: 50 ms on, 1,500 ms off",
   ],
   [{ f: "kill", who }, "SIGKILL n1 and n2"],

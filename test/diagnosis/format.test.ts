@@ -107,7 +107,7 @@ test("a list is formatted like a, b and c", () => {
 });
 
 const partition = (grudge: { readonly [receiver: string]: readonly string[] }): string =>
-  describeFault({ f: "partition", shape: "halves", grudge });
+  describeFault({ f: "partition", pattern: "halves", grudge });
 
 test("a partition is described by the nodes that are cut off, and mutual cuts are listed once", () => {
   expect(partition({ n3: ["n2", "n1"], n1: ["n3"], n2: ["n3"], n4: [] })).toBe(
@@ -128,7 +128,7 @@ test("the record of a fault is described like its plan", () => {
     "SIGSTOP n2; n2 was the leader",
   );
   expect(
-    describeRecordedFault("partition", { shape: "one", grudge: { n1: ["n2"], n2: ["n1"] } }),
+    describeRecordedFault("partition", { pattern: "one", grudge: { n1: ["n2"], n2: ["n1"] } }),
   ).toBe("one: n1 cut off from n2, both ways");
   expect(
     describeRecordedFault("delay", {

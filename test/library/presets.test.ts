@@ -16,7 +16,7 @@ async function plan(given: Test) {
 
 test("every parameter of a fault is a setting with the same words", () => {
   expect(Object.keys(FAULT_SETTINGS).toSorted()).toEqual(
-    [...FAULT_PARAMS.keys(), "partition.shapes", "partition.between"].toSorted(),
+    [...FAULT_PARAMS.keys(), "partition.patterns", "partition.between"].toSorted(),
   );
   for (const [name, { among }] of FAULT_PARAMS) {
     if (among === undefined) continue;
@@ -43,8 +43,8 @@ test.each<[string, Test, Test]>([
   ],
   [
     "a fault with settings",
-    { database: "etcd", faults: [faults.partition({ shapes: ["one"] })] },
-    { database: "etcd", nemesis: "partition", set: { "partition.shapes": "one" } },
+    { database: "etcd", faults: [faults.partition({ patterns: ["one"] })] },
+    { database: "etcd", nemesis: "partition", set: { "partition.patterns": "one" } },
   ],
 ])("the preset of %s plans the same test as its name", async (_, preset, named) => {
   expect(await plan(preset)).toEqual(await plan(named));

@@ -5,7 +5,7 @@ import { requirePlan } from "../../src/config/plan.js";
 import { listKnownFaults } from "../config/plan-test.js";
 
 test.each(["reference", "mysql"])(
-  "two nodes of %s are partitioned in the shapes that two nodes have",
+  "two nodes of %s are partitioned in the patterns that two nodes have",
   async (name) => {
     const planned = requirePlan(
       withOptions(await requireDatabase(name), { nodes: "2", nemesis: "partition" }),

@@ -37,10 +37,10 @@ test("every statement in the table of faults is a valid schedule", async () => {
   expect(statements.filter((text) => !isValid(text))).toEqual([]);
 });
 
-test("the documentation lists every fault, and every shape with its minimum number of nodes", async () => {
+test("the documentation lists every fault, and every pattern with its minimum number of nodes", async () => {
   const page = await readFile(join(docs, "faults.md"), "utf8");
   for (const kind of FAULT_KINDS) expect(page).toMatch(new RegExp(`\\| \`${kind}\` +\\|`));
-  for (const [shape, least] of Object.entries(NODES_MIN)) {
-    expect(page).toMatch(new RegExp(`\\| \`${shape}\` +\\|.*\\| ${least} +\\|`));
+  for (const [pattern, least] of Object.entries(NODES_MIN)) {
+    expect(page).toMatch(new RegExp(`\\| \`${pattern}\` +\\|.*\\| ${least} +\\|`));
   }
 });

@@ -1,6 +1,6 @@
 import type { TimedFault } from "../../nemesis/fault.js";
 import { drawFaults, type DrawOptions } from "../../nemesis/schedule/draw-faults.js";
-import { PARTITION_SHAPES } from "../../nemesis/schedule/grudge.js";
+import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 
 export const FIVE_NODES = ["n1", "n2", "n3", "n4", "n5"];
 
@@ -14,7 +14,7 @@ export function drawTurn(kinds: readonly string[], options: Partial<DrawOptions>
   const usual = {
     nodes,
     datacenters,
-    shapes: PARTITION_SHAPES,
+    patterns: PARTITION_PATTERNS,
     params: {},
     hasLeader: true,
     forMs: 400,

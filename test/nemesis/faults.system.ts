@@ -67,7 +67,7 @@ test("each cut mode is effective according to its own counter, and is healed", a
     reset: /[1-9]\d* connections reset/,
   };
   for (const mode of CUT_MODES) {
-    const fault: Fault = { f: "partition", shape: "one-way", grudge: { n2: ["n1"] }, mode };
+    const fault: Fault = { f: "partition", pattern: "one-way", grudge: { n2: ["n1"] }, mode };
     const injected = await inject(injector, fault);
     await waitForEvidence(injected, patterns[mode]);
     const evidence = await undo(injected);
@@ -88,7 +88,7 @@ test("a flapping link alternates between cut and open, and is open at the end", 
       .passedBytes;
   const injected = await inject(injector, {
     f: "partition",
-    shape: "one-way",
+    pattern: "one-way",
     grudge: { n2: ["n1"] },
     flap: { onMs: 120, offMs: 80 },
   });
@@ -307,7 +307,7 @@ test("revertAll ends all background activity", async () => {
   const faults: readonly Fault[] = [
     {
       f: "partition",
-      shape: "one-way",
+      pattern: "one-way",
       grudge: { n2: ["n1"] },
       mode: "reset",
       flap: { onMs: 20, offMs: 20 },

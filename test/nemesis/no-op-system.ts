@@ -30,7 +30,7 @@ const createNoOpTarget = (name: string): Target => ({
 });
 
 export const FAULTS: readonly Fault[] = [
-  { f: "partition", shape: "one-way", grudge: { n2: ["n1"] } },
+  { f: "partition", pattern: "one-way", grudge: { n2: ["n1"] } },
   { f: "kill", who },
   { f: "pause", who },
   { f: "delay", links, latencyMs: 50, jitterMs: 0 },

@@ -32,7 +32,7 @@ const createSchedule = (
 ): TimedFault[] =>
   faults.map(([atMs, forMs, fault], i) => ({ id: `f${i + 1}`, atMs, forMs, fault }));
 
-const partition: Fault = { f: "partition", shape: "one", grudge: isolate("n1", nodes) };
+const partition: Fault = { f: "partition", pattern: "one", grudge: isolate("n1", nodes) };
 
 /** No link is cut (bytes pass all of them), and no node is stopped or gone. */
 async function expectRecovered(cluster: ExternalCluster): Promise<void> {
@@ -66,7 +66,7 @@ async function runDrawnSchedule(
   const kinds = ["partition", "kill", "pause", "delay"] as const;
   const faults = drawSchedule(kinds, 2, {
     nodes,
-    shapes: ["one", "bridge", "leader"],
+    patterns: ["one", "bridge", "leader"],
     seed: drawSeed,
   });
   const events: { readonly event: ScheduleEvent; readonly ms: number }[] = [];
@@ -114,7 +114,7 @@ test("events record the resolved leader and grudge, and the evidence", async () 
   cluster.setLeader("n2");
   const events: ScheduleEvent[] = [];
   const schedule = createSchedule(
-    [0, 700, { f: "partition", shape: "leader", grudge: "isolate-leader" }],
+    [0, 700, { f: "partition", pattern: "leader", grudge: "isolate-leader" }],
     [800, 100, { f: "pause", who: "leader" }],
     [1_000, 100, { f: "kill", who: ["n3"] }],
     [1_200, 700, { f: "delay", links: [{ from: CLIENTS, to: "n1" }], latencyMs: 10, jitterMs: 5 }],
@@ -127,7 +127,7 @@ test("events record the resolved leader and grudge, and the evidence", async () 
   const value = (id: string, phase: string): unknown =>
     events.find((e) => e.id === id && e.phase === phase)?.value;
   expect(value("f1", "begin")).toEqual({
-    shape: "leader",
+    pattern: "leader",
     grudge: isolate("n2", nodes),
     leader: "n2",
   });
@@ -160,7 +160,7 @@ test("ineffective and impossible faults are reported as such", async () => {
     [0, 2_500, { f: "kill", who: ["n3"] }],
     [1_200, 50, { f: "pause", who: ["n3"] }],
     [1_200, 50, { f: "pause", who: ["n3", "n1"] }],
-    [9_000, 50, { f: "partition", shape: "one", grudge: { n9: ["n1"] } }],
+    [9_000, 50, { f: "partition", pattern: "one", grudge: { n9: ["n1"] } }],
   ).map((timed) => (timed.atMs === 9_000 ? { ...timed, atMs: 10 } : timed));
   const events: ScheduleEvent[] = [];
   const { outcomes, errors, broken } = await runSchedule({
@@ -314,7 +314,7 @@ test("overlapping partitions and pauses compose: ending one keeps what the other
   const injector = createInjector(cluster.system);
   const faults: Fault[] = [
     partition,
-    { f: "partition", shape: "one", grudge: isolate("n2", nodes) },
+    { f: "partition", pattern: "one", grudge: isolate("n2", nodes) },
   ];
   const [first, second] = await Promise.all(faults.map((fault) => injector.inject(fault)));
   const [firstPause, secondPause] = await Promise.all(

@@ -19,7 +19,7 @@ const createSchedule = (
 ): TimedFault[] =>
   faults.map(([atMs, forMs, fault], i) => ({ id: `f${i + 1}`, atMs, forMs, fault }));
 
-const partition: Fault = { f: "partition", shape: "one", grudge: isolate("n1", nodes) };
+const partition: Fault = { f: "partition", pattern: "one", grudge: isolate("n1", nodes) };
 
 /** Two nodes whose state changes immediately. */
 function createInstantSystem(): System {
@@ -44,7 +44,7 @@ test("if operations take no time, every fault begins and ends to the millisecond
   const kinds = ["partition", "kill", "pause", "delay"] as const;
   const faults = drawSchedule(kinds, 10, {
     nodes: ["n1", "n2"],
-    shapes: ["one"],
+    patterns: ["one"],
     hasLeader: false,
     seed,
   });
@@ -187,7 +187,7 @@ test("a leader that is unknown for a while and then the same is no election", as
         forMs: 600,
         after: "election",
         withinMs: 500,
-        fault: { f: "partition", shape: "one", grudge: { n1: ["n2"] } },
+        fault: { f: "partition", pattern: "one", grudge: { n1: ["n2"] } },
       },
     ],
     system: { ...createNoOpSystem(), leader },

@@ -166,9 +166,9 @@ test("with an interval, the faults are one trial, and a fault of each kind begin
 
 test("a kind with settings is drawn from them", () => {
   const faults = listKnownFaults(
-    planReference({ nemesis: "partition", set: "partition.shapes=bridge" }),
+    planReference({ nemesis: "partition", set: "partition.patterns=bridge" }),
   );
-  expect(new Set(faults.map(({ fault }) => fault.f === "partition" && fault.shape))).toEqual(
+  expect(new Set(faults.map(({ fault }) => fault.f === "partition" && fault.pattern))).toEqual(
     new Set(["bridge"]),
   );
 });

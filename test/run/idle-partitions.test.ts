@@ -18,7 +18,7 @@ test("a partition of idle links is moved to links with traffic, so that it takes
       mode: "leader",
       nodes: "3",
       nemesis: "partition",
-      set: "partition.shapes=bridge,one",
+      set: "partition.patterns=bridge,one",
       timeLimit: "5",
       rate: "100",
       simulate: true,

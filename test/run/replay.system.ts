@@ -64,7 +64,7 @@ test("a hand-written schedule is executed as written", async () => {
   const dir = await run(out, "--faults", script, "--time-limit", "2.5");
   expect(planIn(dir)).toMatchObject([
     { until: "time", limitMs: 300 },
-    { as: "f1", forMs: 600, inject: { f: "partition", shape: "by-hand" } },
+    { as: "f1", forMs: 600, inject: { f: "partition", pattern: "by-hand" } },
     { until: "time", limitMs: 900 },
     { as: "f2", forMs: 400, inject: { f: "pause", who: "leader" } },
     { until: "time", limitMs: 1300 },

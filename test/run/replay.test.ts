@@ -45,7 +45,7 @@ test("unsupported faults are rejected before the start, with the supported ones"
     "--nemesis",
     "partition",
     "--set",
-    "partition.shapes=bridge",
+    "partition.patterns=bridge",
     "--nodes",
     "2",
   ]);

@@ -95,7 +95,7 @@ for (const fault of FAULTS) {
 // The same runs with effective faults.
 const [one, two] = nodes;
 const EFFECTIVE_FAULTS: readonly Fault[] = [
-  { f: "partition", shape: "one", grudge: { [one]: [two], [two]: [one] } },
+  { f: "partition", pattern: "one", grudge: { [one]: [two], [two]: [one] } },
   { f: "kill", who: [two] },
   { f: "pause", who: [two] },
   { f: "delay", links: [{ from: one, to: two }], latencyMs: 20, jitterMs: 0 },

@@ -119,7 +119,7 @@ test("partitions of clients do not cut the connection of kvtest, even if sudo hi
     "--nemesis",
     "partition",
     "--set",
-    "partition.shapes=clients",
+    "partition.patterns=clients",
     "--time-limit",
     "10",
     "--out",

@@ -37,7 +37,7 @@ const result = await runSchedule({
       id: "f1",
       atMs: 100,
       forMs: 300,
-      fault: { f: "partition", shape: "one", grudge: isolate("n1", names) },
+      fault: { f: "partition", pattern: "one", grudge: isolate("n1", names) },
     },
     { id: "f2", atMs: 200, forMs: 200, fault: { f: "pause", who: ["n2"] } },
     { id: "f3", atMs: 300, forMs: 200, fault: { f: "kill", who: ["n3"] } },

@@ -75,12 +75,12 @@ test("the missing capability is reported", () => {
   expect(why(system, { f: "clock", who: ["a"], skew: { kind: "rate", rate: 2 } })).toBe(
     "no way to set the clock of a node",
   );
-  expect(why(system, { f: "partition", shape: "one", grudge, mode: "reset" })).toBeNull();
+  expect(why(system, { f: "partition", pattern: "one", grudge, mode: "reset" })).toBeNull();
   const onlyDrops = { ...system, network: { cut: never, heal: never, counters: never } };
-  expect(why(onlyDrops, { f: "partition", shape: "one", grudge, mode: "reset" })).toBe(
+  expect(why(onlyDrops, { f: "partition", pattern: "one", grudge, mode: "reset" })).toBe(
     'the network does not support cut mode "reset"',
   );
-  expect(why(system, { f: "partition", shape: "leader", grudge: "isolate-leader" })).toBe(
+  expect(why(system, { f: "partition", pattern: "leader", grudge: "isolate-leader" })).toBe(
     "the system does not report its leader",
   );
   expect(why(system, { f: "bandwidth", links: [], bytesPerSecond: 1 })).toBe(

@@ -126,7 +126,7 @@ test.runIf(can)("nodes and clients reach each other, each node under one address
 
 test.runIf(can)("a one-way cut drops packets in one direction only, and heals", async () => {
   await ping("n1", "n2");
-  const done = await inject({ f: "partition", shape: "one-way", grudge: { n2: ["n1"] } });
+  const done = await inject({ f: "partition", pattern: "one-way", grudge: { n2: ["n1"] } });
   const before = { there: await countersOf("n1", "n2"), back: await countersOf("n2", "n1") };
   let answered = false;
   const late = ping("n1", "n2").then((ms) => {
@@ -150,7 +150,7 @@ test.runIf(can)("a cut by reset closes open connections", async () => {
   const socket = await dial("n1");
   const reset = await inject({
     f: "partition",
-    shape: "clients",
+    pattern: "clients",
     grudge: { n1: [CLIENTS] },
     mode: "reset",
   });

@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Fault } from "../../../nemesis/fault.js";
 import { DRAWN_KINDS } from "../../../nemesis/schedule/draw-faults.js";
-import { listCutLinks, PARTITION_SHAPES } from "../../../nemesis/schedule/grudge.js";
+import { listCutLinks, PARTITION_PATTERNS } from "../../../nemesis/schedule/grudge.js";
 import { validateSchedule } from "../../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS, CUT_MODES } from "../../../nemesis/system.js";
 import { chooseSeed, rounds } from "../../rounds.js";
@@ -44,11 +44,11 @@ test("a pause avoids the nodes that a kill takes down at the same time", () => {
 });
 
 test("with a hub, every partition cuts one of its links", () => {
-  const shapes = ["bridge", "one", "one-way", "halves", "majorities-ring"] as const;
+  const patterns = ["bridge", "one", "one-way", "halves", "majorities-ring"] as const;
   for (const seed of SEEDS) {
-    for (const { fault } of drawSchedule(["partition"], shapes.length, {
+    for (const { fault } of drawSchedule(["partition"], patterns.length, {
       seed,
-      shapes,
+      patterns,
       hub: "n1",
     })) {
       expect(listCut(fault).flat(), JSON.stringify(fault)).toContain("n1");
@@ -68,22 +68,22 @@ test("kills and pauses hit one node, a minority or the leader, and only pauses h
 });
 
 test("without a known leader, no fault hits it", () => {
-  const shapes = PARTITION_SHAPES.filter((shape) => shape !== "leader");
-  expect(JSON.stringify(drawSchedule(DRAWN_KINDS, 30, { hasLeader: false, shapes }))).not.toContain(
-    "leader",
-  );
+  const patterns = PARTITION_PATTERNS.filter((pattern) => pattern !== "leader");
+  expect(
+    JSON.stringify(drawSchedule(DRAWN_KINDS, 30, { hasLeader: false, patterns })),
+  ).not.toContain("leader");
 });
 
-test("a run uses each shape once before any repeats", () => {
-  const shapes = drawSchedule(["partition"], PARTITION_SHAPES.length).map(
-    ({ fault }) => fault.f === "partition" && fault.shape,
+test("a run uses each pattern once before any repeats", () => {
+  const patterns = drawSchedule(["partition"], PARTITION_PATTERNS.length).map(
+    ({ fault }) => fault.f === "partition" && fault.pattern,
   );
-  expect(new Set(shapes)).toEqual(new Set(PARTITION_SHAPES));
+  expect(new Set(patterns)).toEqual(new Set(PARTITION_PATTERNS));
 });
 
 test("a cut of clients affects only clients, even with a hub", () => {
   for (const seed of SEEDS) {
-    const links = listCut(drawTurn(["partition"], { seed, shapes: ["clients"], hub: "n1" })[0]!);
+    const links = listCut(drawTurn(["partition"], { seed, patterns: ["clients"], hub: "n1" })[0]!);
     expect(links.filter((ends) => !ends.includes(CLIENTS))).toEqual([]);
     expect(links.flat()).toContain("n1");
   }

@@ -5,7 +5,7 @@ import { draw } from "../../../checker/base/random.js";
 import { createDraw, shuffle } from "../../../nemesis/schedule/draw.js";
 import {
   type Grudge,
-  PARTITION_SHAPES,
+  PARTITION_PATTERNS,
   aimAtTraffic,
   bridge,
   completeGrudge,
@@ -17,7 +17,7 @@ import {
   minorityOf,
   minorityThirdOf,
   NODES_MIN,
-  DEFAULT_SHAPES,
+  DEFAULT_PATTERNS,
 } from "../../../nemesis/schedule/grudge.js";
 import { CLIENTS } from "../../../nemesis/system.js";
 import { chooseSeed, rounds } from "../../rounds.js";
@@ -32,11 +32,11 @@ const isMutual = (grudge: Grudge): boolean =>
   listCutLinks(grudge).every(({ from, to }) => grudge[from]?.includes(to));
 /** Draws a grudge and expects it to be resolved. */
 function drawResolved(
-  shape: (typeof PARTITION_SHAPES)[number],
+  pattern: (typeof PARTITION_PATTERNS)[number],
   nodes: readonly string[],
   at: number,
 ): Grudge {
-  const grudge = drawGrudge(shape, nodes, createDraw(at, 0, "test"));
+  const grudge = drawGrudge(pattern, nodes, createDraw(at, 0, "test"));
   if (grudge === "isolate-leader") throw new Error("unresolved");
   return grudge;
 }
@@ -97,25 +97,25 @@ test("inverting converts the nodes that each node hears into a grudge", () => {
   );
 });
 
-test("every shape cuts links between the given nodes, and never a node from itself", () => {
+test("every pattern cuts links between the given nodes, and never a node from itself", () => {
   fc.assert(
     fc.property(
-      fc.constantFrom(...PARTITION_SHAPES),
+      fc.constantFrom(...PARTITION_PATTERNS),
       fc.integer({ min: 0, max: 6 }),
       fc.integer(),
-      (shape, more, at) => {
-        const nodes = names(NODES_MIN[shape] + more);
-        const grudge = drawGrudge(shape, nodes, createDraw(at, 0, "test"), [
+      (pattern, more, at) => {
+        const nodes = names(NODES_MIN[pattern] + more);
+        const grudge = drawGrudge(pattern, nodes, createDraw(at, 0, "test"), [
           nodes.slice(0, 1),
           nodes.slice(1),
         ]);
-        if (shape === "leader") {
+        if (pattern === "leader") {
           expect(grudge).toBe("isolate-leader");
           return;
         }
         const links = listCutLinks(grudge as Grudge);
         expect(links.length).toBeGreaterThan(0);
-        const ends = shape === "clients" ? [...nodes, CLIENTS] : nodes;
+        const ends = pattern === "clients" ? [...nodes, CLIENTS] : nodes;
         expect(
           links.filter(({ from, to }) => !ends.includes(from) || !ends.includes(to) || from === to),
         ).toEqual([]);
@@ -130,8 +130,8 @@ test("one, halves, majority and minority split the nodes in two by their size", 
   fc.assert(
     fc.property(fc.integer({ min: 3, max: 9 }), fc.integer(), (n, at) => {
       const nodes = names(n);
-      const splits = (["one", "halves", "majority", "minority"] as const).map((shape) => {
-        const grudge = drawResolved(shape, nodes, at);
+      const splits = (["one", "halves", "majority", "minority"] as const).map((pattern) => {
+        const grudge = drawResolved(pattern, nodes, at);
         const groups = new Set(nodes.map((node) => listHeardNodes(grudge, nodes, node).join()));
         const sides = [...groups].map((group) => group.split(",").length).sort((a, b) => a - b);
         return isMutual(grudge) ? sides : "not mutual";
@@ -241,8 +241,8 @@ test("a cut of clients loses requests, answers or both, and does not affect link
   expect(seen.size, [...seen].join()).toBe(6);
 });
 
-test("the default shapes cut nodes from each other", () => {
-  expect(DEFAULT_SHAPES).toEqual([
+test("the default patterns cut nodes from each other", () => {
+  expect(DEFAULT_PATTERNS).toEqual([
     "one",
     "halves",
     "majority",
@@ -254,7 +254,7 @@ test("the default shapes cut nodes from each other", () => {
   ]);
 });
 
-test("a partition between idle nodes is moved to a busy link and keeps its shape", () => {
+test("a partition between idle nodes is moved to a busy link and keeps its pattern", () => {
   const star = [
     { from: "n1", to: "n2" },
     { from: "n2", to: "n1" },
@@ -278,18 +278,18 @@ const sizes = (grudge: Grudge): number[] =>
 
 test("every partition can be moved to the only link with traffic", () => {
   const cases = fc.tuple(
-    fc.constantFrom(...DEFAULT_SHAPES),
+    fc.constantFrom(...DEFAULT_PATTERNS),
     fc.integer({ min: 3, max: 7 }),
     fc.nat(),
     fc.nat(),
     fc.nat(),
   );
   fc.assert(
-    fc.property(cases, ([shape, size, at, a, b]) => {
+    fc.property(cases, ([pattern, size, at, a, b]) => {
       const nodes = names(size);
       const from = nodes[a % size]!;
       const to = nodes.filter((node) => node !== from)[b % (size - 1)]!;
-      const resolved = drawGrudge(shape, nodes, createDraw(at, 0, "test"));
+      const resolved = drawGrudge(pattern, nodes, createDraw(at, 0, "test"));
       fc.pre(resolved !== "isolate-leader");
       const aimed = aimAtTraffic(resolved, [{ from, to }]);
       expect(aimed[to]).toContain(from);

@@ -20,7 +20,7 @@ const problemsOf = (text: string): readonly string[] => {
   return script.ok ? [] : script.problems.map(({ line, text }) => `${line}: ${text}`);
 };
 
-const cut = { f: "partition", shape: "by-hand", grudge: completeGrudge([["n1"], ["n2", "n3"]]) };
+const cut = { f: "partition", pattern: "by-hand", grudge: completeGrudge([["n1"], ["n2", "n3"]]) };
 
 test("a schedule can be one line of text, and faults without an end last until the end of the run", () => {
   expect(faultsOf(read("at 2s partition n1 | n2,n3; at 5s heal; at 6s kill leader"))).toEqual([
@@ -119,10 +119,10 @@ at 0s custom compact n1 for 1s
   const faults = faultsOf(read(script)).map(({ fault }) => fault);
   expect(new Set(faults.map(({ f }) => f))).toEqual(new Set(FAULT_KINDS));
   expect(faults).toMatchObject([
-    { shape: "majorities-ring", mode: "reset", flap: { onMs: 100, offMs: 50 } },
-    { shape: "leader", grudge: "isolate-leader" },
-    { shape: "one", grudge: isolate("n2", nodes) },
-    { shape: "by-hand", grudge: { n2: ["n1"], n3: ["n1"], n1: ["clients"] } },
+    { pattern: "majorities-ring", mode: "reset", flap: { onMs: 100, offMs: 50 } },
+    { pattern: "leader", grudge: "isolate-leader" },
+    { pattern: "one", grudge: isolate("n2", nodes) },
+    { pattern: "by-hand", grudge: { n2: ["n1"], n3: ["n1"], n1: ["clients"] } },
     { who: ["n1", "n2"], signal: "SIGTERM" },
     { who: [expect.any(String)], flap: { onMs: 20, offMs: 10 } },
     {
@@ -235,7 +235,7 @@ test("drawn and saved schedules are read unchanged", () => {
       fc.integer(),
       fc.subarray([...DRAWN_KINDS], { minLength: 1, maxLength: 4 }),
       (seed, kinds) => {
-        const faults = drawSchedule(kinds, 3, { nodes, shapes: ["one", "clients"], seed });
+        const faults = drawSchedule(kinds, 3, { nodes, patterns: ["one", "clients"], seed });
         expect(read(JSON.stringify({ format: 1, faults }))).toEqual({
           ok: true,
           faults,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { FAULT_KINDS } from "../../../nemesis/fault.js";
-import { PARTITION_SHAPES } from "../../../nemesis/schedule/grudge.js";
+import { PARTITION_PATTERNS } from "../../../nemesis/schedule/grudge.js";
 import { validateSchedule } from "../../../nemesis/schedule/validate-schedule.js";
 import { FIVE_NODES as nodes } from "../draw-schedule.js";
 
@@ -22,7 +22,7 @@ test("every problem of a file is reported with its location", () => {
       { atMs: -1, forMs: "x", fault: { f: "flood" } },
       { id: "a", atMs: 0, forMs: 1, fault: { f: "kill", who: [] } },
       { id: "a", atMs: 0, forMs: 1, fault: { f: "pause", who: ["n9"] } },
-      { atMs: 0, forMs: 1, fault: { f: "partition", shape: "star", grudge: { n1: ["n1"] } } },
+      { atMs: 0, forMs: 1, fault: { f: "partition", pattern: "star", grudge: { n1: ["n1"] } } },
       {
         atMs: 0,
         forMs: 1,
@@ -38,7 +38,7 @@ test("every problem of a file is reported with its location", () => {
     `faults[1].fault.f: "flood" is not one of ${FAULT_KINDS.join(", ")}`,
     "faults[2].fault.who: [] is not a non-empty list",
     'faults[3].fault.who[0]: "n9" is not one of n1, n2, n3, n4, n5',
-    `faults[4].fault.shape: "star" is not one of ${PARTITION_SHAPES.join(", ")}, by-hand`,
+    `faults[4].fault.pattern: "star" is not one of ${PARTITION_PATTERNS.join(", ")}, by-hand`,
     "faults[4].fault.grudge.n1: a node always hears itself",
     'faults[5].fault.links[0]: "n1" has no link to itself',
   ]);
@@ -61,7 +61,7 @@ test("each kind of problem is reported with its location, unknown fields include
     { f: "kill", who: ["n1"], for: 3 },
     {
       f: "partition",
-      shape: "one",
+      pattern: "one",
       grudge: { n1: ["n2"] },
       mode: "bend",
       flap: { onMs: 0, offMs: 1 },
