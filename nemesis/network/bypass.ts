@@ -116,7 +116,7 @@ class Watch {
       .map(({ from, to }) => this.#seen.get(pairKey(from, to)))
       .find(Boolean);
     if (talking !== undefined) {
-      return `the nodes were not separated, because ${talking}, past the links`;
+      return `the nodes were not separated, because ${talking}, past the proxies`;
     }
 
     const doubt = this.#isBlind

@@ -490,7 +490,7 @@ function openNetwork(
   ports: readonly number[],
 ): Promise<ClusterNetwork> {
   const { nodes, clients, datacenters, needs = NO_NEEDS } = options;
-  return openClusterNetwork(options.network ?? "links", {
+  return openClusterNetwork(options.network ?? "proxies", {
     nodes,
     clients,
     hostNames: nodes.map((name) => program.describeNode?.(name).hostNames ?? []),

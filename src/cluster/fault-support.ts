@@ -35,15 +35,15 @@ type PartSupport = Omit<FaultSupport, "hasLeader">;
 
 const RESTARTS = ["kill", "crash-loop", "rolling"] as const;
 
-const LINKS: PartSupport = {
+const PROXIES: PartSupport = {
   kinds: ["partition", "delay", "bandwidth", "packet"],
   cutModes: CUT_MODES,
 };
 
 const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
   direct: { kinds: [] },
-  links: LINKS,
-  namespaces: { ...LINKS, packetEffects: ["loss"] },
+  proxies: PROXIES,
+  namespaces: { ...PROXIES, packetEffects: ["loss"] },
   // Delays are assumed to work, because only a connection shows whether the kernels of the hosts
   // have netem.
   hosts: {

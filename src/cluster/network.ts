@@ -42,7 +42,7 @@ export interface ClusterNetwork {
   address(from: string, to: string, port: number): Address;
   /**
    * Opens a client connection to the node from this process. It takes the link of `from`, which is
-   * one of `clients` or, in a network of links, a node.
+   * one of `clients` or, in a network of proxies, a node.
    */
   dial(to: string, port: number, from?: string): Duplex;
   place(node: string): NodePlacement;
@@ -82,7 +82,7 @@ export async function openClusterNetwork(
 ): Promise<ClusterNetwork> {
   const { nodes, clients = [] } = options;
   const open = {
-    links: openLinkNetwork,
+    proxies: openProxyNetwork,
     namespaces: openNamespaceNetwork,
     hosts: openHostNetwork,
     direct: openDirectNetwork,
@@ -148,7 +148,7 @@ const HOST = "127.0.0.1";
  */
 export const OWN_PORT_BASE = 7000;
 
-async function openLinkNetwork({
+async function openProxyNetwork({
   nodes,
   framing,
   unixSockets,

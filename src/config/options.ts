@@ -169,8 +169,8 @@ export const PLACEMENT_OPTIONS = {
   simulate: option("virtual time: fast and deterministic", SWITCH, { group: "Test:" }),
   // The network "hosts" is no choice here, because `--hosts` selects it.
   network: option(
-    "links (proxies on 127.0.0.1), namespaces (a sandbox for each node; the default with --db on Linux) or direct (no network faults)",
-    choice(["links", "namespaces", "direct"]),
+    "proxies (one for each link, on 127.0.0.1), namespaces (a sandbox for each node; the default with --db on Linux) or direct (no network faults)",
+    choice(["proxies", "namespaces", "direct"]),
     { placeholder: "<kind>" },
   ),
   dbBin: option(

@@ -77,10 +77,10 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
   }
 
   const network = hosts === undefined ? read.network : "hosts";
-  if (datacenters !== undefined && (network ?? "links") !== "links") {
+  if (datacenters !== undefined && (network ?? "proxies") !== "proxies") {
     const option = hosts === undefined ? `--network ${network}` : "--hosts";
     problems.push(
-      `${option} cannot be combined with --set datacenters (only links delay messages between them)`,
+      `${option} cannot be combined with --set datacenters (only proxies delay messages between them)`,
     );
   }
 

@@ -153,7 +153,7 @@ export async function chooseNetwork(
     warn(
       `no private namespaces (${obstacle.why}), so partitions cut only the links to {peers}${aboutFiles}; to fix it: ${describeFix(obstacle)}`,
     );
-    return "links";
+    return "proxies";
   }
 
   // Root can create the namespaces of the nodes from here.

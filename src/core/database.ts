@@ -65,7 +65,7 @@ export interface Placement {
 export interface ConfiguredDatabase {
   readonly info: DatabaseInfo;
   readonly nodes: readonly string[];
-  /** If absent, the network is namespaces where they are possible, and otherwise links. */
+  /** If absent, the network is namespaces where they are possible, and otherwise proxies. */
   readonly network?: NetworkKind;
   readonly support: DatabaseSupport;
   readonly promises: Promised;

@@ -269,7 +269,7 @@ const testFields = {
    */
   simulated: z.literal(true).exactOptional(),
   /**
-   * If absent, the network is namespaces where they are possible, and otherwise links. The run
+   * If absent, the network is namespaces where they are possible, and otherwise proxies. The run
    * records its choice.
    */
   network: z.enum(NETWORKS).exactOptional(),

@@ -224,7 +224,7 @@ export function placeNodes(
     );
   }
 
-  let required: "links" | "namespaces" | "direct" | "hosts" | undefined;
+  let required: "proxies" | "namespaces" | "direct" | "hosts" | undefined;
   if (attach) required = "direct";
   else if (isOnHosts) required = "hosts";
   else if (needsNamespaces(definition, nodes)) required = "namespaces";
@@ -233,7 +233,7 @@ export function placeNodes(
   const suggested = parseValue(
     `run.network of ${name}`,
     run["network"],
-    choice(["links", "namespaces", "direct"]),
+    choice(["proxies", "namespaces", "direct"]),
     problems,
   );
   const network = required ?? placement.network ?? suggested;

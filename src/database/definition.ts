@@ -146,9 +146,9 @@ export interface DatabaseDefinition<F extends string = never>
   readonly url?: (at: Address) => string;
   /**
    * namespaces: the nodes need their own addresses, for example because all use the same ports;
-   * requires Linux. links: they run in the network of this machine, for example because they need a
-   * service there. direct: the same without network faults. Default: namespaces where they are
-   * possible, otherwise links.
+   * requires Linux. proxies: they run in the network of this machine, for example because they need
+   * a service there. direct: the same without network faults. Default: namespaces where they are
+   * possible, otherwise proxies.
    */
   readonly network?: NetworkKind;
   /** Default: no clock faults. */

@@ -108,7 +108,7 @@ export async function startExternalCluster(
 const CONTAINER_HINT =
   "kvtest's container runs only programs for Linux, Node.js and Python: give a store that was built for another system a Compose file, whose images your engine builds";
 const NETWORK_HINT =
-  "every node has a private network; --network links is for nodes that need that of this machine";
+  "every node has a private network; --network proxies is for nodes that need that of this machine";
 /** This many bytes at the end of each log are searched for the cause of a failure. */
 const EXPLAINED_BYTES = 16_384;
 

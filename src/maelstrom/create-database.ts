@@ -105,8 +105,8 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
         );
       }
 
-      const { network = "links", ...others } = placement;
-      if (network !== "links" || Object.values(others).some(Boolean)) {
+      const { network = "proxies", ...others } = placement;
+      if (network !== "proxies" || Object.values(others).some(Boolean)) {
         problems.push(
           "Maelstrom nodes run on this machine as they are, with a network that kvtest simulates",
         );

@@ -81,7 +81,7 @@ const TIMEOUT_MS = 1000;
 function configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase {
   const store = configureStore(settings, placement, problems);
   const { nodes, protocol, fsync, datacenters } = store;
-  const { network = "links", simulated = false } = placement;
+  const { network = "proxies", simulated = false } = placement;
   problems.push(...findPlacementProblems(store, placement));
 
   const mode = modeOf(protocol);
@@ -142,7 +142,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
 }
 
 function findPlacementProblems({ fsync }: StoreConfig, placement: Placement): readonly string[] {
-  const { network = "links", simulated, bin, image, endpoints, nodeCommands } = placement;
+  const { network = "proxies", simulated, bin, image, endpoints, nodeCommands } = placement;
   const programs = {
     "--db-bin": bin,
     "--db-image": image,
@@ -159,7 +159,7 @@ function findPlacementProblems({ fsync }: StoreConfig, placement: Placement): re
       "--set fsync=off cannot be combined with --simulate (a simulated disk is always synced)",
     );
   }
-  if (network !== "links") {
+  if (network !== "proxies") {
     const flag = network === "hosts" ? "--hosts" : `--network ${network}`;
     problems.push(
       `${flag} cannot be combined with --simulate (a simulated cluster has no network)`,

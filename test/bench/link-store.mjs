@@ -105,7 +105,7 @@ async function measureReferenceStore(flags, clientCounts) {
   try {
     for (const [target, network] of /** @type {const} */ ([
       ["direct", "direct"],
-      ["linked", "links"],
+      ["linked", "proxies"],
     ])) {
       const dir = mkdtempSync(join(scratch, `${target}-`));
       const cluster = await startReferenceCluster({

@@ -232,7 +232,7 @@ test("--only knows the trials about elections, although only a run can find the 
   const dir = project(`
 database:
   name: store
-  network: links
+  network: proxies
   start: { command: node, args: ["{port}", "{peers}"] }
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } }`);
 

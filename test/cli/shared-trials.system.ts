@@ -72,7 +72,7 @@ test("a store that cannot run twice runs once", async () => {
   const dir = project(`
 database:
   name: single
-  network: links
+  network: proxies
   edgeCases: []
   start: { command: node, args: [store.cjs, "{port}"] }
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } }

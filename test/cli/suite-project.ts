@@ -17,7 +17,7 @@ export function createQuirkyProject(quirks: string, { fields = "", rest = "" } =
   const dir = project(`
 database:
   name: quirky
-  network: links
+  network: proxies
   edgeCases: []
   start: { command: node, args: [store.cjs, "{port}", "{data}", ${quirks}] }
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } }

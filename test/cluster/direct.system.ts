@@ -1,4 +1,4 @@
-/** Clusters without links or namespaces. */
+/** Clusters without proxies or namespaces. */
 
 import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";

@@ -26,7 +26,7 @@ test("a started cluster supports what was stated", async () => {
   });
   try {
     const stated = describeProcessSupport({
-      network: "links",
+      network: "proxies",
       hardware: "reference",
       hasLeader: true,
       more: [],

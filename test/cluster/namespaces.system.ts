@@ -1,4 +1,4 @@
-/** Clusters in network namespaces, without links. */
+/** Clusters in network namespaces, without proxies. */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -96,14 +96,14 @@ function expectUnchanged(home: string): void {
 
 test.runIf(HAS_NAMESPACES).each([
   ["an ordinary user", "namespaces", kvtestAsUser],
-  ["an ordinary user", "links", kvtestAsUser],
+  ["an ordinary user", "proxies", kvtestAsUser],
   ["this user", "namespaces", kvtestAsThisUser],
 ])(
   "nodes, tasks, steps, versions and shell clients stay inside, for %s with %s",
   async (_, network, kvtest) => {
     const { home, paths, reached, listen, define } = await createMachine();
     const version = ["node", "store.mjs", "version", "-", "-", "-", ...paths];
-    // With links, and for the version, abstract sockets are as reachable as the ports of this
+    // With proxies, and for the version, abstract sockets are as reachable as the ports of this
     // machine.
     if (network === "namespaces") paths.push((await listen(`\0${home}`)).replace("\0", "@"));
     const request = (address: string) => [
@@ -185,7 +185,7 @@ test.runIf(HAS_NAMESPACES)(
   },
 );
 
-test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
+test.runIf(HAS_NAMESPACES).each(["namespaces", "proxies"])(
   "a client ends when kvtest is killed, with %s",
   async (network) => {
     const { home, define } = await createMachine();

@@ -45,7 +45,7 @@ const RUN = [
   "linearizable",
 ];
 
-test.runIf(HAS_NAMESPACES).each(["namespaces", "links"])(
+test.runIf(HAS_NAMESPACES).each(["namespaces", "proxies"])(
   "nodes that all use ./data do not share it, and its earlier files are named, with the network %s",
   async (network) => {
     const nodes = `nodes:
@@ -202,7 +202,7 @@ test.runIf(HAS_NAMESPACES)(
     );
     const script =
       'mount -t tmpfs none disk; "$@" || true; find disk new /dev/shm/new /var/tmp/new 2>/dev/null || true';
-    const main = [process.execPath, program, ...RUN, "--nodes", "1", "--network", "links"];
+    const main = [process.execPath, program, ...RUN, "--nodes", "1", "--network", "proxies"];
     const options = { cwd: home, encoding: "utf8", stdio: "pipe" } as const;
     expect(execFileSync("unshare", ["-Urm", "sh", "-ec", script, "sh", ...main], options)).toBe(
       "disk\n",

@@ -123,7 +123,7 @@ test.runIf(HAS_NAMESPACES)("Ctrl-C reaches the run once, and its history is chec
 });
 
 test.runIf(HAS_NAMESPACES)(
-  "without user namespaces, a run says so once and uses links",
+  "without user namespaces, a run says so once and uses proxies",
   async () => {
     const dir = defineStore("127.0.0.1");
     const flags = [
@@ -139,7 +139,7 @@ test.runIf(HAS_NAMESPACES)(
     const { exitCode, stdout, stderr } = await kvtestAsUser(flags, dir, { deniesNamespaces: true });
     expect(exitCode, stdout + stderr).toBe(0);
     expect(stderr).toMatch(/^kvtest: no private namespaces .*; to fix it: .+$/);
-    expect(JSON.parse(readLatest(dir, "config.json"))).toMatchObject({ network: "links" });
+    expect(JSON.parse(readLatest(dir, "config.json"))).toMatchObject({ network: "proxies" });
   },
 );
 

@@ -58,9 +58,9 @@ test.each([
     /could not confirm the partition, because n1 accepted short|n2 had a TCP connection to n1/,
   ],
 ])(
-  "with links, a partition that heartbeats go around is not effective: %s",
+  "with proxies, a partition that heartbeats go around is not effective: %s",
   async (way, message) => {
-    const { exitCode, because } = await isolateLeader(way, "--network", "links");
+    const { exitCode, because } = await isolateLeader(way, "--network", "proxies");
     expect([exitCode, because]).toEqual([2, expect.stringMatching(message)]);
     expect(because).toContain("use --network namespaces");
   },
@@ -75,7 +75,7 @@ test.runIf(HAS_NAMESPACES).each(["second-port", "udp"])(
 );
 
 test("a store that uses only its links passes, although a node connects to a second port of its own", async () => {
-  const { exitCode, because } = await isolateLeader("none", "--network", "links");
+  const { exitCode, because } = await isolateLeader("none", "--network", "proxies");
   expect(exitCode, because).toBe(0);
 });
 

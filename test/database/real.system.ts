@@ -81,7 +81,7 @@ test.skipIf(missingFor("redis"))(
 
 for (const [expected, run] of [
   ["namespaces", runDatabaseAsUser],
-  ["links", runDatabaseWithoutNamespaces],
+  ["proxies", runDatabaseWithoutNamespaces],
 ] as const) {
   test.skipIf(missingFor("postgres"))(
     `PostgreSQL with ${expected} stays serializable under partitions and kills`,

@@ -49,7 +49,7 @@ test.runIf(HAS_NAMESPACES)("a test with functions says that it got none", async 
     `database: "./db.yaml", nodes: 1, checkers: ${checkers}`,
   );
   expect([config.network, warnings.join("\n")]).toEqual([
-    "links",
+    "proxies",
     expect.stringContaining("the test has functions"),
   ]);
 });

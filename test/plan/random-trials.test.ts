@@ -50,7 +50,7 @@ async function planStore(definition: object, options: object, seed = 1): Promise
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
   return requirePlan(
-    withOptions(loaded.value, { network: "links", trials: "random", ...options }),
+    withOptions(loaded.value, { network: "proxies", trials: "random", ...options }),
     seed,
   );
 }

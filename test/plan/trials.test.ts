@@ -37,7 +37,7 @@ async function planStore(
   const start = { command: "store", args: ["{port}", "{data}", "{peers}"] };
   const loaded = await loadDatabase({ name: "store", start, http, ...definition }, ".");
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
-  return requirePlan(withOptions(loaded.value, { network: "links", ...options }), seed);
+  return requirePlan(withOptions(loaded.value, { network: "proxies", ...options }), seed);
 }
 
 test("the seed varies the order and the timing of the trials, but not which there are", () => {

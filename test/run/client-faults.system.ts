@@ -23,7 +23,7 @@ process.stdin.pipe(require("node:net").connect({ host, port, noDelay: true })).p
 const FAULTS =
   "at 0.5s isolate client:0 for 1s; at 2s delay client:1 latency=500ms for 1s; at 4s pause client:2 for 1s";
 
-test.each([[[]], [["--network", "links"]]])(
+test.each([[[]], [["--network", "proxies"]]])(
   "a client program is cut off, delayed and paused by itself %j",
   async (flags) => {
     const dir = freshDir();

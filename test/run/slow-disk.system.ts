@@ -107,7 +107,7 @@ test.runIf(canRun)("without strace, a slow disk is refused before anything start
   symlinkSync("/bin/sh", join(dir, "sh"));
   const { exitCode, output } = await runInProject(
     dir,
-    [...RUN, "--network", "links", "--nemesis", "disk"],
+    [...RUN, "--network", "proxies", "--nemesis", "disk"],
     {
       PATH: dir,
     },

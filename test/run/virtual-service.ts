@@ -107,7 +107,7 @@ export async function runService(
     });
   const out = freshDir();
   const loaded = await loadDatabase(
-    { name: "library", start: { command: "node" }, network: "links", client: open, scans: true },
+    { name: "library", start: { command: "node" }, network: "proxies", client: open, scans: true },
     out,
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("\n"));

@@ -94,7 +94,7 @@ describe.runIf(HAS_NAMESPACES)("a store", () => {
     const folder = "/var/lib/kvtest-habits";
     const { exitCode, output } = await init("FOLDER=/var/lib");
     expect([exitCode, output]).toEqual([254, expect.stringContaining("list it under `writable`")]);
-    expect(output).not.toContain("--network links");
+    expect(output).not.toContain("--network proxies");
     await expectPass(await init(`FOLDER=${folder}`, [...CURL, "--set", `writable=${folder}`]));
     expect(existsSync(folder)).toBe(false);
   });

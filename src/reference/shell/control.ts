@@ -95,7 +95,7 @@ export class ClusterControl implements Control {
 
   get #links(): Network {
     const { network } = this.#cluster.system;
-    if (network === undefined) throw new Error("this cluster has no links");
+    if (network === undefined) throw new Error("this cluster has no proxies");
     return network;
   }
 
