@@ -294,7 +294,7 @@ function createJudge(
   const fromRunRecord: JudgeOptions["knownVerdicts"] =
     record === null ? {} : { completed: checkCompletion(read.history, record) };
   const recovered =
-    record === null && options.allowVacuous !== true ? findMissingRecovery(read.history) : null;
+    record === null && options.allowUntested !== true ? findMissingRecovery(read.history) : null;
 
   // Where the states of the replicas were not recorded, the final reads stand for them.
   const hasFinalReads =
@@ -345,7 +345,7 @@ function findMissingRecovery(history: History): Verdict<null> | null {
     later.length === 0
       ? "no operation began"
       : `${formatCount(later.length, "operation")} began and none succeeded`;
-  const because = `after the last fault had ended (#${end.index}), ${seen}, so nothing shows that the database came back. --allow-vacuous accepts that.`;
+  const because = `after the last fault had ended (#${end.index}), ${seen}, so nothing shows that the database came back. --allow-untested accepts that.`;
   return {
     checker: "recovered",
     role: "evidence",

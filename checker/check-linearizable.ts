@@ -8,7 +8,7 @@
  * Sound: `invalid` is a proof. Complete up to `stepsMax`; beyond it the verdict is `unknown`. The
  * budget counts steps instead of seconds, so the same history gets the same verdict on every
  * machine. Whether the history contains enough operations to be a test is checked in
- * `run/vacuity.ts`.
+ * `run/tested.ts`.
  */
 
 import type { History } from "./history/operation.js";

@@ -3,7 +3,7 @@
 import type { CompletionDetails } from "./run/completion.js";
 import type { ConvergenceDetails } from "./run/convergence-details.js";
 import type { PerformanceDetails } from "./run/performance-details.js";
-import type { VacuityDetails } from "./run/vacuity.js";
+import type { TestedDetails } from "./run/tested.js";
 import type { StalenessDetails } from "./staleness/details.js";
 import type { Verdict, Result } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
@@ -23,7 +23,7 @@ interface DetailsByChecker {
   readonly converges: ConvergenceDetails;
   readonly fresh: StalenessDetails;
   readonly linearizable: LinearizabilityDetails;
-  readonly "not-vacuous": VacuityDetails;
+  readonly tested: TestedDetails;
   readonly statistics: PerformanceDetails;
 }
 

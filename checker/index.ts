@@ -66,7 +66,7 @@ export type {
   PerformanceDetails,
 } from "./run/performance-details.js";
 export { checkPerformance, measurePerformance } from "./run/performance.js";
-export { checkVacuity } from "./run/vacuity.js";
+export { checkTested } from "./run/tested.js";
 export type { StalenessDetails } from "./staleness/details.js";
 export { checkWeakRegister } from "./staleness/regular.js";
 export { checkStaleness } from "./staleness/staleness.js";

@@ -24,7 +24,7 @@ import { checkAvailability } from "./run/availability.js";
 import { checkPerformance } from "./run/performance.js";
 import { checkProtocol } from "./run/protocol.js";
 import { checkStaleness } from "./staleness/staleness.js";
-import { checkVacuity } from "./run/vacuity.js";
+import { checkTested } from "./run/tested.js";
 import { checkIntact } from "./edge-cases.js";
 import {
   type LostWrites,
@@ -100,7 +100,7 @@ export interface JudgeOptions {
   /** Further checkers, all of which must find the history valid. */
   readonly checkers?: readonly Checker[];
   /** Accept histories without ok reads, ok writes or effective faults. Default: false. */
-  readonly allowVacuous?: boolean;
+  readonly allowUntested?: boolean;
   /**
    * Whether the history is from a run of kvtest, and so must record the end of that run. Default:
    * true if it has any event of a run.
@@ -204,12 +204,12 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
     const record = readRunRecord(history);
     return record === null && !isRun ? null : checkCompletion(history, record);
   },
-  "not-vacuous": (history, { model = "auto" }) => {
+  tested: (history, { model = "auto" }) => {
     const record = readRunRecord(history);
     const chosen = model === "auto" ? undefined : model;
     const resolvedModel = typeof chosen === "string" ? createModel(chosen) : chosen;
 
-    return checkVacuity(
+    return checkTested(
       history,
       record === null ? undefined : { ...record, plannedFaults: record.faults },
       resolvedModel,
@@ -373,7 +373,7 @@ function listRequired(
   options: JudgeOptions,
   verdictOf: GetVerdict,
 ): readonly string[] {
-  const { claims, convergesIfReadable = true, allowVacuous = false } = options;
+  const { claims, convergesIfReadable = true, allowUntested = false } = options;
   const addsConvergence =
     convergesIfReadable &&
     readRunRecord(history)?.waits.some(({ addsClaim }) => addsClaim) === true;
@@ -383,14 +383,14 @@ function listRequired(
 
   // A run that ended early cannot pass anyway, so its lack of operations is not reported as well.
   const completion = findDetails([verdictOf("completed")], "completed");
-  // Every property holds for an empty history, so `allowVacuous` does not apply to one.
-  const mayBeVacuous =
-    completion?.endedEarly === true || (allowVacuous && columnsOf(history).count > 0);
+  // Every property holds for an empty history, so `allowUntested` does not apply to one.
+  const mayBeUntested =
+    completion?.endedEarly === true || (allowUntested && columnsOf(history).count > 0);
 
   return [
     ...new Set([...claims, ...(addsConvergence ? ["converges"] : [])]),
     ...general,
-    ...(mayBeVacuous ? [] : ["not-vacuous"]),
+    ...(mayBeUntested ? [] : ["tested"]),
   ];
 }
 

@@ -1,6 +1,6 @@
 /**
  * The operations of all models and workloads, each declared once. The reader, the detection of the
- * model, the check for vacuous histories and the explanations all ask this table.
+ * model, the check `tested` and the explanations all ask this table.
  */
 
 /** What an operation takes, what it answers, and whether it can change the object. */

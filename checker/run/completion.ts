@@ -27,7 +27,7 @@ import {
   summarizeFaults,
   FEW_SUCCESSES,
   SUCCESS_SHARE_MIN,
-} from "./vacuity.js";
+} from "./tested.js";
 
 /**
  * The things that a run left out for one reason. For example, `what` is `["deletes"]` and `why` is

@@ -23,7 +23,7 @@ import {
   type ServedKey,
 } from "./run-record.js";
 import { listKinds } from "./services.js";
-import { effectsOf } from "./vacuity.js";
+import { effectsOf } from "./tested.js";
 
 export interface Outage extends OutageStart {
   /** The event from which the fault was fully in effect, and its time. */

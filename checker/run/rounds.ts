@@ -9,7 +9,7 @@ import type { History, Operation } from "../history/operation.js";
 import { columnsOf, FAIL, NEVER } from "../history/operation-columns.js";
 import { isArray, isObject } from "../base/json.js";
 import { listTrials, readRunRecord, type RecordedWait } from "./run-record.js";
-import { effectsOfRow } from "./vacuity.js";
+import { effectsOfRow } from "./tested.js";
 
 /** The values that one replica held for one key: never empty, sorted, distinct. */
 interface KeyState {

@@ -26,7 +26,7 @@ import {
 import type { OperationKind, TimeRange } from "./performance-details.js";
 import { listTrials, markLoad, readRunRecord, readUnsent } from "./run-record.js";
 import { errorName, wasRejected } from "./services.js";
-import { effectsOfRow } from "./vacuity.js";
+import { effectsOfRow } from "./tested.js";
 
 /**
  * One entry per operation of the history. An operation without a completion lasts until the last

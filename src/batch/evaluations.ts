@@ -16,7 +16,7 @@ import { hideSecrets } from "../core/secrets.js";
 export const EVALUATIONS = {
   /** `kvtest sweep` compares figures, whatever the database claims. */
   figures: {
-    checkers: ["linearizable", "fresh", "converges", "statistics", "not-vacuous"],
+    checkers: ["linearizable", "fresh", "converges", "statistics", "tested"],
     evaluate: measureRun,
   },
   /** `kvtest campaign` needs only the verdicts of the claims. */

@@ -22,7 +22,7 @@ export interface CheckFlags extends SubjectFlags {
   readonly json?: boolean;
   readonly html?: string;
   readonly verbose?: boolean;
-  readonly allowVacuous?: boolean;
+  readonly allowUntested?: boolean;
   readonly map?: string;
   readonly availability?: string;
 }

@@ -88,7 +88,7 @@ function checkOwnWorkload(read: ReadHistory, recorded: RunConfig, flags: CheckFl
     flags.expect === undefined
       ? recorded
       : { ...recorded, checkers: [], ...readExpected(flags.expect, false, []) };
-  const judging = createJudgeOptions(config, { allowVacuous: flags.allowVacuous === true });
+  const judging = createJudgeOptions(config, { allowUntested: flags.allowUntested === true });
   const verdict = judgeHistory(history, judging);
 
   const input = {
@@ -157,7 +157,7 @@ async function checkRead(
     claims,
     checkers: [...recordedCheckers, ...limits.map(createLimitChecker)],
     ...(consistency === null ? {} : { consistency }),
-    ...(flags.allowVacuous === true ? { allowVacuous: true } : {}),
+    ...(flags.allowUntested === true ? { allowUntested: true } : {}),
     ...(options.availability === undefined ? {} : { availability: options.availability }),
     // The other checkers assume registers.
     informational: typeof search.model === "object" ? [] : registerCheckers,

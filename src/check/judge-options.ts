@@ -15,7 +15,7 @@ import { createLimitChecker } from "./limits.js";
 import { hideAroundNames, hideAroundWords, hideSecrets, replaceTexts } from "../core/secrets.js";
 
 export interface CheckOptions {
-  readonly allowVacuous: boolean;
+  readonly allowUntested: boolean;
   /** Budget of the linearizability search, in steps. */
   readonly stepsMax?: number;
   /** Checkers to run in addition to those that decide the claims. Default: all that apply. */
@@ -26,7 +26,7 @@ export interface CheckOptions {
 
 export function createJudgeOptions(
   config: TestSpec,
-  { allowVacuous, stepsMax, informational, checkers = [] }: CheckOptions,
+  { allowUntested, stepsMax, informational, checkers = [] }: CheckOptions,
 ): JudgeOptions {
   const { workload, claims, limits = [] } = config;
   const usualCheckers = limits.length === 0 ? informational : undefined;
@@ -40,7 +40,7 @@ export function createJudgeOptions(
     isRun: true,
     latestWriteWins: config.database.latestWriteWins,
     unpromised: config.unpromised,
-    allowVacuous,
+    allowUntested,
     availability: config.database.availability,
     consistency: workload.check?.consistency,
     stepsMax,

@@ -62,7 +62,10 @@ export function checkCommand(): Command {
     .option("--html <file>", "also write the report as a page")
     .optionsGroup(MORE_OPTIONS)
     .option("--steps-max <steps>", "maximum steps of the search; then the verdict is unknown")
-    .option("--allow-vacuous", "accept histories without successful operations or effective faults")
+    .option(
+      "--allow-untested",
+      "accept histories without successful operations or effective faults",
+    )
     .option("--availability <share>", "required share of successful operations: total, or 0 to 1")
     .option(
       "--set <name=value>",

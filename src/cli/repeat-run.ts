@@ -32,7 +32,7 @@ export interface RepeatFlags {
   readonly like: string;
   readonly out: string;
   readonly verbose?: boolean;
-  readonly allowVacuous?: boolean;
+  readonly allowUntested?: boolean;
   readonly failFast?: boolean;
   readonly json?: boolean;
   readonly quiet?: boolean;
@@ -44,8 +44,8 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
   const refused = [
     flags.verbose &&
       "--verbose has no effect when --like repeats a violation (the report of an attempt has its trials, checks and faults)",
-    flags.allowVacuous &&
-      "--allow-vacuous has no effect when --like repeats a violation (only attempts that test the database confirm a fix)",
+    flags.allowUntested &&
+      "--allow-untested has no effect when --like repeats a violation (only attempts that test the database confirm a fix)",
   ].filter((problem) => typeof problem === "string");
   if (refused.length > 0) throw new UsageError("invalid options:", refused);
 

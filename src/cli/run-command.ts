@@ -87,7 +87,7 @@ const OTHER_FLAGS: readonly string[] = [
   "json",
   "quiet",
   "failFast",
-  "allowVacuous",
+  "allowUntested",
   "open",
   "verbose",
 ];

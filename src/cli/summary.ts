@@ -14,7 +14,7 @@ import {
   describeReached,
   listUnreached,
 } from "../../checker/run/situations.js";
-import { describeEffects } from "../../checker/run/vacuity.js";
+import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import { formatFindings, formatTrialTable, wrap } from "../diagnosis/diagnosis-text.js";
@@ -52,8 +52,8 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
   const situationTotal = reached === null ? "" : describeReached(reached);
   const situations = listSituationLines(reached).slice(1);
-  const vacuity = findDetails(verdicts, "not-vacuous");
-  const effects = describeEffects(vacuity?.faults.filter(({ began }) => began) ?? []);
+  const tested = findDetails(verdicts, "tested");
+  const effects = describeEffects(tested?.faults.filter(({ began }) => began) ?? []);
   const faults = [effects, situationTotal].filter((text) => text !== "").join("; ");
   const trials = table === null ? "" : `, in ${formatCount(table.rows.length, "trial")}`;
 

@@ -31,7 +31,7 @@ export async function keepProof<Result>(
     if (dir === null || error instanceof UsageError) throw error;
 
     const { judgeFailedRun } = await import("../check/judge-run.js");
-    const judged = await judgeFailedRun(dir, { allowVacuous: false, checkers, observer });
+    const judged = await judgeFailedRun(dir, { allowUntested: false, checkers, observer });
     if (judged === null) throw error;
 
     const warning = `the run failed after it had found a violation: ${describeRunError(error)}`;

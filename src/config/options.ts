@@ -129,7 +129,7 @@ export const LOAD_OPTIONS = {
     "how long the database may take to serve again after a trial (default: 3 minutes or ten failover times, plus twice the longest fault)",
     duration({ min: 0.1, max: 86_400 }, "s"),
   ),
-  allowVacuous: option("accept runs without successful operations or effective faults", SWITCH),
+  allowUntested: option("accept runs without successful operations or effective faults", SWITCH),
 };
 
 export const NEMESIS_OPTIONS = {

@@ -87,7 +87,7 @@ export async function runTest(
     const { runInMemory } = await loadRunner();
     return runInMemory(
       { ...planned, plan: createPlan(planned) },
-      { allowVacuous: allowsVacuous(planned), informational: options.informational },
+      { allowUntested: allowsUntested(planned), informational: options.informational },
     );
   }
 
@@ -98,7 +98,8 @@ export async function runTest(
   return { ...result, rerun: formatRerun(planned) };
 }
 
-const allowsVacuous = ({ loaded }: PlannedTest): boolean => loaded.options["allowVacuous"] === true;
+const allowsUntested = ({ loaded }: PlannedTest): boolean =>
+  loaded.options["allowUntested"] === true;
 
 async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): Promise<RunResult> {
   const {
@@ -168,7 +169,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         command,
         // The start of the command that repeats a trial of this run, for the advice in its report.
         like: canRepeatTrials(planned) ? formatLikeCommand(planned) : undefined,
-        allowVacuous: allowsVacuous(planned),
+        allowUntested: allowsUntested(planned),
         observer,
         hosts,
         earlierCommands,

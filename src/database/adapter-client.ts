@@ -9,7 +9,7 @@
 import { isObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
-import { effectsOf } from "../../checker/run/vacuity.js";
+import { effectsOf } from "../../checker/run/tested.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
 import type { Client, Completion, Exchange } from "../core/client.js";

@@ -6,7 +6,7 @@
  */
 
 import { listKinds } from "../../checker/run/services.js";
-import { effectsOf } from "../../checker/run/vacuity.js";
+import { effectsOf } from "../../checker/run/tested.js";
 import type { Time } from "../../nemesis/time.js";
 import { type Client, type Completion, overrideClient, UNKNOWN_NODE } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";

@@ -37,7 +37,7 @@ export type NextStep = keyof typeof ADVICE;
 
 /** The advice if the checker with this name could not decide. */
 const OF_CHECKER = new Map<string, NextStep>([
-  ["not-vacuous", "the-run-tested-too-little"],
+  ["tested", "the-run-tested-too-little"],
   ["completed", "the-run-did-not-finish"],
   ["recovered", "the-machine-was-too-busy"],
   ["converges", "the-replicas-could-not-be-compared"],

@@ -11,7 +11,7 @@ import {
 } from "../../checker/judge.js";
 import type { Untested } from "../../checker/run/completion.js";
 import { type Reached, sumReached } from "../../checker/run/situations.js";
-import { describeOutcomes } from "../../checker/run/vacuity.js";
+import { describeOutcomes } from "../../checker/run/tested.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { capitalize } from "./format.js";
 import { describeSubject, formatSubject } from "./describe.js";
@@ -87,7 +87,7 @@ export const findReached = (runs: readonly Pick<RunVerdict, "verdicts">[]): Reac
 export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): string {
   const total = { ok: 0, rejected: 0, fail: 0, info: 0 };
   for (const { verdicts } of runs) {
-    const counted = findDetails(verdicts, "not-vacuous")?.outcomes;
+    const counted = findDetails(verdicts, "tested")?.outcomes;
     if (counted === undefined) return "";
 
     for (const kind of ["ok", "rejected", "fail", "info"] as const) total[kind] += counted[kind];
@@ -126,7 +126,7 @@ function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   const completion = findDetails(verdicts, "completed");
   if (completion === null) return [];
 
-  const hasNoFault = findDetails(verdicts, "not-vacuous")?.began === 0;
+  const hasNoFault = findDetails(verdicts, "tested")?.began === 0;
   const faults = { what: ["faults"], why: "none was injected; see --nemesis" };
   return [...(hasNoFault ? [faults] : []), ...completion.untested];
 }

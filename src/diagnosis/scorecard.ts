@@ -78,7 +78,7 @@ export function scoreVerdict({ status, verdicts, claims, lostWrites }: RunVerdic
 
 /** Every property holds where nothing was read or written, which only a test can allow. */
 export function isIdle({ status, verdicts }: Pick<RunVerdict, "status" | "verdicts">): boolean {
-  const load = findDetails(verdicts, "not-vacuous");
+  const load = findDetails(verdicts, "tested");
   return status !== "valid" && (load?.okReads === 0 || load?.okWrites === 0);
 }
 

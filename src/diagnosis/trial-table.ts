@@ -6,7 +6,7 @@ import type { OperationKind } from "../../checker/run/performance-details.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { readRunRecord, type RecordedTrial, listTrials } from "../../checker/run/run-record.js";
-import { summarizeFaults } from "../../checker/run/vacuity.js";
+import { summarizeFaults } from "../../checker/run/tested.js";
 import {
   type Validity,
   worstValidity,

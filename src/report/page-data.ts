@@ -310,7 +310,7 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
   robust: "Unusual keys and values",
   durable: "Durability",
   recovered: "Recovery",
-  "not-vacuous": "Faults took effect",
+  tested: "Faults took effect",
   survived: "Nodes survived",
   logs: "No forbidden line in the logs",
   completed: "Tested to the end",
@@ -329,7 +329,7 @@ const describeCheck = (
       : (CHECK_NAMES[checker] ?? capitalize(checker));
   const isEffectKnown = faults.some(({ isEffective }) => isEffective !== null);
   return {
-    name: checker === "not-vacuous" && !isEffectKnown ? "Operations succeeded" : name,
+    name: checker === "tested" && !isEffectKnown ? "Operations succeeded" : name,
     status,
     isRequired: claims.includes(checker),
     because: capitalize(truncate(because, 1500)),
@@ -390,9 +390,7 @@ function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summ
   const main = required.find(({ checker }) => checker !== "converges") ?? required[0];
   const held =
     main?.checker === "linearizable" ? [] : [main?.because ?? "No property was required"];
-  const load = verdicts.flatMap(({ checker, because }) =>
-    checker === "not-vacuous" ? because : [],
-  );
+  const load = verdicts.flatMap(({ checker, because }) => (checker === "tested" ? because : []));
   return { title, what: joinTexts([...held, ...load]), why: [] };
 }
 

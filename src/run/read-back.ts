@@ -6,7 +6,7 @@
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { FailedService } from "../../checker/run/run-record.js";
 import { describeFailure } from "../../checker/run/services.js";
-import { effectsOf } from "../../checker/run/vacuity.js";
+import { effectsOf } from "../../checker/run/tested.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
 import type { Generator } from "../workload/generator.js";

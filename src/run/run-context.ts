@@ -6,7 +6,7 @@
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { Baseline, RunPlan, Failover } from "../../checker/run/run-record.js";
-import { effectsOf } from "../../checker/run/vacuity.js";
+import { effectsOf } from "../../checker/run/tested.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import { nameClient } from "../../nemesis/system.js";
 import { NodeStartError } from "../cluster/node.js";

@@ -23,7 +23,7 @@ export interface RunOptions {
   /** When aborted, the run reverts its faults, stops, and checks what was recorded. */
   readonly signal: AbortSignal;
   readonly observer: RunObserver;
-  readonly allowVacuous: boolean;
+  readonly allowUntested: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
   /** What earlier clusters of the same database have shown. Default: nothing. */

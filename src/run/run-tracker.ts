@@ -18,7 +18,7 @@ import {
   listRefusalKinds,
   listServiceKinds,
 } from "../../checker/run/services.js";
-import { effectsOf } from "../../checker/run/vacuity.js";
+import { effectsOf } from "../../checker/run/tested.js";
 import { isErrorOf, isMismatchError } from "../../checker/history/outcome.js";
 import type { Workload } from "../workload/workload.js";
 import { Ledger } from "./ledger.js";

@@ -33,7 +33,7 @@ export type Output = ReturnType<typeof produceOutput>;
 
 export function produceOutput({ events, test }: Pick<Truth, "events" | "test">) {
   const history = pairEvents(events);
-  const verdict = judgeHistory(history, createJudgeOptions(test, { allowVacuous: false }));
+  const verdict = judgeHistory(history, createJudgeOptions(test, { allowUntested: false }));
   // A diagnosis reads none of the fields that a run directory adds to the test.
   const { table, violations } = diagnose({ history, verdict, config: test as RunConfig });
   return {

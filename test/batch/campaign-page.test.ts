@@ -35,7 +35,7 @@ function shardOf(
       runs: 10,
       valid: 10 - invalid,
       invalid,
-      vacuous: 0,
+      inconclusive: 0,
       unknown: 0,
       failed: 0,
     };
@@ -52,7 +52,7 @@ function shardOf(
       error: null,
       exercised: sumExercised([]),
       passed: [],
-      inconclusive: null,
+      firstFirstInconclusive: null,
       costMs: 100,
       tookMs: 100,
     };
@@ -118,7 +118,12 @@ test("runs that proved nothing are accepted only up to the stated share", () => 
       reportCampaign([
         {
           ...shard,
-          blocks: shard.blocks.map((block) => ({ ...block, valid: 8, vacuous: 1, unknown: 1 })),
+          blocks: shard.blocks.map((block) => ({
+            ...block,
+            valid: 8,
+            inconclusive: 1,
+            unknown: 1,
+          })),
           goal: { budget: { forMs: null, runs: 10 }, unknownMax },
         },
       ]),
@@ -246,7 +251,7 @@ test.each([
     const failures = [
       { checker: "completed", title, symptoms: [], cause: "", picture: [], trial: 0, ...run },
     ];
-    const counts = { valid: 10 - stalls, vacuous: stalls, refuted: { [title]: stalls } };
+    const counts = { valid: 10 - stalls, inconclusive: stalls, refuted: { [title]: stalls } };
     const text = formatCampaign(
       reportCampaign([
         {

@@ -18,7 +18,7 @@ const WEAK = {
   readFrom: "any",
   writeQuorum: "0",
   nemesis: "partition",
-  allowVacuous: true,
+  allowUntested: true,
 };
 const job = (seed: number, timeLimit = "1") => ({
   test: planReference({ ...WEAK, timeLimit }, seed),

@@ -198,7 +198,7 @@ test.each([
 );
 
 test("a missed limit is no proof, and neither is a violation of what was not claimed", () => {
-  const options = { checkers: [createLimitChecker("max < 1ms")], allowVacuous: true };
+  const options = { checkers: [createLimitChecker("max < 1ms")], allowUntested: true };
   const missed = judgeHistory(history, { ...options, claims: [] });
   expect([missed.status, judgeWithoutLimits(missed)]).toEqual(["invalid", "valid"]);
   expect(judgeWithoutLimits(judgeHistory(history, { ...options, claims: ["fresh"] }))).toBe(

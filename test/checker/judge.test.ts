@@ -24,7 +24,7 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
   const options = {
     claims: ["linearizable"],
     plannedFaults: [],
-    allowVacuous: true,
+    allowUntested: true,
     convergenceTimeoutMs: 0,
   } as const;
   const judged = judgeHistory(history, {

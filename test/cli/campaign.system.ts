@@ -26,7 +26,7 @@ const TESTS = [
   "1",
   "--nemesis",
   "partition",
-  "--allow-vacuous",
+  "--allow-untested",
   "--rate",
   "200",
 ];

@@ -27,7 +27,7 @@ const txt = (...operations: readonly string[]): string =>
     "$2\t$1\t$3\t$4",
   );
 const statusOf = (text: string): string =>
-  checkHistory(text, { allowVacuous: true }).verdict.status;
+  checkHistory(text, { allowUntested: true }).verdict.status;
 
 const send = (message: number, offset: number): string =>
   `0 send [[:send "t" ${message}]] -> [[:send "t" [${offset} ${message}]]]`;

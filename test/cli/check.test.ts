@@ -38,10 +38,10 @@ test("--expect accepts every name of a model, and only that model decides the ve
     }),
   );
   expect(results).toEqual([
-    ["monotonic-reads", 0, ["consistency", "not-vacuous"]],
-    ["MR", 0, ["consistency", "not-vacuous"]],
-    ["pram", 1, ["consistency", "not-vacuous"]],
-    ["sequential,monotonic-reads", 1, ["consistency", "not-vacuous"]],
+    ["monotonic-reads", 0, ["consistency", "tested"]],
+    ["MR", 0, ["consistency", "tested"]],
+    ["pram", 1, ["consistency", "tested"]],
+    ["sequential,monotonic-reads", 1, ["consistency", "tested"]],
   ]);
 });
 
@@ -244,7 +244,7 @@ test("a stale register read violates strict serializability, but not serializabi
     expect([flags, exitCode, claims, isolation?.details.anomalyTypes]).toEqual([
       flags,
       code,
-      ["isolation", "not-vacuous"],
+      ["isolation", "tested"],
       types,
     ]);
   }

@@ -36,8 +36,8 @@ ${tests}
 
 describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
   const tests = `
-  - { name: partition, run: { nemesis: partition, allow-vacuous: true }, expect: [linearizable, converges within 5s, "lost writes = 0"] }
-  - { name: killed, run: { nemesis: kill, allow-vacuous: true }, expect: linearizable }`;
+  - { name: partition, run: { nemesis: partition, allow-untested: true }, expect: [linearizable, converges within 5s, "lost writes = 0"] }
+  - { name: killed, run: { nemesis: kill, allow-untested: true }, expect: linearizable }`;
 
   test("passes with partitions and killed nodes", async () => {
     const dir = project(suite("", tests));

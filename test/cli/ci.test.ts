@@ -141,7 +141,7 @@ test("a mistake in the suite is written to JUnit too", async () => {
 
 test("a suite can read faults from a file and set their parameters", async () => {
   const dir = project(`
-run: { simulate: true, nodes: 2, time-limit: 2s, rate: 100, allow-vacuous: true }
+run: { simulate: true, nodes: 2, time-limit: 2s, rate: 100, allow-untested: true }
 tests:
   - { name: by hand, run: { faults: faults.yaml } }
   - { name: hard, run: { nemesis: delay, set: [delay.latency=7..7, delay.distributions=constant] } }

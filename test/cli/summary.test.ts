@@ -17,7 +17,7 @@ const STYLE = { colour: false, columns: 80 };
 const summarize = (run: { readonly history: History; readonly verdict: RunVerdict }): string =>
   formatSummary({ ...run, config: null, ...diagnose({ ...run }) }, STYLE);
 
-const OPTIONS = { plannedFaults: [], allowVacuous: true, convergenceTimeoutMs: 0 };
+const OPTIONS = { plannedFaults: [], allowUntested: true, convergenceTimeoutMs: 0 };
 
 test("a stale read is explained with clients and values, and drawn", () => {
   const history = pairEvents(
@@ -91,7 +91,7 @@ test("the summary of a valid run says what held, what was not measured, and coun
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-r1-|"));
   const verdict = judgeHistory(history, {
     ...OPTIONS,
-    allowVacuous: false,
+    allowUntested: false,
     claims: ["linearizable"],
   });
   expect(summarize({ history, verdict })).toBe(`VALID  linearizable

@@ -63,7 +63,7 @@ test("a setting of the reference store cannot bring one of a definition along", 
 });
 
 test("the value of a switch cannot be another option", async () => {
-  expect(await resume({ db: "redis", allowVacuous: "--db-bin=runs/bin" })).toContain(
-    'invalid value for --allow-vacuous: "--db-bin=runs/bin"',
+  expect(await resume({ db: "redis", allowUntested: "--db-bin=runs/bin" })).toContain(
+    'invalid value for --allow-untested: "--db-bin=runs/bin"',
   );
 });

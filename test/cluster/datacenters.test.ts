@@ -14,7 +14,13 @@ const PLACED = {
 
 const plan = (options: object, seed: number) =>
   planReference(
-    { simulate: true, allowVacuous: true, timeLimit: "2", workload: "unique-register", ...options },
+    {
+      simulate: true,
+      allowUntested: true,
+      timeLimit: "2",
+      workload: "unique-register",
+      ...options,
+    },
     seed,
   );
 

@@ -127,7 +127,7 @@ test("files that are cut off or damaged are rejected", () => {
 
 test("the order of the sessions in a file is not the order of time", () => {
   const check = (text: string) =>
-    checkHistory(formatJsonLines(readPlume(text)), { allowVacuous: true }).verdict.status;
+    checkHistory(formatJsonLines(readPlume(text)), { allowUntested: true }).verdict.status;
   expect(check("r(0,2,0,0)\nw(0,1,1,1)\nw(0,2,1,2)")).toBe("valid");
   expect(check("r(0,2,0,0)\nr(0,1,0,1)\nw(0,1,1,2)\nw(0,2,1,3)")).toBe("invalid");
 });

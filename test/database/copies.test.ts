@@ -84,7 +84,7 @@ async function runStore(delay: Delay, fields: Partial<DatabaseDefinition> = {}) 
     cluster.drive(connectClients(cluster, database.chosen, context));
   return run(
     { ...planned, plan: createPlan(planned), database: { ...database, start } },
-    { out, allowVacuous: false, command: "kvtest run", signal, observer: SILENT_OBSERVER },
+    { out, allowUntested: false, command: "kvtest run", signal, observer: SILENT_OBSERVER },
   );
 }
 

@@ -45,10 +45,7 @@ test("a database that implements only transact is claimed to be strictly seriali
   const dir = createProject();
   const attempt = (seed: number) => run(dir, "--workload", "list-append", "--seed", String(seed));
   const { status, claims, dir: folder } = await repeatUntil(isDecided, attempt, 1);
-  expect([status, claims]).toEqual([
-    "valid",
-    ["isolation", "survived", "completed", "not-vacuous"],
-  ]);
+  expect([status, claims]).toEqual(["valid", ["isolation", "survived", "completed", "tested"]]);
   expect(JSON.parse(readFileSync(join(dir, folder, "config.json"), "utf8"))).toMatchObject({
     database: { name: "ledger", settings: { checks: "on" } },
     workload: { check: { consistency: ["strict-serializable"] } },
@@ -69,7 +66,7 @@ test("a database without conflict checks loses updates, and the run can be repea
     expect.stringContaining("--db FILE"),
   ]);
   const like = ["run", "--like", caught.dir, "--db", "ledger.ts"];
-  for (const flag of ["--verbose", "--allow-vacuous"]) {
+  for (const flag of ["--verbose", "--allow-untested"]) {
     const refused = await kvtestHere([...like, flag], dir);
     expect([refused.exitCode, refused.stderr]).toEqual([
       254,
@@ -210,7 +207,7 @@ test("the client can be a program in any language", async () => {
   );
   expect(JSON.parse(ended.stdout || ended.stderr)).toMatchObject({
     status: "valid",
-    claims: ["linearizable", "converges", "survived", "completed", "not-vacuous"],
+    claims: ["linearizable", "converges", "survived", "completed", "tested"],
   });
   expect(listProcesses(dir)).toEqual([]);
 });

@@ -22,7 +22,7 @@ test.skipIf(missingFor("etcd"))(
     );
     expect([status, claims], because).toEqual([
       "valid",
-      ["linearizable", "converges", "survived", "completed", "not-vacuous"],
+      ["linearizable", "converges", "survived", "completed", "tested"],
     ]);
     expect(version).toMatch(/^3\./);
     expect(existsSync(join(dir, "data"))).toBe(false);
@@ -174,7 +174,7 @@ test.skipIf(missingFor("redis"))(
     );
     expect([status, claims], because).toEqual([
       "valid",
-      ["linearizable", "converges", "survived", "completed", "not-vacuous"],
+      ["linearizable", "converges", "survived", "completed", "tested"],
     ]);
   },
 );

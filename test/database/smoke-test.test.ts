@@ -122,7 +122,7 @@ async function runStore(store: Store, flags: GivenOptions = {}) {
     { ...planned, plan: createPlan(planned), database: { ...database, start } },
     {
       out: dir,
-      allowVacuous: flags["allowVacuous"] === true,
+      allowUntested: flags["allowUntested"] === true,
       command: "kvtest run",
       signal: new AbortController().signal,
       observer: { ...SILENT_OBSERVER, warning: (text) => void warnings.push(text) },

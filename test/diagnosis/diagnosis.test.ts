@@ -49,7 +49,7 @@ function explainAs(options: Parameters<typeof judgeHistory>[1], ...parts: readon
   const history = pairEvents(
     parts.flat().map((event, index) => ({ ...event, index, time: index * 1e6 }) as HistoryEvent),
   );
-  const verdict = judgeHistory(history, { ...options, allowVacuous: true, statistics: false });
+  const verdict = judgeHistory(history, { ...options, allowUntested: true, statistics: false });
   const { violations, table } = diagnose({ history, verdict });
   const found = violations.map(({ violation }) => ({
     ...violation,

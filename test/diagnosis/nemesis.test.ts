@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { checkHistory, loadHistory } from "../../checker/check-history.js";
 import { writeHistory } from "../../checker/history/convert.js";
-import { checkVacuity } from "../../checker/run/vacuity.js";
+import { checkTested } from "../../checker/run/tested.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
 
@@ -15,7 +15,7 @@ const staleReadAfter = (...names: readonly string[]): string =>
 
 test("they are not counted as faults", () => {
   const count = (...names: readonly string[]): string =>
-    checkVacuity(loadHistory(staleReadAfter(...names)).history).because;
+    checkTested(loadHistory(staleReadAfter(...names)).history).because;
   expect(count("stop-node", "start-node")).toContain(
     "unknown; the nemesis logged stop-node and start-node",
   );

@@ -65,14 +65,14 @@ test.each<[string, Validity, object | null, string]>([
   const checks = [
     check("set", "valid"),
     check("linearizable", "invalid"),
-    check("not-vacuous", "valid", { details }),
+    check("tested", "valid", { details }),
   ];
 
   expect(answer(checks, { status })).toEqual([`set: ${expected}`, "linearizable: no"]);
 });
 
 test("an answer that an idle run leaves open says what it needs", () => {
-  const idle = check("not-vacuous", "unknown", { details: { okReads: 0 } });
+  const idle = check("tested", "unknown", { details: { okReads: 0 } });
   const [row] = score([check("set", "valid"), idle], { status: "unknown" });
 
   expect(row!.detail).toBe("that needs successful reads and writes");

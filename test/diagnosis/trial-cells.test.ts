@@ -279,7 +279,7 @@ test("only the marks that a table has are explained", () => {
 test("in a run without a successful write, no trial gets a good answer", () => {
   const checks = [
     fresh("invalid", [1, 9], [0, 9]),
-    check("not-vacuous", "unknown", { details: { okWrites: 0 } }),
+    check("tested", "unknown", { details: { okWrites: 0 } }),
   ];
 
   expect(read(checks, { status: "invalid" })).toEqual(["stale reads*: 1 ?"]);

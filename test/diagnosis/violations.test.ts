@@ -68,7 +68,7 @@ const inputOf = (history: History, messages: readonly RecordedMessage[] = []): R
   const options = {
     claims: ["linearizable"],
     plannedFaults: [],
-    allowVacuous: true,
+    allowUntested: true,
     convergenceTimeoutMs: 0,
   } as const;
   return {
@@ -298,7 +298,7 @@ function checkTransactions(
   const verdict = judgeHistory(read.history, {
     claims: ["isolation"],
     workload,
-    allowVacuous: true,
+    allowUntested: true,
   });
   return { config: null, history: read.history, verdict, title: "" };
 }

@@ -41,7 +41,7 @@ function judge(...checkers: readonly Checker[]) {
     })),
   );
 
-  const options = createJudgeOptions(spec, { allowVacuous: true, checkers });
+  const options = createJudgeOptions(spec, { allowUntested: true, checkers });
   return judgeHistory(history, options).verdicts.slice(-checkers.length);
 }
 

@@ -59,7 +59,7 @@ test("kvtest run has the options of a test and of runTest", () => {
 test("kvtest check has the options of checkHistory", () => {
   type OfJudge = Extract<
     keyof JudgeOptions,
-    "workload" | "model" | "stepsMax" | "allowVacuous" | "availability"
+    "workload" | "model" | "stepsMax" | "allowUntested" | "availability"
   >;
   const library: HasFlag<Exclude<keyof CheckOptions, keyof JudgeOptions> | OfJudge> = {
     expect: true,
@@ -69,7 +69,7 @@ test("kvtest check has the options of checkHistory", () => {
     initial: true,
     map: true,
     stepsMax: true,
-    allowVacuous: true,
+    allowUntested: true,
     availability: true,
   };
   // A program passes the settings of a workload inside `workload`.

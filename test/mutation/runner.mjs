@@ -18,7 +18,7 @@ const TEST_FILES = [
   "batch/judge-attempt",
   "batch/attempts",
   "batch/circumstances",
-  "checker/run/vacuity",
+  "checker/run/tested",
   "checker/run/rules",
   "checker/run/proofs",
   "checker/run/evidence",

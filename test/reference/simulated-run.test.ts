@@ -65,7 +65,7 @@ describe("a simulated run", () => {
           "valid",
           "valid",
         ]);
-        if (verdictOf(run, "not-vacuous") === "valid") effective++;
+        if (verdictOf(run, "tested") === "valid") effective++;
       }
       expect(effective).toBeGreaterThan(0);
     });
@@ -82,9 +82,7 @@ describe("a simulated run", () => {
   ] as const) {
     test(`is valid while ${what}`, async () => {
       const run = await simulateFlags({ ...flags, trials: "random", seed: "1" });
-      const verdicts = ["converges", "not-vacuous", claim].map((checker) =>
-        verdictOf(run, checker),
-      );
+      const verdicts = ["converges", "tested", claim].map((checker) => verdictOf(run, checker));
       expect(verdicts, run.verdict.because).toEqual(["valid", "valid", "valid"]);
       expect(run.verdict.lostWrites?.count).toBe(0);
     });

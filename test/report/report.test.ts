@@ -94,9 +94,9 @@ test("an inconclusive run reports the reason and what to change", async () => {
       reason,
       [
         samples.verdict("valid", "linearizable", "All 5 keys are linearizable."),
-        { ...samples.verdict("unknown", "not-vacuous", reason), role: "evidence" },
+        { ...samples.verdict("unknown", "tested", reason), role: "evidence" },
       ],
-      ["linearizable", "completed", "not-vacuous"],
+      ["linearizable", "completed", "tested"],
     ),
   };
   expect(await verdictOf(input)).toMatch(

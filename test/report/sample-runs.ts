@@ -431,11 +431,7 @@ export const invalidRun = (operations = 15_000): ReportInput => {
         [4],
       ),
       verdict("valid", "statistics", "14,120 ok, 733 fail, 147 info.", measurePerformance(history)),
-      verdict(
-        "valid",
-        "not-vacuous",
-        "There were ok reads and ok writes; 4 of 5 faults took effect.",
-      ),
+      verdict("valid", "tested", "There were ok reads and ok writes; 4 of 5 faults took effect."),
     ]),
   };
 };
@@ -491,11 +487,7 @@ export const validRun = (): ReportInput => {
           agreement(CONFIG.nodes, ["k0", "k1", "k2"]),
         ),
         verdict("valid", "statistics", "4,812 ok.", measurePerformance(history)),
-        verdict(
-          "valid",
-          "not-vacuous",
-          "There were ok reads and ok writes; both faults took effect.",
-        ),
+        verdict("valid", "tested", "There were ok reads and ok writes; both faults took effect."),
       ],
       ["linearizable", "converges"],
     ),

@@ -53,7 +53,7 @@ async function runStore(serve: Serve, options: object = {}) {
   const history = pairEvents(events);
   const { status, because } = judgeHistory(
     history,
-    createJudgeOptions(planned.test, { allowVacuous: false }),
+    createJudgeOptions(planned.test, { allowUntested: false }),
   );
   return { verdict: `${status}: ${because}`, record: readRunRecord(history)!, history };
 }

@@ -203,7 +203,7 @@ test.each([
   "with delays of 0 to 1000 ms and default timeouts, a quorum of %i of 5 followers takes %i ms",
   async (quorum, ms) => {
     const load =
-      "--set workload.keys=200 --set workload.mix=write:100 --concurrency 100 --rate 80 --time-limit 10 --allow-vacuous";
+      "--set workload.keys=200 --set workload.mix=write:100 --concurrency 100 --rate 80 --time-limit 10 --allow-untested";
     const { write } = await simulate(
       `--nodes 6 --write-quorum ${quorum} --replication-delay 0..1000 ${load}`,
     );

@@ -22,7 +22,7 @@ const planIn = (dir: string): readonly Action[] =>
   );
 
 /** A low rate, because only the times of the faults matter. */
-const CALM = "--nodes 3 --rate 50 --concurrency 4 --set fsync=off --allow-vacuous".split(" ");
+const CALM = "--nodes 3 --rate 50 --concurrency 4 --set fsync=off --allow-untested".split(" ");
 
 const run = async (out: string, ...flags: readonly string[]): Promise<string> => {
   const ended = await kvtest(["run", ...CALM, "--out", out, "--json", ...flags]);

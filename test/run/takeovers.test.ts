@@ -90,7 +90,7 @@ async function runShards(
     await simulateEvents({ ...planned, database }, { wrap: createShards(shards) }),
   );
 
-  const verdict = judgeHistory(history, createJudgeOptions(planned.test, { allowVacuous: false }));
+  const verdict = judgeHistory(history, createJudgeOptions(planned.test, { allowUntested: false }));
   const titles = diagnose({ history, verdict }).violations.map(({ violation }) => violation.title);
   return { history, titles, verdict: `${verdict.status}: ${verdict.because}` };
 }
@@ -176,7 +176,7 @@ test.each([1, 2, 5])(
     const history = pairEvents(await simulateEvents(planned));
 
     expect(
-      judgeHistory(history, createJudgeOptions(planned.test, { allowVacuous: false })).status,
+      judgeHistory(history, createJudgeOptions(planned.test, { allowUntested: false })).status,
     ).toBe("invalid");
   },
 );

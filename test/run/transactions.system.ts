@@ -50,13 +50,7 @@ test("serializable list-append is valid under partition and kill, and kvtest che
     "5",
   ]);
   expect([exitCode, verdict.status, verdict.because]).toEqual([0, "valid", verdict.because]);
-  expect(verdict.claims).toEqual([
-    "isolation",
-    "converges",
-    "survived",
-    "completed",
-    "not-vacuous",
-  ]);
+  expect(verdict.claims).toEqual(["isolation", "converges", "survived", "completed", "tested"]);
   const events = readFileSync(join(verdict.dir, "history.jsonl"), "utf8")
     .trim()
     .split("\n")

@@ -223,7 +223,7 @@ test("a trial that ends before its first fault, because no probe key is served, 
 
   const verdict = judgeHistory(
     pairEvents(events),
-    createJudgeOptions(planned.test, { allowVacuous: false }),
+    createJudgeOptions(planned.test, { allowUntested: false }),
   );
   expect(`${verdict.status}: ${verdict.because}`).toMatch(
     /^unknown: .*planned fault.* never began/,

@@ -72,7 +72,7 @@ async function runStore(
   });
   const { status, because } = judgeHistory(
     pairEvents(events),
-    createJudgeOptions(planned.test, { allowVacuous: false }),
+    createJudgeOptions(planned.test, { allowUntested: false }),
   );
   return `${status}: ${because}`;
 }

@@ -126,7 +126,7 @@ export async function runService(
     {
       out,
       failFast,
-      allowVacuous: false,
+      allowUntested: false,
       command: "kvtest run",
       signal: new AbortController().signal,
       observer: completeObserver(observer),

@@ -57,6 +57,6 @@ test("without a bug, thousands of drawn tests pass, and few prove nothing", asyn
     seed,
   );
   expect(exitCode, JSON.stringify(report.tests, null, 1)).toBe(0);
-  const { runs, vacuous, unknown } = report.tests[0]!;
-  expect((vacuous + unknown) / runs).toBeLessThanOrEqual(0.05);
+  const { runs, inconclusive, unknown } = report.tests[0]!;
+  expect((inconclusive + unknown) / runs).toBeLessThanOrEqual(0.05);
 });

@@ -49,7 +49,7 @@ async function runUntil(
 test("sequencer mode is linearizable and converges", async () => {
   expect(await runUntil(isDecided, "--mode", "sequencer")).toMatchObject({
     status: "valid",
-    "not-vacuous": "valid",
+    tested: "valid",
   });
 });
 

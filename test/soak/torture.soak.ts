@@ -19,7 +19,7 @@ test(
       "pause",
     ];
     const { withVerdict, withoutVerdict } = await torture(
-      [...run, "--allow-vacuous", "--seed", "1"],
+      [...run, "--allow-untested", "--seed", "1"],
       0,
     );
     console.log(`${withVerdict} runs with a verdict, ${withoutVerdict} without`);

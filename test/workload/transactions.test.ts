@@ -152,13 +152,13 @@ test("every workload with transactions is tested with an anomaly", () => {
   expect(new Set(ANOMALIES.map(([name]) => name))).toEqual(new Set(transactional));
 });
 
-test("the default claims are checked, and the run is not vacuous", () => {
+test("the default claims are checked, and the run has tested enough", () => {
   for (const workload of transactional) {
     const { workload: config, test: planned } = planReference({ workload });
     const verdict = judgeHistory(pairEvents(events(config, 1, undefined, 100)), {
       workload: config.check!,
       claims: planned.claims,
-      allowVacuous: false,
+      allowUntested: false,
     });
     const [own] = planned.claims;
     expect([workload, verdict.verdicts.map(({ checker, status }) => [checker, status])]).toEqual([
@@ -167,7 +167,7 @@ test("the default claims are checked, and the run is not vacuous", () => {
         [own, "valid"],
         // The simulated store has no replicas to read.
         ["converges", "unknown"],
-        ["not-vacuous", "valid"],
+        ["tested", "valid"],
         ["statistics", "valid"],
       ],
     ]);
@@ -179,7 +179,7 @@ test("a claim without a checker is unknown", () => {
   const verdict = judgeHistory(pairEvents(events(config, 1)), {
     workload: config.check!,
     claims: ["linearizable"],
-    allowVacuous: true,
+    allowUntested: true,
   });
   expect(verdict).toMatchObject({
     status: "unknown",

@@ -77,7 +77,7 @@ const blockSchema = z.object({
   valid: countSchema,
   invalid: countSchema,
   /** Runs that prove nothing, because a fault had no effect or no operation succeeded. */
-  vacuous: countSchema,
+  inconclusive: countSchema,
   /** Other runs without a verdict, for example after the budget of a check. */
   unknown: countSchema,
   /** Runs that ended without a result. */
@@ -92,7 +92,7 @@ const blockSchema = z.object({
   /** For each valid run of the checklist, the trials that it has tested. */
   passed: z.array(checklistRunSchema),
   /** The reason and the command of the first run without a verdict. */
-  inconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),
+  firstFirstInconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),
   /** The first uncaught exception of each run in which a client library threw one. */
   thrown: z.array(z.string()).optional(),
   /** Number of runs with each kind of failure, by its title. */

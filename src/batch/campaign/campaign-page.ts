@@ -85,7 +85,9 @@ const renderTests = (tests: readonly TestReport[]): Html =>
   renderSection(
     "tests",
     "Tests",
-    tests.some(({ vacuous }) => vacuous > 0) ? `${RATE_NOTE} ${VACUOUS_NOTE}` : RATE_NOTE,
+    tests.some(({ inconclusive }) => inconclusive > 0)
+      ? `${RATE_NOTE} ${INCONCLUSIVE_NOTE}`
+      : RATE_NOTE,
     html`${renderTestsTable(tests)}<details><summary>Commands</summary><pre tabindex="0">${tests.map(({ command }) => command).join("\n")}</pre></details>`,
   );
 
@@ -103,8 +105,8 @@ const TITLES = {
   unknown: "Inconclusive",
 } as const;
 const RATE_NOTE = "Rate: violations among the runs that proved something, with the 95 % interval.";
-const VACUOUS_NOTE =
-  "Vacuous runs proved nothing, because a fault had no effect or no operation succeeded.";
+const INCONCLUSIVE_NOTE =
+  "Inconclusive runs tested too little, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
   "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and not every outage is probed. A minute is one of a shard, with all its parallel runs.";
 const CHECKLIST_NOTE =
@@ -165,7 +167,7 @@ function describeCampaign(report: CampaignReport): string {
   const withBug = tests.filter((test) => test.expected === "invalid" && test.judged > 0);
   if (withBug.length > 0) sentences.push(describeKnownBugs(withBug));
 
-  const unknown = tests.reduce((sum, test) => sum + test.unknown + test.vacuous, 0);
+  const unknown = tests.reduce((sum, test) => sum + test.unknown + test.inconclusive, 0);
   if (unknown > 0 && unknownMax > 0) {
     sentences.push(
       `${formatCount(unknown, "run")} proved nothing; up to ${formatPercent(unknownMax)} of each test are accepted.`,
@@ -244,9 +246,14 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
     rows.push(["client", `${uncaught}, for example: ${escapeInvisible(thrown[0])}`]);
   }
 
-  const inconclusive = tests.find((test) => test.inconclusive !== null)?.inconclusive;
-  if (inconclusive) {
-    rows.push(["unknown", `for example ${inconclusive.command}: ${inconclusive.because}`]);
+  const firstFirstInconclusive = tests.find(
+    (test) => test.firstFirstInconclusive !== null,
+  )?.firstFirstInconclusive;
+  if (firstFirstInconclusive) {
+    rows.push([
+      "unknown",
+      `for example ${firstFirstInconclusive.command}: ${firstFirstInconclusive.because}`,
+    ]);
   }
   return rows;
 }
@@ -345,7 +352,7 @@ export function formatProgress(
     return `${start}${done.title} recurred in ${done.recurred} of ${formatCount(done.runs, "repetition")}`;
   }
 
-  const { runs, invalid, vacuous, unknown, failed, error, refuted, exercised } = done;
+  const { runs, invalid, inconclusive, unknown, failed, error, refuted, exercised } = done;
   const workload = Object.keys(exercised.workloads).join();
   const nodes = Number(Object.keys(exercised.nodes).join());
   const subject =
@@ -358,7 +365,7 @@ export function formatProgress(
     `${formatNumber(exercised.succeeded)} of ${formatCount(exercised.operations, "operation")} ok`,
   ];
   if (invalid > 0) parts.push(`${invalid} violated`);
-  if (vacuous + unknown > 0) parts.push(`${vacuous + unknown} unknown`);
+  if (inconclusive + unknown > 0) parts.push(`${inconclusive + unknown} unknown`);
   if (failed > 0) parts.push(`${failed} failed (${error})`);
   const titles = Object.keys(refuted);
   if (titles.length > 0) parts.push(listSome(titles));
@@ -386,7 +393,7 @@ function renderTestsTable(tests: readonly TestReport[]): Html {
     { title: "Rate", isNumber: true },
     { title: "Time to find one", isNumber: true },
     { title: "Runs", isNumber: true },
-    { title: "Vacuous", isNumber: true },
+    { title: "Inconclusive", isNumber: true },
     { title: "Unknown", isNumber: true },
     { title: "Failed", isNumber: true },
   ];
@@ -394,7 +401,7 @@ function renderTestsTable(tests: readonly TestReport[]): Html {
 }
 
 function listCells(test: TestReport): readonly Content[] {
-  const { judged, invalid, interval, vacuous, unknown, failed } = test;
+  const { judged, invalid, interval, inconclusive, unknown, failed } = test;
 
   // A test of a known bug is meant to find violations.
   const isKnown = test.expected === "invalid";
@@ -421,7 +428,7 @@ function listCells(test: TestReport): readonly Content[] {
     violationRate,
     invalid === 0 ? NONE : formatCost(test.costMs / invalid),
     formatNumber(test.runs),
-    vacuous === 0 ? NONE : formatNumber(vacuous),
+    inconclusive === 0 ? NONE : formatNumber(inconclusive),
     unknown === 0 ? NONE : formatNumber(unknown),
     failed === 0 ? NONE : html`${formatNumber(failed)}<small>${test.error}</small>`,
   ];
@@ -510,7 +517,7 @@ function formatChecklist({ checklist }: TestReport): readonly string[] {
 /** Formats the counts, the findings and the checklist of a test. Its name is padded to `width`. */
 function formatTest(report: CampaignReport, test: TestReport, width: number): readonly string[] {
   const counts = [`${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")} violated`];
-  if (test.vacuous > 0) counts.push(`${formatNumber(test.vacuous)} vacuous`);
+  if (test.inconclusive > 0) counts.push(`${formatNumber(test.inconclusive)} inconclusive`);
   if (test.unknown > 0) counts.push(`${formatNumber(test.unknown)} unknown`);
   if (test.failed > 0) counts.push(`${formatNumber(test.failed)} failed: ${test.error ?? ""}`);
   const lines = [`  ${test.name.padEnd(width)}  ${counts.join(", ")}`];

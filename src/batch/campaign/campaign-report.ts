@@ -39,7 +39,7 @@ export interface CampaignReport {
 
 type RunCounts = Pick<
   CampaignBlock,
-  "runs" | "valid" | "invalid" | "vacuous" | "unknown" | "failed" | "costMs" | "tookMs"
+  "runs" | "valid" | "invalid" | "inconclusive" | "unknown" | "failed" | "costMs" | "tookMs"
 >;
 
 export interface TestReport extends RunCounts {
@@ -56,7 +56,7 @@ export interface TestReport extends RunCounts {
     readonly workloads: readonly WorkloadCoverage[];
   } | null;
   /** The first run without a verdict. */
-  readonly inconclusive: CampaignBlock["inconclusive"];
+  readonly firstFirstInconclusive: CampaignBlock["firstFirstInconclusive"];
   /** The first uncaught exception of each run in which a client library threw one. */
   readonly thrown: readonly string[];
   /** The reason of the first run without a result. */
@@ -294,7 +294,7 @@ function reportTest(
     valid,
     invalid,
     tookMs: sumOf(blocks, "tookMs"),
-    vacuous: sumOf(blocks, "vacuous"),
+    inconclusive: sumOf(blocks, "inconclusive"),
     unknown: sumOf(blocks, "unknown"),
     failed: sumOf(blocks, "failed"),
     costMs,
@@ -302,7 +302,9 @@ function reportTest(
     judged,
     interval: judged === 0 ? null : wilsonInterval(invalid, judged),
     exercised: sumExercised(blocks.map(({ exercised }) => exercised)),
-    inconclusive: blocks.find(({ inconclusive }) => inconclusive !== null)?.inconclusive ?? null,
+    firstFirstInconclusive:
+      blocks.find(({ firstFirstInconclusive }) => firstFirstInconclusive !== null)
+        ?.firstFirstInconclusive ?? null,
     thrown: blocks.flatMap(({ thrown }) => thrown ?? []),
     violations: kinds.filter(isViolation),
     stalls: kinds.find(({ checker }) => checker === NO_RECOVERY) ?? null,

@@ -505,7 +505,7 @@ class ShardRun {
     const outcomes = ended.flatMap(({ result }) => result ?? []);
     const countWith = (status: RunOutcome["status"]): number =>
       outcomes.filter((one) => one.status === status).length;
-    const vacuous = outcomes.filter((one) => one.vacuous !== null).length;
+    const inconclusive = outcomes.filter((one) => one.inconclusive !== null).length;
 
     const failures = ended.flatMap((one) =>
       one.findings.map((found) => ({
@@ -539,8 +539,8 @@ class ShardRun {
       runs: ended.length,
       valid: countWith("valid"),
       invalid: countWith("invalid"),
-      vacuous,
-      unknown: countWith("unknown") - vacuous,
+      inconclusive,
+      unknown: countWith("unknown") - inconclusive,
       failed: ended.length - outcomes.length,
       error: failed === undefined ? null : `${failed.error}${failedIn}`,
       costMs: Math.round(ended.reduce((sum, { costMs }) => sum + costMs, 0)),
@@ -550,7 +550,7 @@ class ShardRun {
           ? { workload: listed.workload, trials: [...result.trials] }
           : [],
       ),
-      inconclusive: undecided?.result
+      firstFirstInconclusive: undecided?.result
         ? { because: undecided.result.because, command: undecided.command }
         : null,
       thrown: ended.flatMap(({ thrown }) => thrown ?? []),

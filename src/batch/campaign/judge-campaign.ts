@@ -28,10 +28,10 @@ export function listOpenQuestions(report: CampaignReport): readonly string[] {
 
   const accepted = unknownMax === 0 ? "none" : formatPercent(unknownMax);
   const undecided = tests
-    .filter(({ runs, vacuous, unknown }) => (vacuous + unknown) / runs > unknownMax)
+    .filter(({ runs, inconclusive, unknown }) => (inconclusive + unknown) / runs > unknownMax)
     .map(
-      ({ name, runs, vacuous, unknown }) =>
-        `${name}: ${vacuous + unknown} of ${formatCount(runs, "run")} proved nothing (the campaign accepts ${accepted})`,
+      ({ name, runs, inconclusive, unknown }) =>
+        `${name}: ${inconclusive + unknown} of ${formatCount(runs, "run")} proved nothing (the campaign accepts ${accepted})`,
     );
 
   // A single stall is excused if it was repeated and did not recur.

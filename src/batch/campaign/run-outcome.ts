@@ -108,7 +108,7 @@ export interface RunOutcome {
    * Why the run proves nothing although no claim is refuted: a fault had no effect, or no operation
    * succeeded.
    */
-  readonly vacuous: string | null;
+  readonly inconclusive: string | null;
   readonly because: string;
   /** There is one violation for each distinct defect. */
   readonly violations: readonly FoundViolation[];
@@ -150,7 +150,7 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
     exercised: measureExercised(run),
     trials: listEffectiveFamilies(history),
     status: verdict.status,
-    vacuous: isUnknown ? (missingEvidence?.because ?? null) : null,
+    inconclusive: isUnknown ? (missingEvidence?.because ?? null) : null,
     because: verdict.because,
     violations,
   };

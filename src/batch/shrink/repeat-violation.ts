@@ -80,7 +80,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   // A store that serves nobody has no violation either, so an attempt must not pass without
   // evidence, whatever the test allows.
   const test = { ...planned.test, limits: undefined };
-  const loaded = withOptions(planned.loaded, { allowVacuous: false });
+  const loaded = withOptions(planned.loaded, { allowUntested: false });
   // Some defects show only on a new cluster, so no cluster runs more trials than it took to show
   // the violation. A violation about unusual data needs a new cluster for each attempt, because
   // such data is tried only when a cluster starts.
@@ -125,7 +125,7 @@ async function readFailedRun(dir: string, { loaded }: PlannedTest): Promise<Judg
   const { config, history } = await readRun(dir).catch((error: unknown) => {
     throw new UsageError("cannot repeat this run:", [errorMessage(error)]);
   });
-  const options = createJudgeOptions(config, { allowVacuous: false, checkers: loaded.checkers });
+  const options = createJudgeOptions(config, { allowUntested: false, checkers: loaded.checkers });
   return { config, history, verdict: judgeHistory(history, options) };
 }
 

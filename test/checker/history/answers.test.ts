@@ -12,7 +12,7 @@ import { events, inTurn } from "./in-turn.js";
 /** The verdict, or why the text is refused. */
 function verdictOf(text: string, options: CheckOptions = {}): string {
   try {
-    return checkHistory(text, { allowVacuous: true, ...options }).verdict.status;
+    return checkHistory(text, { allowUntested: true, ...options }).verdict.status;
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
     return error.problems.map(({ message }) => message).join("; ");
@@ -146,7 +146,7 @@ test("CockroachDB's monotonic test is recognized, and its values must grow with 
     `{:val ${val} :sts 1482${sts}000000000000000000000000N${more}}`;
   const adds = [1, 2].map((n) => `add [0 nil] -> [0 ${row(n, n, " :rowid 7")}]`);
   const read = (...rows: string[]) => `read [0 nil] -> [0 [${rows.join(" ")}]]`;
-  const because = (text: string) => checkHistory(text, { allowVacuous: true }).verdict.because;
+  const because = (text: string) => checkHistory(text, { allowUntested: true }).verdict.because;
   expect(verdictOf(inTurn(...adds, read(row(1, 1), row(2, 2))))).toBe("valid");
   expect(because(inTurn(...adds, read(row(2, 1), row(1, 2))))).toMatch(
     /read 2 \(timestamp .*\) before 1 /,
@@ -189,7 +189,7 @@ test("the faults of another tool have an unknown effect", () => {
     fault("stop-partition"),
   ].join("\n");
   expect(
-    checkHistory(text).verdict.verdicts.find(({ checker }) => checker === "not-vacuous")!.because,
+    checkHistory(text).verdict.verdicts.find(({ checker }) => checker === "tested")!.because,
   ).toBe(
     "2 operations succeeded, 0 failed, 0 unknown; 2 operations ran during 1 fault (1 of unknown effect).",
   );

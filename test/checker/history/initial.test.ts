@@ -80,7 +80,7 @@ test("reads of the initial value by transactions precede all writes of the key",
 
 describe("a first operation init gives the initial rows", () => {
   const judge = (text: string, options: CheckOptions = {}) =>
-    checkHistory(text, { allowVacuous: true, ...options }).verdict.status;
+    checkHistory(text, { allowUntested: true, ...options }).verdict.status;
   const serializable = { workload: { consistency: ["serializable"] } };
 
   test.each([

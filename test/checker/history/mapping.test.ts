@@ -11,7 +11,7 @@ import { drawsOf } from "../linearizability/random.js";
 function verdictOf(text: string, options: CheckOptions | RecordFunction = {}): string {
   try {
     const given = typeof options === "function" ? { map: options } : options;
-    const { status, because } = checkHistory(text, { allowVacuous: true, ...given }).verdict;
+    const { status, because } = checkHistory(text, { allowUntested: true, ...given }).verdict;
     return status === "unknown" ? `unknown: ${because}` : status;
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;

@@ -9,7 +9,7 @@ import { events, inTurn } from "./in-turn.js";
 /** The verdict, or why the text is refused. */
 function verdictOf(text: string, map?: (record: { readonly value: unknown }) => object): string {
   try {
-    return checkHistory(text, { map, allowVacuous: true }).verdict.status;
+    return checkHistory(text, { map, allowUntested: true }).verdict.status;
   } catch (error) {
     if (!(error instanceof HistoryError)) throw error;
     return error.problems.map(({ message }) => message).join("; ");

@@ -350,7 +350,7 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
       );
       const { status } = checkHistory(toText(txns), {
         workload: { consistency: [level] },
-        allowVacuous: true,
+        allowUntested: true,
       }).verdict;
       expect(status === "invalid").toBe(isViolated);
       if (status !== "valid") counts[status === "invalid" ? "accused" : "excused"]++;

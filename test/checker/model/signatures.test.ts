@@ -1,5 +1,5 @@
 /**
- * The reader, the detection and the check for vacuous histories agree, because they ask one table.
+ * The reader, the detection and the check `tested` agree, because they ask one table.
  */
 
 import { expect, test } from "vitest";

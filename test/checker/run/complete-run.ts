@@ -77,4 +77,4 @@ export const inject = (
   { ...fault("f2", "end", f)[0], value: end },
 ];
 export const STALE = call("n1", "read", null);
-export const UNPROMISED = { unpromised: ["damage"], allowVacuous: true } as const;
+export const UNPROMISED = { unpromised: ["damage"], allowUntested: true } as const;

@@ -54,10 +54,10 @@ test.each<[string, Partial<typeof COMPLETE>, string]>([
     'n2 served no operation after the last fault: 1 operation ended with "crash: HTTP 500"',
   ],
   ["has no final phase", { final: [] }, "n1, n2 served no operation"],
-])("a run that %s is unknown, even if vacuous runs are allowed", (_, changes, reason) => {
-  for (const allowVacuous of [false, true]) {
-    expect(judge(changes, { allowVacuous })).toMatch(/^unknown/);
-    expect(judge(changes, { allowVacuous })).toContain(reason);
+])("a run that %s is unknown, even if inconclusive runs are allowed", (_, changes, reason) => {
+  for (const allowUntested of [false, true]) {
+    expect(judge(changes, { allowUntested })).toMatch(/^unknown/);
+    expect(judge(changes, { allowUntested })).toContain(reason);
   }
 });
 
@@ -277,11 +277,13 @@ test("damage excuses neither an earlier crash nor what a checker of the user fin
   );
 });
 
-test("allowing vacuous runs hides neither a violation nor a crash, and passes no history without operations", () => {
-  expect(judge({ during: STALE }, { allowVacuous: true })).toMatch(/^invalid/);
-  expect(judge({ during: exit() }, { allowVacuous: true })).toMatch(/^invalid/);
+test("allowing inconclusive runs hides neither a violation nor a crash, and passes no history without operations", () => {
+  expect(judge({ during: STALE }, { allowUntested: true })).toMatch(/^invalid/);
+  expect(judge({ during: exit() }, { allowUntested: true })).toMatch(/^invalid/);
   const nothing = Object.fromEntries(Object.keys(COMPLETE).map((part) => [part, []]));
-  expect(judge({ ...nothing, during: inject("kill") }, { allowVacuous: true })).toMatch(/^unknown/);
+  expect(judge({ ...nothing, during: inject("kill") }, { allowUntested: true })).toMatch(
+    /^unknown/,
+  );
 });
 
 test("a checker of the user replaces only the claim of its name, and no evidence", () => {
@@ -292,7 +294,7 @@ test("a checker of the user replaces only the claim of its name, and no evidence
   expect(judge({ during: STALE }, accept("fresh"))).toMatch(/^invalid/);
   expect(judge({ during: exit() }, accept("survived"))).toMatch(/^invalid/);
   expect(judge({ reads: [] }, accept("completed"))).toMatch(/^unknown/);
-  expect(judge({ during: [] }, accept("not-vacuous"))).toMatch(/^unknown/);
+  expect(judge({ during: [] }, accept("tested"))).toMatch(/^unknown/);
 });
 
 test("a claim is checked even if it is not among the informational checks, and is unknown without a checker", () => {

@@ -10,7 +10,7 @@ import {
 } from "../../../checker/judge.js";
 import { defineModel } from "../../../checker/model/user.js";
 import { listServiceKinds } from "../../../checker/run/services.js";
-import { checkVacuity } from "../../../checker/run/vacuity.js";
+import { checkTested } from "../../../checker/run/tested.js";
 import {
   call,
   COMPLETE,
@@ -74,7 +74,7 @@ test("one success in twenty operations of the trials is enough", () => {
 });
 
 test("availability may be exactly the required one, but needs operations", () => {
-  const options = { claims: ["available"], availability: 0.75, allowVacuous: true } as const;
+  const options = { claims: ["available"], availability: 0.75, allowUntested: true } as const;
   expect(decide({}, options)).toBe("valid");
   expect(decide(during(FAILED), options)).toBe("valid");
   expect(decide(during(FAILED, FAILED), options)).toBe("invalid");
@@ -223,7 +223,7 @@ test("a crash tests nothing if writes were tried before it, and none was acknowl
   expect(decide(after(FAILED))).toBe("valid");
   expect(decide(after([...STALE, ...refused]))).toBe("unknown");
   expect(decide(after(refused, "pause"))).toBe("valid");
-  expect(decide(after(refused), { allowVacuous: true })).toBe("valid");
+  expect(decide(after(refused), { allowUntested: true })).toBe("valid");
   expect(decide(after([...refused, ...COMPLETE.early]))).toBe("valid");
 });
 
@@ -258,14 +258,14 @@ test.each<[string, Json, Json, number, number]>([
 ])(
   "a %s of %j that returns %j counts as %d read and %d write",
   (f, value, result, reads, writes) => {
-    const { details } = checkVacuity(toHistory(repeat(2, answer(f, value, result))));
+    const { details } = checkTested(toHistory(repeat(2, answer(f, value, result))));
     expect(details).toMatchObject({ okReads: 2 * reads, okWrites: 2 * writes });
   },
 );
 
 test("a workload or a model of the user says which operations read and write", () => {
   const decideDeclared = (operations: Line, ...names: readonly string[]) =>
-    checkVacuity(toHistory(...names.map((f) => answer(f, 1, 1))), { plannedFaults: [], operations })
+    checkTested(toHistory(...names.map((f) => answer(f, 1, 1))), { plannedFaults: [], operations })
       .status;
   expect(decideDeclared({ look: "read", poke: "write" }, "look", "poke")).toBe("valid");
   expect(decideDeclared({ look: "read", poke: "write" }, "look")).toBe("unknown");
@@ -285,7 +285,7 @@ test("a workload or a model of the user says which operations read and write", (
 test("a delete that was never answered leaves a run undecided, although writes were", () => {
   const failed = call("n1", "write", null, "fail");
   expect(decide(during(failed))).toBe("unknown");
-  expect(checkVacuity(toHistory(COMPLETE.early, failed)).status).toBe("valid");
+  expect(checkTested(toHistory(COMPLETE.early, failed)).status).toBe("valid");
 });
 
 test("a fault that the nodes went around is not made up for by another one", () => {
@@ -304,7 +304,7 @@ test.each([
   ["write", "fail", "mismatch", "unknown"],
 ])("a history whose only %s ends as %s with the error %j is %s", (f, type, error, status) => {
   const history = toHistory(answer("other", 1, 1), withError(call("n1", f, [1, 2], type), error));
-  expect(checkVacuity(history).status).toBe(status);
+  expect(checkTested(history).status).toBe(status);
 });
 
 test("a transaction that only reads is no write, although the next one would have been", () => {
@@ -312,7 +312,7 @@ test("a transaction that only reads is no write, although the next one would hav
     answer("txn", [["r", 1, null]], [["r", 1, null]]),
     answer("txn", [["w", 1, 1]], [["w", 1, 1]]),
   );
-  expect(checkVacuity(history).details).toMatchObject({ okReads: 1, okWrites: 1 });
+  expect(checkTested(history).details).toMatchObject({ okReads: 1, okWrites: 1 });
 });
 
 test("a timer that is late after a deadline does not excuse it", () => {
@@ -364,8 +364,8 @@ test("a planned fault has not happened if only its end is recorded", () => {
 test("an operation of the nemesis that kvtest does not know is no fault that must end", () => {
   const history = toHistory(COMPLETE.early, COMPLETE.begin);
   const faults = history.faults.map((one) => ({ ...one, isUninterpreted: true as const }));
-  expect(checkVacuity(history, { plannedFaults: [] }).status).toBe("unknown");
-  expect(checkVacuity({ ...history, faults }, { plannedFaults: [] }).status).toBe("valid");
+  expect(checkTested(history, { plannedFaults: [] }).status).toBe("unknown");
+  expect(checkTested({ ...history, faults }, { plannedFaults: [] }).status).toBe("valid");
 });
 
 test.each([
@@ -378,11 +378,11 @@ test.each([
 ])("a failed %s of %j with the error %j counts as %i rejected", (f, value, error, rejected) => {
   const [invocation] = call("n1", f, value);
   const failure = { ...invocation, type: "fail", ...(error !== null && { error }) };
-  expect(checkVacuity(toHistory([invocation!, failure])).details.outcomes.rejected).toBe(rejected);
+  expect(checkTested(toHistory([invocation!, failure])).details.outcomes.rejected).toBe(rejected);
 });
 
 test("an update that answers with the value is a read, even if there was none", () => {
   const operations = { swap: { argument: "value", answer: "value", writes: true } } as const;
   const model = { ...defineModel<unknown>({ name: "cell", init: 0, step: () => 0 }), operations };
-  expect(checkVacuity(toHistory(call("n1", "swap", null)), undefined, model).status).toBe("valid");
+  expect(checkTested(toHistory(call("n1", "swap", null)), undefined, model).status).toBe("valid");
 });

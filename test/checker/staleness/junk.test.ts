@@ -6,7 +6,7 @@ import { SESSION_GUARANTEES } from "../../../checker/consistency/session-details
 import { checkSession } from "../../../checker/consistency/session.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
-import { checkVacuity } from "../../../checker/run/vacuity.js";
+import { checkTested } from "../../../checker/run/tested.js";
 import { history, type Line } from "./histories.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
@@ -72,7 +72,7 @@ test("no history makes a checker throw; invalid verdicts name events of the hist
       checkWeakRegister(given, "safe"),
       checkConvergence(given),
       checkPerformance(given),
-      checkVacuity(given, { plannedFaults: ["f1", "__proto__"] }),
+      checkTested(given, { plannedFaults: ["f1", "__proto__"] }),
       ...SESSION_GUARANTEES.map((name) => checkSession(given, name)),
     ];
     const events = new Set(

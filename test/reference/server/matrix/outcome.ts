@@ -22,7 +22,7 @@ type PropertyFindings = { readonly [property in MatrixProperty]: PropertyFinding
 interface RunProperties {
   readonly findings: PropertyFindings;
   /** No operation succeeded, or a planned fault had no effect, so valid findings prove nothing. */
-  readonly vacuous: boolean;
+  readonly inconclusive: boolean;
 }
 
 export interface MatrixOutcome extends SweepTask, RunProperties {
@@ -43,7 +43,7 @@ export const findProperties = ({
   verdict,
 }: Pick<JudgedHistory, "history" | "verdict">): RunProperties => ({
   findings: evaluateProperties(history, verdict),
-  vacuous: findVerdict(verdict, "not-vacuous")?.status !== "valid",
+  inconclusive: findVerdict(verdict, "tested")?.status !== "valid",
 });
 
 export function evaluateProperties(history: History, verdict: RunVerdict): PropertyFindings {

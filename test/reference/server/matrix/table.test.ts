@@ -23,11 +23,11 @@ const outcome = (
   setting: number,
   repeat: number,
   exceptions: Partial<Record<string, Validity>> = {},
-  vacuous = false,
+  inconclusive = false,
 ): MatrixOutcome => ({
   setting,
   repeat,
-  vacuous,
+  inconclusive,
   dir: Object.values(exceptions).includes("invalid") ? `runs/r${setting}-${repeat}` : null,
   findings: Object.fromEntries(
     PROPERTIES.map((property) => [
@@ -63,7 +63,7 @@ test("the table marks claims that hold, lists violated ones, and counts violatio
   expect(matrix.missing).toBe(0);
 });
 
-test("vacuous and unknown runs do not count as valid, but their violations count", () => {
+test("inconclusive and unknown runs do not count as valid, but their violations count", () => {
   const outcomes = MATRIX_FAULTS.map((_, setting) => {
     if (setting === 0) return outcome(setting, 0, {}, true);
     return setting === 1
@@ -72,7 +72,7 @@ test("vacuous and unknown runs do not count as valid, but their violations count
   });
   const matrix = buildMatrix(ROWS_UNDER_FAULT, outcomes, { seeds: 1 });
   expect(formatMatrixMarkdown(matrix).split("\n")[2]).toContain("? ? **✗1** **✗1** **✗1**");
-  expect(matrix.rows[0]!.cells.linearizable[0]).toMatchObject({ judged: 0, vacuous: 1 });
+  expect(matrix.rows[0]!.cells.linearizable[0]).toMatchObject({ judged: 0, inconclusive: 1 });
 });
 
 test("missing runs are reported", () => {

@@ -18,11 +18,11 @@ import { isClaimed, MATRIX_ROWS, toFields } from "./rows.js";
 interface MatrixCell {
   readonly fault: MatrixFault;
   readonly claimed: boolean;
-  /** Runs with a valid or invalid finding, without vacuous ones. */
+  /** Runs with a valid or invalid finding, without inconclusive ones. */
   readonly judged: number;
   readonly violated: number;
   readonly unknown: number;
-  readonly vacuous: number;
+  readonly inconclusive: number;
   /** The first violation. `dir`: the run's folder; null if it was simulated. */
   readonly first: {
     readonly because: string;
@@ -121,17 +121,17 @@ function buildCell(
 ): MatrixCell {
   const violating = outcomes.filter(({ findings }) => findings[property].status === "invalid");
   const others = outcomes.filter(({ findings }) => findings[property].status !== "invalid");
-  const vacuous = others.filter((outcome) => outcome.vacuous).length;
+  const inconclusive = others.filter((outcome) => outcome.inconclusive).length;
   const unknown = others.filter(
-    (outcome) => !outcome.vacuous && outcome.findings[property].status === "unknown",
+    (outcome) => !outcome.inconclusive && outcome.findings[property].status === "unknown",
   ).length;
   const [first] = violating;
   return {
     ...of,
-    judged: outcomes.length - vacuous - unknown,
+    judged: outcomes.length - inconclusive - unknown,
     violated: violating.length,
     unknown,
-    vacuous,
+    inconclusive,
     first:
       first === undefined
         ? null

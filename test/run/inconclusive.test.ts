@@ -25,7 +25,7 @@ import { storeOf } from "../reference/simulate.js";
 async function runWith(
   fault: Fault,
   system?: System,
-): Promise<(allowVacuous: boolean) => RunVerdict> {
+): Promise<(allowUntested: boolean) => RunVerdict> {
   const planned = planReference({
     mode: "leader",
     nodes: "2",
@@ -71,7 +71,7 @@ async function runWith(
     }),
   );
   const history = pairEvents(events);
-  return (allowVacuous) => judgeHistory(history, createJudgeOptions(config, { allowVacuous }));
+  return (allowUntested) => judgeHistory(history, createJudgeOptions(config, { allowUntested }));
 }
 
 test("every fault kind is tested", () => {

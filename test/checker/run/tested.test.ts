@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { FaultEvent, Json } from "../../../checker/history/event.js";
-import { checkVacuity } from "../../../checker/run/vacuity.js";
+import { checkTested } from "../../../checker/run/tested.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 const fault = (
@@ -21,15 +21,15 @@ const fault = (
 });
 const effect = { effective: true, evidence: "41 bytes were held" };
 
-test("a run with reads, writes and an effective fault is not vacuous", () => {
-  const verdict = checkVacuity(
+test("a run with reads, writes and an effective fault has tested enough", () => {
+  const verdict = checkTested(
     history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end", effect)]),
     {
       plannedFaults: ["f1"],
     },
   );
   expect(verdict).toEqual({
-    checker: "not-vacuous",
+    checker: "tested",
     role: "evidence",
     status: "valid",
     because:
@@ -61,44 +61,44 @@ test("a run with reads, writes and an effective fault is not vacuous", () => {
 });
 
 test("a run without planned faults needs no faults", () => {
-  expect(checkVacuity(history([w(0, 1, 1), r(2, 3, 1)]), { plannedFaults: [] }).status).toBe(
+  expect(checkTested(history([w(0, 1, 1), r(2, 3, 1)]), { plannedFaults: [] }).status).toBe(
     "valid",
   );
 });
 
 test("a cas, or any operation that is neither read nor dump, counts as a write", () => {
-  expect(
-    checkVacuity(history([cas(0, 1, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).status,
-  ).toBe("valid");
+  expect(checkTested(history([cas(0, 1, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).status).toBe(
+    "valid",
+  );
   const append: Line = { from: 0, to: 1, f: "append", value: 1 };
-  expect(checkVacuity(history([append, r(2, 3, [1])]), { plannedFaults: [] }).status).toBe("valid");
+  expect(checkTested(history([append, r(2, 3, [1])]), { plannedFaults: [] }).status).toBe("valid");
   const dump: Line = { from: 0, to: 1, f: "dump", value: {} };
-  expect(checkVacuity(history([dump, r(2, 3, 1)]), { plannedFaults: [] }).status).toBe("unknown");
+  expect(checkTested(history([dump, r(2, 3, 1)]), { plannedFaults: [] }).status).toBe("unknown");
 });
 
 test("a run without ok reads or ok writes is inconclusive", () => {
   const failed = r(2, 3, 1, { type: "fail" });
-  expect(checkVacuity(history([w(0, 1, 1), failed]), { plannedFaults: [] })).toMatchObject({
+  expect(checkTested(history([w(0, 1, 1), failed]), { plannedFaults: [] })).toMatchObject({
     status: "unknown",
     because: "no read succeeded.",
   });
   expect(
-    checkVacuity(history([w(0, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).details.reasons,
+    checkTested(history([w(0, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).details.reasons,
   ).toEqual(["no write succeeded"]);
-  expect(checkVacuity(history([]), { plannedFaults: [] }).details.reasons).toHaveLength(2);
+  expect(checkTested(history([]), { plannedFaults: [] }).details.reasons).toHaveLength(2);
 });
 
 test("if nothing succeeded, the most frequent error is named", () => {
   const refused = ["reset: gone", "crash: HTTP 500", "crash: HTTP 500"].map((error, i): Line => {
     return { ...r(2 * i, 2 * i + 1, null, { type: "fail" }), error };
   });
-  expect(checkVacuity(history([w(8, 9, 1), ...refused]), { plannedFaults: [] }).because).toBe(
+  expect(checkTested(history([w(8, 9, 1), ...refused]), { plannedFaults: [] }).because).toBe(
     'no read succeeded; 2 operations ended with "crash: HTTP 500".',
   );
 });
 
 test("a planned fault that never began is counted", () => {
-  const verdict = checkVacuity(
+  const verdict = checkTested(
     history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end", effect)]),
     {
       plannedFaults: ["f1", "f2"],
@@ -110,7 +110,7 @@ test("a planned fault that never began is counted", () => {
 
 test("a fault without effect is named, with the evidence", () => {
   const end = fault(5, "end", { effective: false, evidence: "0 bytes were held" });
-  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), end]), {
+  const verdict = checkTested(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), end]), {
     plannedFaults: ["f1"],
   });
   expect(verdict.status).toBe("unknown");
@@ -120,7 +120,7 @@ test("a fault without effect is named, with the evidence", () => {
 test("a partition without effect is accepted if another partition took effect, but not if only another kind of fault did", () => {
   const idle = { effective: false, evidence: "0 bytes were held" };
   const runWith = (f: string) =>
-    checkVacuity(
+    checkTested(
       history(
         [w(0, 1, 1), r(3, 4, 1)],
         [
@@ -143,14 +143,14 @@ test("a partition without effect is accepted if another partition took effect, b
 });
 
 test("a fault that never ended is named", () => {
-  const verdict = checkVacuity(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin")]), {
+  const verdict = checkTested(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin")]), {
     plannedFaults: ["f1"],
   });
   expect(verdict.details.reasons).toEqual(["the partition at 0.002 s never ended"]);
 });
 
 test("an end event without recorded effect does not make a run inconclusive", () => {
-  const verdict = checkVacuity(
+  const verdict = checkTested(
     history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin"), fault(5, "end")]),
     {
       plannedFaults: [],
@@ -161,20 +161,20 @@ test("an end event without recorded effect does not make a run inconclusive", ()
 
 test("faults that overlap no operation make a run inconclusive", () => {
   const faults = [fault(2, "begin"), fault(3, "end", effect)];
-  const verdict = checkVacuity(history([w(0, 1, 1), r(4, 5, 1)], faults), {
+  const verdict = checkTested(history([w(0, 1, 1), r(4, 5, 1)], faults), {
     plannedFaults: ["f1"],
   });
   expect(verdict.details.reasons).toEqual(["no operation overlapped a fault"]);
   // An operation that spans the whole fault overlaps it.
   expect(
-    checkVacuity(history([w(0, 10, 1), r(11, 12, 1)], faults), { plannedFaults: ["f1"] }).status,
+    checkTested(history([w(0, 10, 1), r(11, 12, 1)], faults), { plannedFaults: ["f1"] }).status,
   ).toBe("valid");
 });
 
 test("at most five faults are named per reason, the others are counted", () => {
   const planned = Array.from({ length: 9 }, (_, i) => `f${i}`);
   const begins = planned.map((id, i) => ({ ...fault(2 + i, "begin"), fault: id }));
-  const { reasons } = checkVacuity(history([w(0, 1, 1), r(20, 21, 1)], begins), {
+  const { reasons } = checkTested(history([w(0, 1, 1), r(20, 21, 1)], begins), {
     plannedFaults: planned,
   }).details;
   expect(reasons).toHaveLength(6);
@@ -183,7 +183,7 @@ test("at most five faults are named per reason, the others are counted", () => {
 
 const counts = (f: string, value: Json) => {
   const one = w(0, 1, 1);
-  const { details } = checkVacuity(history([{ ...one, f, key: null, value }]), {
+  const { details } = checkTested(history([{ ...one, f, key: null, value }]), {
     plannedFaults: [],
   });
   return [details.okReads, details.okWrites];
@@ -204,7 +204,7 @@ test("transactions count as reads and writes by their micro-operations, dequeues
 
 test("a kill tests nothing if every write before it failed or timed out", () => {
   const judge = (first: Line, at: number) =>
-    checkVacuity(
+    checkTested(
       history(
         [first, w(4, 5, 2), r(7, 8, 2)],
         [fault(at, "begin", null, "f1", "kill"), fault(6, "end", effect, "f1", "kill")],
@@ -225,7 +225,7 @@ test("a kind of fault may be allowed to stay idle, but not if the nodes went aro
     const pause = [fault(2, "begin", null, "f2", "pause"), fault(6, "end", effect, "f2", "pause")];
     const faults = [pause[0]!, fault(3, "begin"), pause[1]!, fault(7, "end", end)];
     const options = { plannedFaults: ["f1", "f2"], optional: ["partition"] };
-    return checkVacuity(history([w(0, 1, 1), r(4, 5, 1)], faults), options).status;
+    return checkTested(history([w(0, 1, 1), r(4, 5, 1)], faults), options).status;
   };
   expect([judge({ effective: false }), judge({ effective: false, bypassed: true })]).toEqual([
     "valid",
@@ -242,7 +242,7 @@ const fail = (i: number, changes: object) => ({
 
 test("a kind of operation that never got an answer was not tested, but a rejection is an answer", () => {
   const judge = (error: string | null) =>
-    checkVacuity(history([...SERVED, fail(0, { f: "cas", value: [0, 2], error })]));
+    checkTested(history([...SERVED, fail(0, { f: "cas", value: [0, 2], error })]));
   expect(judge("connection refused").because).toBe(
     'no cas was answered (1 sent; the last ended with "connection refused").',
   );
@@ -251,14 +251,14 @@ test("a kind of operation that never got an answer was not tested, but a rejecti
 
 test("a history in which almost everything failed is no test", () => {
   const judge = (length: number) =>
-    checkVacuity(history([...SERVED, ...Array.from({ length }, (_, i) => fail(i, {}))]));
+    checkTested(history([...SERVED, ...Array.from({ length }, (_, i) => fail(i, {}))]));
   expect(judge(100).because).toBe("only 2 of 102 operations succeeded.");
   expect(judge(30).status).toBe("valid");
 });
 
 test("a transaction that fails without a reason was not answered", () => {
   const aborted = fail(0, { f: "txn", value: [["w", "x", 1]], error: null });
-  expect(checkVacuity(history([...SERVED, aborted])).because).toBe("no txn was answered (1 sent).");
+  expect(checkTested(history([...SERVED, aborted])).because).toBe("no txn was answered (1 sent).");
 });
 
 test.each([
@@ -283,17 +283,17 @@ test.each([
     ...Array<Line>(info).fill(w(0, 0, 1, { type: "info" })),
     ...Array<Line>(rejected).fill(cas(0, 0, 2, 3, { type: "fail" })),
   ].map((line, i) => ({ ...line, from: 3 * i + 1, to: 3 * i + 2 }));
-  expect(checkVacuity(history(lines, [fault(3 * faultAfter, "begin")])).status).toBe(status);
+  expect(checkTested(history(lines, [fault(3 * faultAfter, "begin")])).status).toBe(status);
 });
 
 test("a write that never ends overlaps a later crash, and is not known to have failed", () => {
   const crash = [fault(1, "begin", null, "f1", "kill"), fault(2, "end", effect, "f1", "kill")];
   const lines = [w(0, null, 1), w(3, 4, 1), r(5, 6, 1)];
-  expect(checkVacuity(history(lines, crash), { plannedFaults: [] }).status).toBe("valid");
+  expect(checkTested(history(lines, crash), { plannedFaults: [] }).status).toBe("valid");
 });
 
 test("the rejection of a transaction answers none of its steps", () => {
   const value = [["append", 1, 1]];
   const rejected: Line = { from: 4, to: 5, f: "txn", value, type: "fail", error: "mismatch" };
-  expect(checkVacuity(history([w(0, 1, 1), r(2, 3, 1), rejected])).status).toBe("unknown");
+  expect(checkTested(history([w(0, 1, 1), r(2, 3, 1), rejected])).status).toBe("unknown");
 });

@@ -26,7 +26,7 @@ import { type RunPlan, fieldsOf, textOf } from "./run-record.js";
 import { listKinds, wasRejected } from "./services.js";
 
 /** What a run of kvtest had planned. */
-export interface VacuityOptions {
+export interface TestedOptions {
   /** Ids of all planned faults, as in faults.json. */
   readonly plannedFaults: readonly string[];
   /** Kinds of faults that need no effect, unless the nodes went around them. Default: none. */
@@ -54,11 +54,11 @@ export interface VacuityOptions {
  * conditions on operations apply. An operation counts as a read if its answer could be wrong,
  * according to its signature in `model` or in `../model/signatures.ts`.
  */
-export const checkVacuity = (
+export const checkTested = (
   history: History,
-  options?: VacuityOptions,
+  options?: TestedOptions,
   model?: Model<unknown>,
-): Verdict<VacuityDetails> => {
+): Verdict<TestedDetails> => {
   const { plannedFaults = [], optional = [] } = options ?? {};
   const faults = summarizeFaults(history, plannedFaults);
   const counts = {
@@ -90,7 +90,7 @@ export const checkVacuity = (
   }
 
   return {
-    checker: "not-vacuous",
+    checker: "tested",
     status: reasons.length === 0 ? "valid" : "unknown",
     because:
       reasons.length === 0
@@ -102,7 +102,7 @@ export const checkVacuity = (
   };
 };
 
-type Counts = Omit<VacuityDetails, "faults" | "reasons" | "outcomes">;
+type Counts = Omit<TestedDetails, "faults" | "reasons" | "outcomes">;
 
 /** Which operations of a user's workload are reads, and which are writes. */
 type Declared = RunPlan["operations"];
@@ -322,7 +322,7 @@ const CRASHES: ReadonlySet<string> = new Set(["kill", "damage"]);
  * lose only what was acknowledged. A crash that precedes all writes, for example at 0 s, is taken
  * as intended.
  */
-function explainEarlyCrashes(history: History, { operations }: VacuityOptions): readonly string[] {
+function explainEarlyCrashes(history: History, { operations }: TestedOptions): readonly string[] {
   const last = history.faults.findLast(({ f, phase }) => phase === "begin" && CRASHES.has(f));
   if (last === undefined) return [];
 
@@ -472,7 +472,7 @@ interface FaultFacts {
   readonly bypassed?: boolean;
 }
 
-export interface VacuityDetails {
+export interface TestedDetails {
   readonly outcomes: Outcomes;
   readonly okReads: number;
   readonly okWrites: number;
