@@ -27,8 +27,8 @@ import { judgeCampaign } from "../batch/campaign/judge-campaign.js";
 import { judgeShard, mergeResults, readKnown } from "../batch/campaign/campaign-results.js";
 import { readShard } from "../batch/campaign/campaign-shard.js";
 import { type CampaignRun, type CampaignTest, runShard } from "../batch/campaign/campaign.js";
-import { orderChecklist } from "../batch/campaign/checklist.js";
-import { createChecklist, type DrawRequest, drawTest } from "../batch/campaign/draw-test.js";
+import { orderTestMatrix } from "../batch/campaign/test-matrix.js";
+import { createTestMatrix, type DrawRequest, drawTest } from "../batch/campaign/draw-test.js";
 import { readProgramState } from "../batch/campaign/program-state.js";
 import {
   combineSettings,
@@ -275,8 +275,8 @@ function describeStart(
 function describeTests(tests: readonly CampaignTest[]): string {
   if (!tests.some(({ drawn }) => drawn)) return `${formatCount(tests.length, "test")} of the suite`;
 
-  const hasChecklist = tests.some(({ checklist }) => checklist !== null);
-  const first = hasChecklist ? "working through the checklist, then " : "";
+  const hasTestMatrix = tests.some(({ testMatrix }) => testMatrix !== null);
+  const first = hasTestMatrix ? "working through the test matrix, then " : "";
   const settings = tests.length === 1 ? "" : ` and each of ${tests.length} settings`;
   return `${first}drawing a test for each seed${settings}`;
 }
@@ -308,7 +308,7 @@ async function readSuite(path: string | undefined): Promise<CampaignSubject> {
       simulated: planned.test.simulated === true,
       drawn: false,
       command,
-      checklist: null,
+      testMatrix: null,
       findListed: () => undefined,
       plan: ({ seed }) => ({
         test: requirePlan(withOptions(planned.loaded, { seed })),
@@ -351,8 +351,8 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
     // Each setting has a first test, or else a problem was thrown above.
     const { database, simulated } = firstTests[i]!.test;
     const loaded = databases.get(setting.db)!;
-    const checklist = createChecklist(loaded, setting);
-    const order = checklist === null ? [] : orderChecklist(checklist, seed);
+    const testMatrix = createTestMatrix(loaded, setting);
+    const order = testMatrix === null ? [] : orderTestMatrix(testMatrix, seed);
     const databaseName = database.name === REFERENCE ? "the reference store" : database.name;
     return {
       name: axes.length > 0 ? formatSetting(hideInOptions(own)) : databaseName,
@@ -360,7 +360,7 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
       simulated: simulated === true,
       drawn: true,
       command: `npx kvtest run ${formatArguments(setting)}`,
-      checklist,
+      testMatrix,
       findListed: (runSeed) => order[runSeed - seed] ?? undefined,
       plan: (request) => drawRun(loaded, setting, request),
     };

@@ -222,7 +222,7 @@ export interface Tolerance {
 /**
  * The values that a campaign draws from, by the name of an option or a setting in camel case, or
  * `set NAME` for a setting of a definition. Null: it is left out. A value that is repeated is more
- * frequent. The checklist runs with the first of each list.
+ * frequent. The test matrix runs with the first of each list.
  */
 export type Choices = { readonly [name: string]: readonly (string | null)[] };
 

@@ -71,7 +71,7 @@ export interface Promises {
 }
 
 /**
- * What `kvtest campaign` may vary. Its checklist runs with the first value of each list, and a
+ * What `kvtest campaign` may vary. Its test matrix runs with the first value of each list, and a
  * random run with any. Repeat a value to make it more frequent.
  */
 interface CampaignOffer {

@@ -27,7 +27,7 @@ function shardOf(
       simulated: true,
       drawn: true,
       command: "kvtest run",
-      checklist: null,
+      testMatrix: null,
     })),
   };
   const blocks = tests.map(({ invalid }, test): CampaignBlock => {
@@ -181,7 +181,7 @@ test("the summary and the page say which workloads and trials the shards have co
   const workloads = ["bank", "set", "watch"].map((name) => ({ name, kind: name, trials }));
   const tests = shard.header.tests.map((one) => ({
     ...one,
-    checklist: { cluster: "--nodes 3", workloads },
+    testMatrix: { cluster: "--nodes 3", workloads },
   }));
   const report = reportCampaign(
     [
@@ -198,7 +198,7 @@ test("the summary and the page say which workloads and trials the shards have co
   );
   const text = formatCampaign(report);
   expect(text).toMatch(/^VALID.* The runs covered 3 of 9 pairs of a workload and a trial\.\n/);
-  expect(text).toContain(`    checklist: 3 of 9 pairs of a workload and a trial, with --nodes 3
+  expect(text).toContain(`    test matrix: 3 of 9 pairs of a workload and a trial, with --nodes 3
       Trials covered: bank 2 of 3, set 1 of 3.
       Workloads not covered: watch.
       Trials not covered: slow links.`);

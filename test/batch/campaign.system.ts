@@ -48,7 +48,7 @@ async function runUntilResult(
         simulated: false,
         drawn: false,
         command: "kvtest run",
-        checklist: null,
+        testMatrix: null,
         findListed: () => undefined,
         plan,
       },

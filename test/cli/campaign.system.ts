@@ -127,7 +127,7 @@ test("a killed shard continues from its file, and the merged campaign contains e
   ]);
 });
 
-test("a run of the checklist counts as covered, and a known failure keeps its part of the checklist", async () => {
+test("a run of the test matrix counts as covered, and a known failure keeps its part of the test matrix", async () => {
   const options = [
     "--nodes",
     "1",
@@ -150,7 +150,7 @@ test("a run of the checklist counts as covered, and a known failure keeps its pa
   writeFileSync(join(dir, "known.jsonl"), JSON.stringify(failure));
   const { exitCode, stdout } = await campaign(...options, "--runs", "1", "--known", "known.jsonl");
   const { tests, known } = JSON.parse(stdout) as CampaignReport;
-  expect(tests[0]?.checklist?.workloads[0]?.covered).toEqual(
+  expect(tests[0]?.testMatrix?.workloads[0]?.covered).toEqual(
     expect.arrayContaining(["no fault", "one node paused"]),
   );
   expect(known).toMatchObject([{ listed, status: "valid" }]);

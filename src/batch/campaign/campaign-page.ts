@@ -19,7 +19,7 @@ import { renderSituations } from "../../report/sections.js";
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
 import { type CampaignReport, type TestReport, type ViolationReport } from "./campaign-report.js";
 import { judgeCampaign, listOpenQuestions, listRepeated } from "./judge-campaign.js";
-import type { WorkloadCoverage } from "./checklist.js";
+import type { WorkloadCoverage } from "./test-matrix.js";
 import {
   NONE,
   renderDiagram,
@@ -42,7 +42,7 @@ export function renderCampaign(report: CampaignReport): string {
     ...tests.flatMap((test, i) =>
       listFindings(test).map((found, k) => renderViolation(test, found, `v${i}-${k}`, commits)),
     ),
-    ...tests.flatMap((test, i) => renderChecklist(test, `checklist-${i}`) ?? []),
+    ...tests.flatMap((test, i) => renderTestMatrix(test, `test-matrix-${i}`) ?? []),
     renderExercised(tests),
   );
   if (commits.length > 0) {
@@ -109,8 +109,8 @@ const INCONCLUSIVE_NOTE =
   "Inconclusive runs tested too little, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
   "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and not every outage is probed. A minute is one of a shard, with all its parallel runs.";
-const CHECKLIST_NOTE =
-  "A pair is covered once its faults have taken effect in a valid run of the checklist. Runs with random faults do not count.";
+const TEST_MATRIX_NOTE =
+  "A pair is covered once its faults have taken effect in a valid run of the test matrix. Runs with random faults do not count.";
 const HISTORY_NOTE = "Runs with a violation, of those that proved something.";
 
 const listProblems = (report: CampaignReport): readonly string[] => [
@@ -174,7 +174,7 @@ function describeCampaign(report: CampaignReport): string {
     );
   }
 
-  const listed = tests.flatMap(({ checklist }) => checklist?.workloads ?? []);
+  const listed = tests.flatMap(({ testMatrix }) => testMatrix?.workloads ?? []);
   if (status === "valid" && listed.length > 0) {
     sentences.push(`The runs covered ${describePairs(listed)}.`);
   }
@@ -306,20 +306,20 @@ function nameTrials({ covered, missing }: WorkloadCoverage): string {
     : `all except: ${missing.join(", ")}`;
 }
 
-function renderChecklist({ name, checklist }: TestReport, id: string): Html | null {
-  if (checklist === null) return null;
+function renderTestMatrix({ name, testMatrix }: TestReport, id: string): Html | null {
+  if (testMatrix === null) return null;
 
-  const { cluster, workloads } = checklist;
+  const { cluster, workloads } = testMatrix;
   const begun = workloads.filter(({ covered }) => covered.length > 0);
   const table = renderExperimentTable(
-    `Checklist of ${name}`,
+    `Test matrix of ${name}`,
     [{ title: "Workload" }, { title: "Covered", isNumber: true }, { title: "Trials" }],
     begun.map((one) => [one.workload, formatCovered(one), nameTrials(one)]),
   );
   return renderSection(
     id,
-    `Checklist of ${name}`,
-    html`The runs covered ${describePairs(workloads)}, with <code>${cluster}</code>. ${CHECKLIST_NOTE}`,
+    `Test matrix of ${name}`,
+    html`The runs covered ${describePairs(workloads)}, with <code>${cluster}</code>. ${TEST_MATRIX_NOTE}`,
     html`${describeGaps(workloads).map((text) => html`<p>${text}</p>`)}${begun.length === 0 ? null : table}`,
   );
 }
@@ -502,19 +502,21 @@ const renderKnownTable = (known: CampaignReport["known"]): Html =>
 
 const KNOWN_NOW = { valid: "passes", invalid: "still fails", unknown: "no verdict" } as const;
 
-function formatChecklist({ checklist }: TestReport): readonly string[] {
-  if (checklist === null) return [];
-  const { cluster, workloads } = checklist;
+function formatTestMatrix({ testMatrix }: TestReport): readonly string[] {
+  if (testMatrix === null) return [];
+  const { cluster, workloads } = testMatrix;
   const begun = workloads.filter(({ covered }) => covered.length > 0);
   const counts = begun.map((one) => `${one.workload} ${formatCovered(one)}`);
   return [
-    `    checklist: ${describePairs(workloads)}, with ${cluster}`,
+    `    test matrix: ${describePairs(workloads)}, with ${cluster}`,
     ...(begun.length === 0 ? [] : [`      Trials covered: ${counts.join(", ")}.`]),
     ...describeGaps(workloads).map((text) => `      ${text}`),
   ];
 }
 
-/** Formats the counts, the findings and the checklist of a test. Its name is padded to `width`. */
+/**
+ * Formats the counts, the findings and the test matrix of a test. Its name is padded to `width`.
+ */
 function formatTest(report: CampaignReport, test: TestReport, width: number): readonly string[] {
   const counts = [`${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")} violated`];
   if (test.inconclusive > 0) counts.push(`${formatNumber(test.inconclusive)} inconclusive`);
@@ -535,7 +537,7 @@ function formatTest(report: CampaignReport, test: TestReport, width: number): re
     const shortest = found.repeated?.shortest;
     if (shortest) lines.push(`      ${describeShortest(shortest)}`, `      ${shortest.command}`);
   }
-  return [...lines, ...formatChecklist(test)];
+  return [...lines, ...formatTestMatrix(test)];
 }
 
 /** Formats the result of a campaign for the terminal. */

@@ -4,7 +4,7 @@ import { wilsonInterval } from "../../../checker/staleness/wilson.js";
 import { formatList } from "../../diagnosis/format.js";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDifference, isSameFailure } from "./campaign.js";
-import { measureCoverage, type WorkloadCoverage } from "./checklist.js";
+import { measureCoverage, type WorkloadCoverage } from "./test-matrix.js";
 import { type Exercised, isViolation, NO_RECOVERY, sumExercised } from "./run-outcome.js";
 import { shortCommit } from "./program-state.js";
 import type {
@@ -49,9 +49,9 @@ export interface TestReport extends RunCounts {
   readonly drawn: boolean;
   readonly command: string;
   readonly exercised: Exercised;
-  /** How much of the checklist the runs have covered. Null if the test has no checklist. */
-  readonly checklist: {
-    /** The options of the cluster that the checklist runs on. */
+  /** How much of the test matrix the runs have covered. Null if the test has no test matrix. */
+  readonly testMatrix: {
+    /** The options of the cluster that the test matrix runs on. */
     readonly cluster: string;
     readonly workloads: readonly WorkloadCoverage[];
   } | null;
@@ -286,9 +286,9 @@ function reportTest(
   const passed = blocks.flatMap((block) => block.passed);
   return {
     ...test,
-    checklist: test.checklist && {
-      ...test.checklist,
-      workloads: measureCoverage(test.checklist, passed),
+    testMatrix: test.testMatrix && {
+      ...test.testMatrix,
+      workloads: measureCoverage(test.testMatrix, passed),
     },
     runs: sumOf(blocks, "runs"),
     valid,

@@ -28,7 +28,7 @@ import {
   type ShardFile,
   shardFileName,
 } from "./campaign-file.js";
-import type { Checklist, ChecklistRun } from "./checklist.js";
+import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { isViolation, type RunOutcome, sumExercised } from "./run-outcome.js";
@@ -47,9 +47,9 @@ export interface CampaignTest {
   readonly drawn: boolean;
   /** What all its runs have in common. */
   readonly command: string;
-  readonly checklist: Checklist | null;
-  /** The part of the checklist that a seed has in this campaign, if any. */
-  readonly findListed: (seed: number) => ChecklistRun | undefined;
+  readonly testMatrix: TestMatrix | null;
+  /** The part of the test matrix that a seed has in this campaign, if any. */
+  readonly findListed: (seed: number) => TestMatrixRun | undefined;
   readonly plan: (request: DrawRequest) => CampaignRun;
 }
 
@@ -59,7 +59,7 @@ export interface CampaignRun
   /** The command with which the user can repeat the run. */
   readonly command: string;
   readonly suite?: SuiteTestReference;
-  readonly listed?: ChecklistRun;
+  readonly listed?: TestMatrixRun;
 }
 
 export interface RunShardOptions {
@@ -141,8 +141,8 @@ export const isSameFailure = (a: KnownFailure, b: KnownFailure): boolean =>
   a.test === b.test && a.checker === b.checker && a.seed === b.seed;
 
 function describeTest(test: CampaignTest): CampaignHeader["tests"][number] {
-  const { name, expected, simulated, drawn, command, checklist } = test;
-  return { name, expected, simulated, drawn, command, checklist };
+  const { name, expected, simulated, drawn, command, testMatrix } = test;
+  return { name, expected, simulated, drawn, command, testMatrix };
 }
 
 /** What makes two campaigns different, in words; null if they are the same. */
@@ -184,7 +184,7 @@ interface TestProgress {
 /** A run that has ended, with what the file records about it. */
 interface Ended extends EndedRun<RunOutcome> {
   readonly seed: number;
-  readonly listed: ChecklistRun | undefined;
+  readonly listed: TestMatrixRun | undefined;
   /** The command that draws the same test. */
   readonly command: string;
   /** The command that repeats the run in `dir`. Null if the run has no directory. */

@@ -45,7 +45,7 @@ import { readMeta } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";
 import { formatArguments, type Setting, toOptions } from "../sweep/settings.js";
-import type { Checklist, ChecklistRun } from "./checklist.js";
+import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
 import { RANDOM_TRIALS } from "../../plan/random-plan.js";
 import { isPromised } from "../../config/claims.js";
 
@@ -66,10 +66,10 @@ export interface DrawRequest {
   /** The time that is left, ms. It shortens a real run. Default: enough. */
   readonly leftMs?: number;
   /**
-   * The test has this workload and these trials, on the cluster of the checklist. Default: they
+   * The test has this workload and these trials, on the cluster of the test matrix. Default: they
    * are drawn too.
    */
-  readonly listed?: ChecklistRun;
+  readonly listed?: TestMatrixRun;
 }
 
 /**
@@ -104,11 +104,11 @@ export function drawTest(
  * Returns null if the options say which trials a run has or how long it takes, or if it is
  * simulated. Simulations are so many that random trials soon reach every situation more cheaply.
  */
-export function createChecklist(source: LoadedTest, given: Setting): Checklist | null {
-  // Nothing is drawn yet: this request only selects the cluster of the checklist.
+export function createTestMatrix(source: LoadedTest, given: Setting): TestMatrix | null {
+  // Nothing is drawn yet: this request only selects the cluster of the test matrix.
   const pick = createDraw(0, 0, "test");
   const request = { seed: 0, listed: { workload: "", trials: [] } };
-  const subject = new Draft(source, given, request, { pick, spread: pick }).describeChecklist();
+  const subject = new Draft(source, given, request, { pick, spread: pick }).describeTestMatrix();
   if (subject === null) return null;
 
   const listTrials = (workload: string, options?: Setting) => {
@@ -265,9 +265,9 @@ class Draft {
 
   /**
    * Returns the options of the cluster, and a test without faults for each workload. Returns null
-   * if the campaign has no checklist.
+   * if the campaign has no test matrix.
    */
-  describeChecklist(): {
+  describeTestMatrix(): {
     readonly cluster: string;
     readonly sizes: readonly number[];
     readonly tests: readonly TestSpec[];
@@ -325,7 +325,7 @@ class Draft {
     const clusters =
       database.listChoices?.(readDatabaseSettings(database, this.#load().options, problems)) ?? [];
 
-    // The checklist runs on the first value of each choice.
+    // The test matrix runs on the first value of each choice.
     const pick: LabelledDraw = (name) => {
       if (this.#request.listed) return 0;
       return name === "nodes" || name === "cluster" ? this.#spread(name) : this.#pick(name);
@@ -408,7 +408,7 @@ class Draft {
 
     const name = this.#options["workload"] ?? String(this.#inherited["workload"]);
     // A delete is a write of null, and a definition does not say whether its store reads that back
-    // as absent. The checklist calls a workload covered, so none of its operations is left out.
+    // as absent. The test matrix calls a workload covered, so none of its operations is left out.
     const undrawn = [
       ...(database.info.name === REFERENCE ? [] : ["deleteRate"]),
       ...(listed === undefined ? [] : ["mix"]),

@@ -1,5 +1,5 @@
 /**
- * The checklist of a campaign pairs each workload with each trial of the standard plan. This
+ * The test matrix of a campaign pairs each workload with each trial of the standard plan. This
  * file divides it into runs, and says how much of it they have covered. Pure.
  */
 
@@ -8,12 +8,12 @@ import { addTo } from "../../../checker/base/lists.js";
 import { createDraw, shuffle } from "../../../nemesis/schedule/draw.js";
 
 /**
- * The options of `kvtest run` that a workload has besides those of the checklist. They may name its
- * preset. Absent: none.
+ * The options of `kvtest run` that a workload has besides those of the test matrix. They may name
+ * its preset. Absent: none.
  */
 const optionsSchema = z.record(z.string(), z.string()).optional();
 
-export const checklistSchema = z.object({
+export const testMatrixSchema = z.object({
   /** The options of `kvtest run` that choose the cluster on which it runs. */
   cluster: z.string(),
   workloads: z.array(
@@ -30,16 +30,16 @@ export const checklistSchema = z.object({
     }),
   ),
 });
-export type Checklist = Readonly<z.output<typeof checklistSchema>>;
-type Workload = Checklist["workloads"][number];
+export type TestMatrix = Readonly<z.output<typeof testMatrixSchema>>;
+type Workload = TestMatrix["workloads"][number];
 
-/** The part of the checklist that one run has. */
-export const checklistRunSchema = z.object({
+/** The part of the test matrix that one run has. */
+export const testMatrixRunSchema = z.object({
   workload: z.string(),
   options: optionsSchema,
   trials: z.array(z.string()),
 });
-export type ChecklistRun = Readonly<z.output<typeof checklistRunSchema>>;
+export type TestMatrixRun = Readonly<z.output<typeof testMatrixRunSchema>>;
 
 /**
  * The time for the trials of one run. Its baseline and the check of its history should take a small
@@ -56,10 +56,10 @@ const RUN_MS = 20_000;
  * runs. The kinds always take turns, and begin with the trials at full speed, which give races
  * the most chances in the least time.
  */
-export function orderChecklist(
-  { workloads }: Checklist,
+export function orderTestMatrix(
+  { workloads }: TestMatrix,
   seed: number,
-): readonly (ChecklistRun | null)[] {
+): readonly (TestMatrixRun | null)[] {
   const pick = createDraw(seed, 0, "checklist");
   const kinds = new Map<string, Workload[]>();
   for (const workload of shuffle(workloads, pick, "workloads")) {
@@ -68,7 +68,7 @@ export function orderChecklist(
 
   // Each trial of a kind is assigned to one of its workloads. `isAssigned` selects either those
   // pairs or all the others.
-  const listRuns = (isAssigned: boolean): readonly ChecklistRun[] =>
+  const listRuns = (isAssigned: boolean): readonly TestMatrixRun[] =>
     interleave(
       [...kinds].map(([kind, members]) => {
         const all = new Map(
@@ -127,8 +127,8 @@ export interface WorkloadCoverage {
 
 /** Finds the covered trials of each workload. `passed` has the trials that valid runs tested. */
 export const measureCoverage = (
-  { workloads }: Checklist,
-  passed: readonly ChecklistRun[],
+  { workloads }: TestMatrix,
+  passed: readonly TestMatrixRun[],
 ): readonly WorkloadCoverage[] =>
   workloads.map(({ name: workload, trials }) => {
     const tested = new Set(passed.flatMap((run) => (run.workload === workload ? run.trials : [])));

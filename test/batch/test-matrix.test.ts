@@ -1,12 +1,12 @@
-/** The checklist of a campaign: what it has, in which order, and what counts as covered. */
+/** The test matrix of a campaign: what it has, in which order, and what counts as covered. */
 
 import { expect, test } from "vitest";
 import {
-  type Checklist,
-  type ChecklistRun,
-  orderChecklist,
-} from "../../src/batch/campaign/checklist.js";
-import { createChecklist, drawTest } from "../../src/batch/campaign/draw-test.js";
+  type TestMatrix,
+  type TestMatrixRun,
+  orderTestMatrix,
+} from "../../src/batch/campaign/test-matrix.js";
+import { createTestMatrix, drawTest } from "../../src/batch/campaign/draw-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { requireDatabase } from "../../src/config/load.js";
@@ -24,7 +24,7 @@ const KINDS: { readonly [workload: string]: string } = {
   queue: "sql",
   watch: "watch",
 };
-const CHECKLIST: Checklist = {
+const TEST_MATRIX: TestMatrix = {
   cluster: "",
   workloads: Object.entries(KINDS).map(([name, kind]) => ({
     name,
@@ -39,7 +39,7 @@ const CHECKLIST: Checklist = {
 const SEEDS = [1, 2, 3, 4, 5];
 
 const listPairs = (
-  runs: readonly (ChecklistRun | null)[],
+  runs: readonly (TestMatrixRun | null)[],
   describe = (workload: string) => workload,
 ) =>
   runs
@@ -48,8 +48,8 @@ const listPairs = (
 const pairWithAll = (names: readonly string[]) =>
   names.flatMap((name) => SITUATIONS.map((trial) => `${name} ${trial}`)).toSorted();
 
-test("the runs of a checklist have each pair once, in an order that depends on the seed", () => {
-  const orders = SEEDS.map((seed) => orderChecklist(CHECKLIST, seed));
+test("the runs of a test matrix have each pair once, in an order that depends on the seed", () => {
+  const orders = SEEDS.map((seed) => orderTestMatrix(TEST_MATRIX, seed));
   for (const order of orders) expect(listPairs(order)).toEqual(pairWithAll(Object.keys(KINDS)));
   expect(new Set(orders.map((order) => JSON.stringify(order))).size).toBe(SEEDS.length);
 });
@@ -57,7 +57,7 @@ test("the runs of a checklist have each pair once, in an order that depends on t
 test.each(SEEDS)(
   "before the first random run, every workload has a turn and every kind every trial: %i",
   (seed) => {
-    const order = orderChecklist(CHECKLIST, seed);
+    const order = orderTestMatrix(TEST_MATRIX, seed);
     const first = order.slice(0, order.indexOf(null));
     expect(listPairs(first, (workload) => KINDS[workload]!)).toEqual(pairWithAll(["sql", "watch"]));
     expect(new Set(first.map((run) => run!.workload)).size).toBe(4);
@@ -69,7 +69,7 @@ test.each(SEEDS)(
 );
 
 test("a run gets trials until it has twenty seconds of them, and those at full speed come first", () => {
-  const watch = orderChecklist(CHECKLIST, 1).filter((run) => run?.workload === "watch");
+  const watch = orderTestMatrix(TEST_MATRIX, 1).filter((run) => run?.workload === "watch");
   expect(watch.map((run) => run!.trials.length)).toEqual([3, 3, 1]);
   expect(watch[0]!.trials.toSorted()).toEqual(["e", "f", "g"]);
 });
@@ -77,11 +77,11 @@ test("a run gets trials until it has twenty seconds of them, and those at full s
 const listFamilies = (planned: PlannedTest): ReadonlySet<string> =>
   new Set(createPlan(planned).known.map(({ name, family = name }) => family));
 
-test("a checklist has the whole standard plan for each workload, and the options of a run repeat it", async () => {
+test("a test matrix has the whole standard plan for each workload, and the options of a run repeat it", async () => {
   const source = await requireDatabase("etcd");
-  const checklist = createChecklist(source, {})!;
-  expect(checklist.cluster).toBe("--nodes 3 --set snapshot-count=100 --set election-timeout=200");
-  const kinds = Object.fromEntries(checklist.workloads.map(({ name, kind }) => [name, kind]));
+  const testMatrix = createTestMatrix(source, {})!;
+  expect(testMatrix.cluster).toBe("--nodes 3 --set snapshot-count=100 --set election-timeout=200");
+  const kinds = Object.fromEntries(testMatrix.workloads.map(({ name, kind }) => [name, kind]));
   expect(kinds).toMatchObject({
     register: "registers",
     "unique-register": "registers",
@@ -91,10 +91,10 @@ test("a checklist has the whole standard plan for each workload, and the options
   const whole = listFamilies(
     requirePlan(withOptions(source, { trials: "all", workload: "watch" })),
   );
-  const watch = checklist.workloads.find(({ name }) => name === "watch")!;
+  const watch = testMatrix.workloads.find(({ name }) => name === "watch")!;
   expect(new Set(watch.trials.map(({ name }) => name))).toEqual(whole);
 
-  const runs = orderChecklist(checklist, 1).filter((run) => run?.workload === "watch");
+  const runs = orderTestMatrix(testMatrix, 1).filter((run) => run?.workload === "watch");
   expect(runs.flatMap((run) => run!.trials)).toHaveLength(whole.size);
   for (const [seed, listed] of runs.entries()) {
     const drawn = drawTest(source, {}, { seed, listed: listed! });
@@ -108,7 +108,7 @@ test("a checklist has the whole standard plan for each workload, and the options
   }
 });
 
-test("a run of the checklist has all operations of its workload, and a random run may lack some", async () => {
+test("a run of the test matrix has all operations of its workload, and a random run may lack some", async () => {
   const source = await requireDatabase("etcd");
   const listMixes = (listed?: { workload: string; trials: string[] }) =>
     Array.from({ length: 12 }, (_, seed) => {
@@ -123,28 +123,28 @@ test("a run of the checklist has all operations of its workload, and a random ru
 
 test("one workload also gets the other kinds of faults, and each number of nodes that the database offers", async () => {
   const source = await requireDatabase("etcd");
-  const checklist = createChecklist(source, {})!;
-  const [faults, single] = checklist.workloads.filter(({ options }) => options !== undefined);
+  const testMatrix = createTestMatrix(source, {})!;
+  const [faults, single] = testMatrix.workloads.filter(({ options }) => options !== undefined);
   expect([faults?.name, single?.name]).toEqual([
     "unique-register with other faults",
     "unique-register on 1 node",
   ]);
   const names = faults!.trials.map(({ name }) => name);
   expect([names.includes("rolling"), names.includes("one node down")]).toEqual([true, false]);
-  const listed = orderChecklist(checklist, 1).find((run) => run?.workload === single!.name)!;
+  const listed = orderTestMatrix(testMatrix, 1).find((run) => run?.workload === single!.name)!;
   expect(drawTest(source, {}, { seed: 1, listed })).toMatchObject({
     value: { planned: { test: { nodes: ["n1"], workload: { name: "unique-register" } } } },
   });
 });
 
-test("a workload, nodes and kinds of faults that are given narrow the checklist", async () => {
-  const checklist = createChecklist(await requireDatabase(), {
+test("a workload, nodes and kinds of faults that are given narrow the test matrix", async () => {
+  const testMatrix = createTestMatrix(await requireDatabase(), {
     workload: "bank",
     nodes: "3",
     nemesis: "pause",
   });
-  expect(checklist?.workloads.map(({ name }) => name)).toEqual(["bank"]);
-  const trials = checklist!.workloads[0]!.trials.map(({ name }) => name);
+  expect(testMatrix?.workloads.map(({ name }) => name)).toEqual(["bank"]);
+  const trials = testMatrix!.workloads[0]!.trials.map(({ name }) => name);
   expect(trials).toContain("one node paused");
   expect(trials).not.toContain("one node isolated");
 });
@@ -155,8 +155,8 @@ test.each<Setting>([
   { timeLimit: "5" },
   { trials: "all" },
   { nemesis: "none" },
-])("there is no checklist with %o", async (given) =>
-  expect(createChecklist(await requireDatabase(), given)).toBeNull(),
+])("there is no test matrix with %o", async (given) =>
+  expect(createTestMatrix(await requireDatabase(), given)).toBeNull(),
 );
 
 test("a trial counts as tested only if all faults of its trials took effect", async () => {
