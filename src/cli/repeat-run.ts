@@ -1,17 +1,17 @@
 /**
  * `kvtest run --like` for a run with a violation: counts how often the violation occurs now.
  *
- * An attempt repeats a series, which is the list of trials that led to the violation. Before a fix,
- * the attempts measure the rate of the violation. After the fix, that rate decides how many
- * attempts without a violation confirm the fix.
+ * A rerun repeats a series, which is the list of trials that led to the violation. Before a fix,
+ * the reruns measure the rate of the violation. After the fix, that rate decides how many
+ * reruns without a violation confirm the fix.
  */
 
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/attempts.js";
+import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/reruns.js";
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
-import { type Attempt, findHit } from "../batch/shrink/repeat-test.js";
+import { type Rerun, findHit } from "../batch/shrink/repeat-test.js";
 import { type Repetition, repeatViolation } from "../batch/shrink/repeat-violation.js";
 import type { PlannedTest } from "../config/loaded-test.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
@@ -39,13 +39,13 @@ export interface RepeatFlags {
   readonly open?: boolean;
 }
 
-/** Runs the attempts, prints how often the violation occurred, and returns the exit code. */
+/** Runs the reruns, prints how often the violation occurred, and returns the exit code. */
 export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promise<number> {
   const refused = [
     flags.verbose &&
-      "--verbose has no effect when --like repeats a violation (the report of an attempt has its trials, checks and faults)",
+      "--verbose has no effect when --like repeats a violation (the report of a rerun has its trials, checks and faults)",
     flags.allowUntested &&
-      "--allow-untested has no effect when --like repeats a violation (only attempts that test the database confirm a fix)",
+      "--allow-untested has no effect when --like repeats a violation (only reruns that test the database confirm a fix)",
   ].filter((problem) => typeof problem === "string");
   if (refused.length > 0) throw new UsageError("invalid options:", refused);
 
@@ -59,19 +59,19 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
   };
   await requireResourcesOfAll([planned], print);
 
-  const shutdown = handleShutdown((name) => print(`${name}: stopping the attempt in progress`));
+  const shutdown = handleShutdown((name) => print(`${name}: stopping the rerun in progress`));
   let count = 0;
   const repetition = await repeatViolation({
     dir,
     planned,
-    out: join(flags.out, "attempts"),
+    out: join(flags.out, "reruns"),
     command,
     failFast: flags.failFast === true,
     signal: shutdown.signal,
-    onAttempt: (attempt, series) => print(formatAttempt(++count, attempt, series)),
+    onRerun: (rerun, series) => print(formatRerun(++count, rerun, series)),
     observer: {
       ...progress.observe(shutdown),
-      // A violation is not printed here, because the line of its attempt follows at once and names
+      // A violation is not printed here, because the line of its rerun follows at once and names
       // the report.
       violation: undefined,
     },
@@ -106,10 +106,10 @@ const WORDS = {
   unknown: "no verdict",
 } as const;
 
-function formatAttempt(number: number, { result, text, dir }: Attempt, series: readonly Trial[]) {
+function formatRerun(number: number, { result, text, dir }: Rerun, series: readonly Trial[]) {
   const what = result === "passed" ? WORDS.passed : `${WORDS[result]}: ${text}`;
   const report = dir === null ? "" : ` (${join(dir, RUN_FILES.report)})`;
-  return `attempt ${number} (${nameSeries(series)}): ${what}${report}`;
+  return `rerun ${number} (${nameSeries(series)}): ${what}${report}`;
 }
 
 function nameSeries(series: readonly Trial[]): string {
@@ -118,29 +118,29 @@ function nameSeries(series: readonly Trial[]): string {
 }
 
 /**
- * Chooses the attempt whose report is opened: one with the same violation, or else with another.
+ * Chooses the rerun whose report is opened: one with the same violation, or else with another.
  */
-const findShown = ({ kept }: Repetition): Attempt | undefined =>
+const findShown = ({ kept }: Repetition): Rerun | undefined =>
   findHit(kept) ?? kept.find(({ result }) => result === "other");
 
 function formatResult(result: Result): string {
   const { status, title, tally, before, series, kept, command } = result;
   const style = readTerminalStyle();
   const field = (name: string, text: string) => formatField(name, [text], style);
-  const attempts = formatCount(tally.counted, "attempt");
-  const earlier = before === null ? "" : `; before, ${before.hits} of ${before.attempts}`;
-  const same = `the same violation in ${tally.same} of ${attempts}`;
+  const reruns = formatCount(tally.counted, "rerun");
+  const earlier = before === null ? "" : `; before, ${before.hits} of ${before.reruns}`;
+  const same = `the same violation in ${tally.same} of ${reruns}`;
   const other = tally.other === 0 ? "" : ` (and another one in ${tally.other})`;
 
-  const describeKept = (wanted: Attempt["result"], name: string, lead = "") =>
+  const describeKept = (wanted: Rerun["result"], name: string, lead = "") =>
     kept
-      .filter((attempt) => attempt.result === wanted)
+      .filter((rerun) => rerun.result === wanted)
       .flatMap(({ text, dir }) => [
         ...field(name, lead + text),
         ...(dir === null ? [] : [`  report     ${join(dir, RUN_FILES.report)}`]),
       ]);
   const describeUncounted = (wanted: "missed" | "unknown", name: string) =>
-    describeKept(wanted, name, `${formatCount(tally[wanted], "attempt")}; the first: `);
+    describeKept(wanted, name, `${formatCount(tally[wanted], "rerun")}; the first: `);
 
   return [
     `${paint(style, status, status.toUpperCase())}  ${same}${other}${earlier}`,
@@ -156,13 +156,13 @@ function formatResult(result: Result): string {
   ].join("\n");
 }
 
-/** Says whether the attempts confirm a fix and, if they do not, what the user can do next. */
+/** Says whether the reruns confirm a fix and, if they do not, what the user can do next. */
 function describeNextStep({ status, tally, before, measured }: Result): string {
   if (status === "valid") {
     return "Luck is unlikely to explain this. Only these trials were repeated, and the defect may now need a longer fault, so run the whole gate next.";
   }
   if (tally.counted === 0 && tally.all > 0) {
-    return "No attempt has counted. Remove the cause above, and run the same line.";
+    return "No rerun has counted. Remove the cause above, and run the same line.";
   }
 
   const rate = measured ?? before;
@@ -175,17 +175,17 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
 
   const needed = countConfirmations(rate);
   if (needed === null) {
-    return `At ${rate.hits} of ${rate.attempts}, the violation is too rare: even ${CONFIRMATIONS_MAX} attempts without it would confirm no fix. A campaign may find a trial in which it is more frequent.`;
+    return `At ${rate.hits} of ${rate.reruns}, the violation is too rare: even ${CONFIRMATIONS_MAX} reruns without it would confirm no fix. A campaign may find a trial in which it is more frequent.`;
   }
   if (tally.same > 0) {
-    return `Fix it and run the same line. ${needed} attempts without a violation will confirm the fix.`;
+    return `Fix it and run the same line. ${needed} reruns without a violation will confirm the fix.`;
   }
   if (tally.unknown > 0) {
-    return "This confirms no fix, because an attempt without a verdict may hide the violation. Remove the cause above, and run the same line.";
+    return "This confirms no fix, because a rerun without a verdict may hide the violation. Remove the cause above, and run the same line.";
   }
   return tally.passed < needed
-    ? `This confirms no fix, because that takes ${needed} attempts that count.`
-    : "This confirms no fix, because the attempts that were left out may be those that would have shown the violation.";
+    ? `This confirms no fix, because that takes ${needed} reruns that count.`
+    : "This confirms no fix, because the reruns that were left out may be those that would have shown the violation.";
 }
 
 function formatRegressionTest({ status, tally, regression, dir }: Result): readonly string[] {
@@ -212,8 +212,8 @@ function formatJson(result: Result): string {
     status,
     title,
     trials: series.map(({ name }) => name),
-    attempts: tally,
-    before: before && { hits: before.hits, attempts: before.attempts },
+    reruns: tally,
+    before: before && { hits: before.hits, reruns: before.reruns },
     dir: findShown(result)?.dir ?? null,
     kept,
     command,

@@ -66,7 +66,7 @@ export function readTrials(
 }
 
 /**
- * The content of `rate.json`: in how many attempts these trials showed the violation of the run.
+ * The content of `rate.json`: in how many reruns these trials showed the violation of the run.
  */
 export interface MeasuredRate extends Readonly<z.output<typeof rate>> {
   readonly trials: readonly Trial[];
@@ -75,11 +75,11 @@ export interface MeasuredRate extends Readonly<z.output<typeof rate>> {
 const rate = z
   .object({
     hits: z.int().positive(),
-    attempts: z.int(),
-    /** The further attempts that did not reach the situation. */
+    reruns: z.int(),
+    /** The further reruns that did not reach the situation. */
     missed: z.int().nonnegative().default(0),
   })
-  .refine(({ hits, attempts }) => hits <= attempts);
+  .refine(({ hits, reruns }) => hits <= reruns);
 
 /** Reads `rate.json`. Returns null if no rate was measured, or the file is invalid. */
 export function readRate(dir: string, { nodes }: Pick<RunConfig, "nodes">): MeasuredRate | null {

@@ -1,4 +1,4 @@
-/** The takeover that attempts arrange, on a simulated Raft cluster. */
+/** The takeover that reruns arrange, on a simulated Raft cluster. */
 
 import { expect, test } from "vitest";
 import { listLeaderChanges } from "../../checker/run/leaders.js";

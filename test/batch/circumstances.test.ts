@@ -1,4 +1,4 @@
-/** What the attempts must go through, given what the failing trial went through. */
+/** What the reruns must go through, given what the failing trial went through. */
 
 import { expect, test } from "vitest";
 import { arrangeCircumstances } from "../../src/batch/shrink/circumstances.js";

@@ -30,11 +30,11 @@ test("churn shrinks to a few episodes, which show the bug and which the correct 
 
   const isEnough = ({ same, all }: Tally) => same > 0 || all >= 4;
   const reproduces = async (written: readonly Trial[], planned = broken) => {
-    const attempts = await repeatTest(
+    const reruns = await repeatTest(
       { ...planned, written },
       { runner, violation, kept: null, isEnough },
     );
-    return findHit(attempts) !== undefined;
+    return findHit(reruns) !== undefined;
   };
   const series = (await findShortestSeries({ trials, reproduces, isOver: () => false }))!;
 

@@ -19,7 +19,7 @@ const file = join(dir, "gate.yaml");
 
 async function write(planned: PlannedTest) {
   const trials = createPlan(planned).known.slice(-1);
-  const rate = { trials, hits: 5, attempts: 10, missed: 0 };
+  const rate = { trials, hits: 5, reruns: 10, missed: 0 };
   const rateFile = join(dir, "rate.json");
   writeFileSync(rateFile, JSON.stringify(rate));
   const written = await writeRegressionTest({ planned, title: "data was lost", rate, rateFile });

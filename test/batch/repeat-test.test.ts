@@ -1,8 +1,8 @@
-/** What an attempt to repeat a violation counts as. */
+/** What a rerun to repeat a violation counts as. */
 
 import { expect, test } from "vitest";
 import { type RunOutcome, summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
-import { judgeAttempt } from "../../src/batch/shrink/repeat-test.js";
+import { judgeRerun } from "../../src/batch/shrink/repeat-test.js";
 import { runTest } from "../../src/config/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
@@ -17,8 +17,8 @@ async function simulate(flags: object): Promise<RunOutcome> {
   return summarizeOutcome(await runTest(planned, { out: null }));
 }
 
-const judge = (attempt: RunOutcome, original: RunOutcome) =>
-  judgeAttempt({ result: attempt, error: null }, { violation: original.violations[0]! }).result;
+const judge = (rerun: RunOutcome, original: RunOutcome) =>
+  judgeRerun({ result: rerun, error: null }, { violation: original.violations[0]! }).result;
 
 const WIPE = { faults: "at 1s wipe n1,n2,n3 for 0.2s", expect: "linearizable" };
 const LATE_FOLLOWERS = { readFrom: "any", writeQuorum: "0", replicationDelay: "30..80" };
@@ -53,7 +53,7 @@ test("stale reads that a loss does not explain are another violation, although b
   expect(judge(stale, both)).toBe("other");
 });
 
-test("an attempt passes only with a verdict, and if its faults had an effect", async () => {
+test("a rerun passes only with a verdict, and if its faults had an effect", async () => {
   const stale = await simulate(LATE_FOLLOWERS);
   const valid = await simulate({ faults: "at 1s kill n2 for 0.2s" });
   const idle = { ...valid, exercised: { ...valid.exercised, idle: { pause: 1 } } };

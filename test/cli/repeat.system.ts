@@ -54,13 +54,13 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   const gate = await runInProject(dir, ["ci", "--quiet"], { READS: "local" });
   expect(gate.exitCode, gate.output).toBe(1);
 
-  // The rate is written down instead of measured, which would take ten more attempts.
+  // The rate is written down instead of measured, which would take ten more reruns.
   const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/faults.json"), "utf8"));
-  const rate = { trials, hits: 10, attempts: 10, missed: 0 };
+  const rate = { trials, hits: 10, reruns: 10, missed: 0 };
   writeFileSync(join(dir, "runs/latest/rate.json"), JSON.stringify(rate));
 
   writeSuite(dir, run, { clientNodes: ["n1"] });
   const fixed = await runInProject(dir, LIKE, { READS: "leader" });
   expect(fixed.exitCode, fixed.output).toBe(0);
-  expect(fixed.output).toContain("the attempts do not compare the replicas");
+  expect(fixed.output).toContain("the reruns do not compare the replicas");
 });

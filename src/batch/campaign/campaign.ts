@@ -32,11 +32,11 @@ import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { isViolation, type RunOutcome, sumExercised } from "./run-outcome.js";
-import { type Attempt, findHit, removeFolders, repeatTest } from "../shrink/repeat-test.js";
+import { type Rerun, findHit, removeFolders, repeatTest } from "../shrink/repeat-test.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
-import { type AttemptsInput, makeAttempts } from "../shrink/attempts.js";
+import { type RerunsInput, makeReruns } from "../shrink/reruns.js";
 
 export interface CampaignTest {
   readonly name: string;
@@ -424,9 +424,9 @@ class ShardRun {
 
     const isOver = (): boolean => signal.aborted || this.#spentMs >= untilMs;
     const like = formatLikeCommand(drawn.test);
-    const attemptsBySeries = new Map<readonly Trial[], readonly Attempt[]>();
-    const attempt: AttemptsInput["repeat"] = async (written, { earlier, isEnough }) => {
-      const attempts = await repeatTest(
+    const rerunsBySeries = new Map<readonly Trial[], readonly Rerun[]>();
+    const rerun: RerunsInput["repeat"] = async (written, { earlier, isEnough }) => {
+      const reruns = await repeatTest(
         { ...drawn.test, written },
         {
           earlier,
@@ -439,20 +439,20 @@ class ShardRun {
           isEnough: (tally) => isEnough(tally) || (tally.all > 0 && isOver()),
         },
       );
-      attemptsBySeries.set(written, attempts);
-      return attempts;
+      rerunsBySeries.set(written, reruns);
+      return reruns;
     };
-    const { series, tally } = await makeAttempts({
+    const { series, tally } = await makeReruns({
       trials: trials.slice(0, failure.trial + 1),
       before: null,
-      repeat: attempt,
+      repeat: rerun,
       failFast: false,
-      attemptsMax: TRIES[test.simulated ? "simulated" : "real"],
+      rerunsMax: TRIES[test.simulated ? "simulated" : "real"],
     });
 
-    const everyAttempt = [...attemptsBySeries.values()].flat();
-    const hitDir = findHit(attemptsBySeries.get(series) ?? [])?.dir;
-    removeFolders(everyAttempt.filter((one) => one.dir !== hitDir));
+    const everyRerun = [...rerunsBySeries.values()].flat();
+    const hitDir = findHit(rerunsBySeries.get(series) ?? [])?.dir;
+    removeFolders(everyRerun.filter((one) => one.dir !== hitDir));
     if (signal.aborted || tally.all === 0) return;
 
     const shortest = hitDir

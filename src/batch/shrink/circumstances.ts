@@ -1,4 +1,4 @@
-/** What attempts must go through, so that they test what a failing trial has tested. Pure. */
+/** What reruns must go through, so that they test what a failing trial has tested. Pure. */
 
 import type { History } from "../../../checker/history/operation.js";
 import { listLeaderChanges, listLeaderships } from "../../../checker/run/leaders.js";
@@ -10,7 +10,7 @@ import { type Action, hasLoad, type Trial } from "../../core/trial.js";
 import { createCast } from "../../plan/cast.js";
 import { measureFailover } from "../../plan/scripts.js";
 import { createNumbering } from "../../plan/written-plan.js";
-import type { AttemptsInput } from "./attempts.js";
+import type { RerunsInput } from "./reruns.js";
 
 /** A fix may rightly refuse the requests of these situations, which then do not come about. */
 const REFUSABLE: readonly SituationId[] = ["early-read", "open-write"];
@@ -26,7 +26,7 @@ export function arrangeCircumstances(
   trials: readonly Trial[],
   { history, failing }: { readonly history: History; readonly failing: number },
   planned: Pick<PlannedTest, "test" | "database">,
-): Pick<AttemptsInput, "trials" | "prelude" | "situations"> {
+): Pick<RerunsInput, "trials" | "prelude" | "situations"> {
   const optional = [
     ...REFUSABLE,
     ...(planned.test.claims.includes("linearizable") ? CONFLICTS : []),
@@ -43,7 +43,7 @@ export function arrangeCircumstances(
   }
 
   // Load alone can cause a takeover. If one came before the outages of the failing trial, which the
-  // attempts repeat anyway, every attempt begins with one.
+  // reruns repeat anyway, every rerun begins with one.
   const withTakeover = [...new Set([...situations, "failover" as const])];
   const { from, to } = record.trials[failing]!;
   const changes = listLeaderChanges(history).filter((change) => change.from < to);

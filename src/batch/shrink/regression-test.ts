@@ -51,8 +51,8 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
   const name = `${rate.trials.at(-1)!.name}: ${title}`;
   const trialsFile = `${name.replaceAll(/\W+/g, "-")}.json`;
   const { expect, ...run } = options;
-  // One extra miss is assumed, because 10 hits in 10 attempts do not prove a rate of 100 %.
-  const missShare = 1 - rate.hits / (rate.attempts + 1);
+  // One extra miss is assumed, because 10 hits in 10 reruns do not prove a rate of 100 %.
+  const missShare = 1 - rate.hits / (rate.reruns + 1);
   const entry = {
     name,
     database: replaceTexts(target.database, (text, field) =>
@@ -120,7 +120,7 @@ function toOptions(choices: readonly Choice[]): { readonly [name: string]: unkno
 
 /**
  * Returns what a regression test must have in common with the run. The other fields are left out
- * for these reasons. The test draws its own seed, as the attempts did. Its trials decide its
+ * for these reasons. The test draws its own seed, as the reruns did. Its trials decide its
  * faults, its length, and what is promised under the faults. Limits are about the whole run.
  * Namespaces are the default where they exist, and hosts belong to one setup.
  */

@@ -1,6 +1,6 @@
 /**
- * Runs a test again and again, and says of each attempt whether it showed a known violation.
- * `run --like` and campaigns count their attempts with this file.
+ * Runs a test again and again, and says of each rerun whether it showed a known violation.
+ * `run --like` and campaigns count their reruns with this file.
  */
 
 import { rmSync } from "node:fs";
@@ -12,9 +12,9 @@ import type { EndedRun } from "../evaluations.js";
 import type { Runner, RunRequest } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
 
-export interface Attempt {
+export interface Rerun {
   /**
-   * How the attempt ended. "missed" and "unknown" do not count for a rate.
+   * How the rerun ended. "missed" and "unknown" do not count for a rate.
    *
    * - same: the violation occurred again.
    * - other: only a violation of another kind occurred.
@@ -23,19 +23,19 @@ export interface Attempt {
    * - unknown: the run has no verdict.
    */
   readonly result: "same" | "other" | "passed" | "missed" | "unknown";
-  /** The title of the violation, or why the attempt does not count. Empty if the attempt passed. */
+  /** The title of the violation, or why the rerun does not count. Empty if the rerun passed. */
   readonly text: string;
-  /** The ids of the situations that the attempt went through. */
+  /** The ids of the situations that the rerun went through. */
   readonly situations?: readonly string[];
   readonly seed: number;
-  /** The folder of the attempt, or null if it was not kept. */
+  /** The folder of the rerun, or null if it was not kept. */
   readonly dir: string | null;
 }
 
-export function countResults(attempts: readonly Attempt[]) {
+export function countResults(reruns: readonly Rerun[]) {
   const tally = { same: 0, other: 0, passed: 0, missed: 0, unknown: 0 };
-  for (const { result } of attempts) tally[result]++;
-  return { ...tally, counted: tally.same + tally.other + tally.passed, all: attempts.length };
+  for (const { result } of reruns) tally[result]++;
+  return { ...tally, counted: tally.same + tally.other + tally.passed, all: reruns.length };
 }
 
 export type Tally = ReturnType<typeof countResults>;
@@ -44,60 +44,60 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
   readonly runner: Runner;
   readonly violation: Pick<FoundViolation, "symptoms">;
   /**
-   * Where the folders of the attempts go. An attempt keeps its folder if it did not pass, and no
-   * earlier attempt ended alike. With null, the test is simulated and needs no folders.
+   * Where the folders of the reruns go. A rerun keeps its folder if it did not pass, and no
+   * earlier rerun ended alike. With null, the test is simulated and needs no folders.
    */
   readonly kept: RunRequest["kept"];
   readonly isEnough: (tally: Tally) => boolean;
-  /** Earlier attempts with the same test, which the new attempts continue. Default: none. */
-  readonly earlier?: readonly Attempt[];
+  /** Earlier reruns with the same test, which the new reruns continue. Default: none. */
+  readonly earlier?: readonly Rerun[];
   /**
-   * For how many valid attempts a cluster stays up. By default each attempt has its own cluster, in
+   * For how many valid reruns a cluster stays up. By default each rerun has its own cluster, in
    * a new process.
    */
-  readonly attemptsPerCluster?: number;
+  readonly rerunsPerCluster?: number;
   /** What counts as a violation. Default: what refutes a claim. */
   readonly listFindings?: (outcome: RunOutcome) => readonly FoundViolation[];
-  /** Ends the attempts in progress, which then do not count. */
+  /** Ends the reruns in progress, which then do not count. */
   readonly stop?: AbortSignal;
-  readonly onAttempt?: (attempt: Attempt) => void;
+  readonly onRerun?: (rerun: Rerun) => void;
 }
 
 /**
- * Makes attempts until `isEnough` holds. The first attempt has the seed of the test, and each
- * further attempt has the next seed. Returns the earlier and the new attempts, which are too few if
+ * Makes reruns until `isEnough` holds. The first rerun has the seed of the test, and each
+ * further rerun has the next seed. Returns the earlier and the new reruns, which are too few if
  * the runner was interrupted.
  */
 export async function repeatTest(
   planned: PlannedTest,
   options: RepeatOptions,
-): Promise<readonly Attempt[]> {
-  const { runner, usesLearned, isEnough, attemptsPerCluster } = options;
+): Promise<readonly Rerun[]> {
+  const { runner, usesLearned, isEnough, rerunsPerCluster } = options;
   const isSimulated = planned.test.simulated === true;
   // After a violation the cluster may be broken, and the rest of the run would only take time.
   const kept = options.kept && { ...options.kept, failFast: !isSimulated };
-  const attempts = [...(options.earlier ?? [])];
+  const reruns = [...(options.earlier ?? [])];
 
   const scheduler = new Scheduler(1);
-  let begun = attempts.length;
+  let begun = reruns.length;
 
-  const attempt = async (number: number, onWaiting: () => void): Promise<void> => {
+  const rerun = async (number: number, onWaiting: () => void): Promise<void> => {
     const seed = (planned.test.seed + number) % 2 ** 32;
-    const test = planAttempt(planned, seed);
+    const test = planRerun(planned, seed);
     const request = {
       test,
       usesLearned,
       kept: isSimulated ? null : kept,
-      mayShareCluster: attemptsPerCluster !== undefined,
+      mayShareCluster: rerunsPerCluster !== undefined,
       onWaiting,
-      needsNewCluster: number % (attemptsPerCluster ?? 1) === 0,
+      needsNewCluster: number % (rerunsPerCluster ?? 1) === 0,
     };
     const ended = await runner.evaluate(request, "outcome", options.stop);
     if (ended === null) return scheduler.stop();
 
-    const judged = judgeAttempt(ended, options);
+    const judged = judgeRerun(ended, options);
     const { result } = judged;
-    const isKnown = attempts.some((earlier) => isAlike(earlier, judged));
+    const isKnown = reruns.some((earlier) => isAlike(earlier, judged));
     let dir = isKnown || result === "passed" ? null : ended.dir;
     if (dir === null) removeFolders([ended]);
     // A simulation is faster without a folder, so it is repeated, with the same result, only when a
@@ -107,40 +107,40 @@ export async function repeatTest(
     }
 
     const seen = ended.result?.exercised.reached?.situations.filter(({ count }) => count > 0);
-    attempts.push({ ...judged, situations: seen?.map(({ id }) => id), seed, dir });
-    options.onAttempt?.(attempts.at(-1)!);
+    reruns.push({ ...judged, situations: seen?.map(({ id }) => id), seed, dir });
+    options.onRerun?.(reruns.at(-1)!);
   };
 
-  await scheduler.run(() => (isEnough(countResults(attempts)) ? undefined : begun++), attempt);
-  return attempts;
+  await scheduler.run(() => (isEnough(countResults(reruns)) ? undefined : begun++), rerun);
+  return reruns;
 }
 
-type Judgement = Pick<Attempt, "result" | "text">;
+type Judgement = Pick<Rerun, "result" | "text">;
 
 /**
- * Whether two attempts ended in the same way. The texts of attempts that do not count are ignored,
+ * Whether two reruns ended in the same way. The texts of reruns that do not count are ignored,
  * because they contain figures and so always differ.
  */
 export const isAlike = (a: Judgement, b: Judgement): boolean =>
   a.result === b.result && (a.text === b.text || a.result === "missed" || a.result === "unknown");
 
-export const findHit = (attempts: readonly Attempt[]): Attempt | undefined =>
-  attempts.find(({ result }) => result === "same");
+export const findHit = (reruns: readonly Rerun[]): Rerun | undefined =>
+  reruns.find(({ result }) => result === "same");
 
-export function removeFolders(runs: readonly Pick<Attempt, "dir">[]): void {
+export function removeFolders(runs: readonly Pick<Rerun, "dir">[]): void {
   for (const { dir } of runs) if (dir !== null) rmSync(dir, { recursive: true, force: true });
 }
 
-/** Makes all faults and aims optional, because `judgeAttempt` handles those that are missed. */
-function planAttempt(planned: PlannedTest, seed: number): PlannedTest {
+/** Makes all faults and aims optional, because `judgeRerun` handles those that are missed. */
+function planRerun(planned: PlannedTest, seed: number): PlannedTest {
   const { test } = planned;
   const faults = listFaultNames(createPlan(planned).known);
   const nemesis = { ...test.nemesis, faults, optional: faults, mayMissAims: true } as const;
   return { ...planned, test: { ...test, seed, nemesis } };
 }
 
-/** Decides the result of an attempt from the outcome of its run. See `Attempt.result`. */
-export function judgeAttempt(
+/** Decides the result of a rerun from the outcome of its run. See `Rerun.result`. */
+export function judgeRerun(
   { result: outcome, error }: Pick<EndedRun<RunOutcome>, "result" | "error">,
   { violation, listFindings }: Pick<RepeatOptions, "violation" | "listFindings">,
 ): Judgement {

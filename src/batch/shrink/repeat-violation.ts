@@ -1,6 +1,6 @@
 /**
  * Repeats the trials in which a run found a violation, with the code as it is now. This is the work
- * behind `kvtest run --like`. attempts.ts decides how many attempts are made.
+ * behind `kvtest run --like`. reruns.ts decides how many reruns are made.
  */
 
 import { join } from "node:path";
@@ -20,8 +20,8 @@ import type { JudgedHistory } from "../../run/result.js";
 import { type FoundViolation, summarizeOutcome } from "../campaign/run-outcome.js";
 import { readRun } from "../evaluations.js";
 import { withRunner } from "../runner.js";
-import { type AttemptsInput, type AttemptsResult, makeAttempts } from "./attempts.js";
-import { type Attempt, isAlike, repeatTest } from "./repeat-test.js";
+import { type RerunsInput, type RerunsResult, makeReruns } from "./reruns.js";
+import { type Rerun, isAlike, repeatTest } from "./repeat-test.js";
 import { USUAL_LOAD } from "../../plan/cast.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
 import { judgeHistory } from "../../../checker/judge.js";
@@ -32,25 +32,25 @@ export interface RepetitionOptions {
   readonly dir: string;
   /** The test of that run, with its trials. */
   readonly planned: PlannedTest;
-  /** The folder for the attempts that are kept. */
+  /** The folder for the reruns that are kept. */
   readonly out: string;
   /** The command line that starts this repetition again. */
   readonly command: string;
   readonly failFast: boolean;
   readonly signal: AbortSignal;
-  readonly onAttempt: (attempt: Attempt, series: readonly Trial[]) => void;
-  /** Receives the progress of each attempt, and the warnings. */
+  readonly onRerun: (rerun: Rerun, series: readonly Trial[]) => void;
+  /** Receives the progress of each rerun, and the warnings. */
   readonly observer: Partial<RunObserver> & Pick<RunObserver, "warning">;
 }
 
-export interface Repetition extends AttemptsResult {
+export interface Repetition extends RerunsResult {
   /** The title of the violation of the run. */
   readonly title: string;
   /** The test of that run, without the claims that its definition can no longer decide. */
   readonly planned: PlannedTest;
   readonly before: MeasuredRate | null;
-  /** The first attempt with each kind of result, except for attempts that passed. */
-  readonly kept: readonly Attempt[];
+  /** The first rerun with each kind of result, except for reruns that passed. */
+  readonly kept: readonly Rerun[];
 }
 
 /** Repeats the violation of a run. If it has several, the most harmful violation is chosen. */
@@ -65,7 +65,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   const planned = dropUnreadableClaims(options.planned, run, violation);
   if (planned !== options.planned) {
     observer.warning(
-      "the definition no longer sends clients to every node, so the attempts do not compare the replicas",
+      "the definition no longer sends clients to every node, so the reruns do not compare the replicas",
     );
   }
 
@@ -76,19 +76,19 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   const failed = { history: run.history, failing: violation.trial };
   const series = arrangeCircumstances(trials, failed, planned);
 
-  // Limits are about the whole run, so an attempt, which is only a part of the run, has no limits.
-  // A store that serves nobody has no violation either, so an attempt must not pass without
+  // Limits are about the whole run, so a rerun, which is only a part of the run, has no limits.
+  // A store that serves nobody has no violation either, so a rerun must not pass without
   // evidence, whatever the test allows.
   const test = { ...planned.test, limits: undefined };
   const loaded = withOptions(planned.loaded, { allowUntested: false });
   // Some defects show only on a new cluster, so no cluster runs more trials than it took to show
-  // the violation. A violation about unusual data needs a new cluster for each attempt, because
+  // the violation. A violation about unusual data needs a new cluster for each rerun, because
   // such data is tried only when a cluster starts.
   const trialsPerCluster = DATA_CHECKERS.includes(violation.checker) ? 1 : trials.length;
 
-  const kept: Attempt[] = [];
+  const kept: Rerun[] = [];
   const result = await withRunner({ label: dir, signal, observer }, (runner) => {
-    const repeat: AttemptsInput["repeat"] = (written, until) =>
+    const repeat: RerunsInput["repeat"] = (written, until) =>
       repeatTest(
         { ...planned, test, loaded, written },
         {
@@ -96,16 +96,16 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
           runner,
           violation,
           kept: { out, command },
-          attemptsPerCluster: Math.max(1, Math.floor(trialsPerCluster / written.length)),
-          onAttempt(attempt) {
-            if (attempt.result !== "passed" && !kept.some((earlier) => isAlike(earlier, attempt))) {
-              kept.push(attempt);
+          rerunsPerCluster: Math.max(1, Math.floor(trialsPerCluster / written.length)),
+          onRerun(rerun) {
+            if (rerun.result !== "passed" && !kept.some((earlier) => isAlike(earlier, rerun))) {
+              kept.push(rerun);
             }
-            options.onAttempt(attempt, written);
+            options.onRerun(rerun, written);
           },
         },
       );
-    return makeAttempts({ ...series, before, repeat, failFast });
+    return makeReruns({ ...series, before, repeat, failFast });
   });
   updateIndex(out, observer);
 
@@ -135,7 +135,7 @@ const REPLICA_CLAIMS: readonly string[] = ["converges", "durable"];
 /**
  * Drops the claims about replicas that can no longer be read. A common fix for stale reads is that
  * followers refuse to read. Their state is then out of reach, and a claim about it would leave
- * every attempt without a verdict. Such claims stay if the violation is about them, because hiding
+ * every rerun without a verdict. Such claims stay if the violation is about them, because hiding
  * a replica does not repair it.
  */
 function dropUnreadableClaims(

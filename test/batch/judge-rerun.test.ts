@@ -1,9 +1,9 @@
-/** What an attempt counts as, given the outcome of its run. */
+/** What a rerun counts as, given the outcome of its run. */
 
 import { expect, test } from "vitest";
 import type { SituationCount } from "../../checker/run/situations.js";
 import type { FoundViolation, RunOutcome } from "../../src/batch/campaign/run-outcome.js";
-import { judgeAttempt } from "../../src/batch/shrink/repeat-test.js";
+import { judgeRerun } from "../../src/batch/shrink/repeat-test.js";
 
 const found = (...symptoms: string[]) => ({ title: symptoms[0], symptoms }) as FoundViolation;
 const violation = found("lost write", "stale read");
@@ -19,7 +19,7 @@ function judge(
     exercised: { idle: {}, faults: {}, reached: null, ...exercised },
     ...outcome,
   };
-  const { result, text } = judgeAttempt({ result: run as RunOutcome, error: null }, { violation });
+  const { result, text } = judgeRerun({ result: run as RunOutcome, error: null }, { violation });
   return `${result}: ${text}`;
 }
 
@@ -34,7 +34,7 @@ test("a violation is the same if the first symptom of either is a symptom of the
 
 test("a run that failed or has no verdict does not pass", () => {
   expect(judge({ status: "unknown" })).toBe("unknown: a reason");
-  expect(judgeAttempt({ result: null, error: "no port" }, { violation })).toEqual({
+  expect(judgeRerun({ result: null, error: "no port" }, { violation })).toEqual({
     result: "unknown",
     text: "the run failed: no port",
   });
@@ -59,7 +59,7 @@ test.each<[string, Partial<SituationCount>, string]>([
     { obstacle: "keys stayed blocked" },
     MISSED,
   ],
-])("an attempt %s", (_, change, expected) => {
+])("a rerun %s", (_, change, expected) => {
   const aim = {
     id: "failover",
     name: "others took over",

@@ -1,16 +1,16 @@
 /** How often a violation is repeated, and when it counts as fixed. */
 
 import { expect, test } from "vitest";
-import { countConfirmations } from "../../src/batch/shrink/attempts.js";
+import { countConfirmations } from "../../src/batch/shrink/reruns.js";
 import type { Trial } from "../../src/core/trial.js";
-import { type AttemptResult, play, type Script, TRIALS } from "./play-attempts.js";
+import { type RerunResult, play, type Script, TRIALS } from "./play-reruns.js";
 
-const BEFORE = { trials: TRIALS.slice(-1), hits: 7, attempts: 10, missed: 0 };
+const BEFORE = { trials: TRIALS.slice(-1), hits: 7, reruns: 10, missed: 0 };
 
 const nameTrials = (series: readonly Trial[]): string => series.map(({ name }) => name).join("");
 
-test("the rarer a violation was, the more attempts it takes to confirm its fix", () => {
-  const count = ([hits, attempts]: [number, number]) => countConfirmations({ hits, attempts });
+test("the rarer a violation was, the more reruns it takes to confirm its fix", () => {
+  const count = ([hits, reruns]: [number, number]) => countConfirmations({ hits, reruns });
   // C(10, 5) / C(22, 5) is 0.0096, and C(30, 5) / C(73, 5) is 0.0095.
   const rates: [number, number][] = [
     [10, 10],
@@ -21,41 +21,37 @@ test("the rarer a violation was, the more attempts it takes to confirm its fix",
   expect(rates.map(count)).toEqual([10, 12, 43, null]);
 });
 
-test("a confirmation may take 100 attempts, but no more", () => {
-  expect(countConfirmations({ hits: 5, attempts: 68 })).toBe(100);
-  expect(countConfirmations({ hits: 5, attempts: 69 })).toBeNull();
+test("a confirmation may take 100 reruns, but no more", () => {
+  expect(countConfirmations({ hits: 5, reruns: 68 })).toBe(100);
+  expect(countConfirmations({ hits: 5, reruns: 69 })).toBeNull();
 });
 
 test("a risk of exactly 1 in 100 confirms a fix", async () => {
-  const { status, tally } = await play("p", { before: { ...BEFORE, hits: 1, attempts: 1 } });
+  const { status, tally } = await play("p", { before: { ...BEFORE, hits: 1, reruns: 1 } });
   expect([status, tally.passed]).toEqual(["valid", 99]);
 });
 
-test("a frequent violation is measured in ten attempts of its own trial", async () => {
+test("a frequent violation is measured in ten reruns of its own trial", async () => {
   const { status, measured } = await play("sps");
   expect([status, measured]).toMatchObject(["invalid", BEFORE]);
 });
 
 test("earlier trials are repeated only if the violation needs them", async () => {
-  const attempt = async (series: readonly Trial[]): Promise<AttemptResult> =>
+  const rerun = async (series: readonly Trial[]): Promise<RerunResult> =>
     /b.*d/.test(nameTrials(series)) ? "same" : "passed";
-  const { measured } = await play("", { attempt });
-  expect([nameTrials(measured!.trials), measured!.hits, measured!.attempts]).toEqual([
-    "bd",
-    10,
-    10,
-  ]);
+  const { measured } = await play("", { rerun });
+  expect([nameTrials(measured!.trials), measured!.hits, measured!.reruns]).toEqual(["bd", 10, 10]);
 });
 
 test("once the violation has shown, another one does not end the search for fewer trials", async () => {
-  const results: AttemptResult[] = ["other"];
-  const attempt = async (series: readonly Trial[]): Promise<AttemptResult> =>
+  const results: RerunResult[] = ["other"];
+  const rerun = async (series: readonly Trial[]): Promise<RerunResult> =>
     /b.*d/.test(nameTrials(series)) ? (results.pop() ?? "same") : "passed";
 
-  expect(nameTrials((await play("", { attempt })).series)).toBe("bd");
+  expect(nameTrials((await play("", { rerun })).series)).toBe("bd");
 });
 
-test("a fix is confirmed only by attempts that count", async () => {
+test("a fix is confirmed only by reruns that count", async () => {
   expect(await play("pm", { before: { ...BEFORE, hits: 10, missed: 10 } })).toMatchObject({
     status: "valid",
     tally: { passed: 10, missed: 9 },
@@ -65,31 +61,27 @@ test("a fix is confirmed only by attempts that count", async () => {
 
 test.each([
   ["the rate was never measured", "p", null],
-  ["the violation was too rare", "p", { ...BEFORE, hits: 1, attempts: 30 }],
-  ["it was too rare, although fewer attempts miss now", "p", { ...BEFORE, hits: 1, missed: 10 }],
-  ["an attempt has no verdict after enough have passed", "mppppppppppu", BEFORE],
-  ["no attempt reaches the situation", "m", BEFORE],
+  ["the violation was too rare", "p", { ...BEFORE, hits: 1, reruns: 30 }],
+  ["it was too rare, although fewer reruns miss now", "p", { ...BEFORE, hits: 1, missed: 10 }],
+  ["a rerun has no verdict after enough have passed", "mppppppppppu", BEFORE],
+  ["no rerun reaches the situation", "m", BEFORE],
   ["the store no longer starts", "u", BEFORE],
-  ["a single attempt has no verdict", `pppppppppu${"p".repeat(100)}`, BEFORE],
-  ["four of five attempts miss the situation", "mmmmp", BEFORE],
-  [
-    "the attempts that showed it now miss the situation",
-    "mpp",
-    { ...BEFORE, hits: 5, attempts: 15 },
-  ],
-  ["the attempts are interrupted", "ppppppppp!", BEFORE],
+  ["a single rerun has no verdict", `pppppppppu${"p".repeat(100)}`, BEFORE],
+  ["four of five reruns miss the situation", "mmmmp", BEFORE],
+  ["the reruns that showed it now miss the situation", "mpp", { ...BEFORE, hits: 5, reruns: 15 }],
+  ["the reruns are interrupted", "ppppppppp!", BEFORE],
 ])("no fix is confirmed if %s", async (_, letters, before) => {
   expect((await play(letters, { before })).status).toBe("unknown");
 });
 
-test("an attempt that misses the situation only delays the confirmation", async () => {
+test("a rerun that misses the situation only delays the confirmation", async () => {
   const { status, tally } = await play(`m${"p".repeat(100)}`, { before: BEFORE });
   expect([status, tally.passed]).toEqual(["valid", 11]);
 });
 
-test("a violation that shows in every tenth attempt is measured, and its fix confirmed", async () => {
+test("a violation that shows in every tenth rerun is measured, and its fix confirmed", async () => {
   const { measured: before } = await play("sppppppppp");
-  expect(before).toMatchObject({ hits: 5, attempts: 41 });
+  expect(before).toMatchObject({ hits: 5, reruns: 41 });
   expect((await play("p", { before })).status).toBe("valid");
 });
 
@@ -118,14 +110,14 @@ test("a situation that every hit went through becomes an aim, and passes without
   expect(measured).toMatchObject({
     trials: [{ name: "d", aims: ["failover", "conflict"] }],
     hits: 5,
-    attempts: 8,
+    reruns: 8,
     missed: 4,
   });
 });
 
 test("a situation is no aim if a single hit did without it", async () => {
   const { measured } = await play("SSsp", { situations: ["failover", "conflict"] });
-  expect(measured).toMatchObject({ trials: [{ aims: ["conflict"] }], attempts: 10, missed: 0 });
+  expect(measured).toMatchObject({ trials: [{ aims: ["conflict"] }], reruns: 10, missed: 0 });
 });
 
 test("a split brain needs a takeover to be confirmed as fixed, even if its hits saw none", async () => {
@@ -138,11 +130,11 @@ test("a single hit with a conflict shows a split brain", async () => {
   expect(measured!.trials[0]!.aims).toEqual(["failover"]);
 });
 
-test("an attempt that has no record of situations went through none", async () => {
+test("a rerun that has no record of situations went through none", async () => {
   const script: Script = { situations: ["failover"], seen: [["failover"], undefined] };
 
   expect((await play("s", script)).measured!.trials[0]!.aims).toEqual([]);
-  expect((await play("sp", script)).measured).toMatchObject({ hits: 5, attempts: 5, missed: 5 });
+  expect((await play("sp", script)).measured).toMatchObject({ hits: 5, reruns: 5, missed: 5 });
 });
 
 test("what the failing trial aimed at does not count", async () => {
@@ -150,16 +142,16 @@ test("what the failing trial aimed at does not count", async () => {
   expect([series[0]!.aims, measured!.trials[0]!.aims]).toEqual([undefined, []]);
 });
 
-test("the prelude comes once before every attempt, also after the fix", async () => {
+test("the prelude comes once before every rerun, also after the fix", async () => {
   const [prelude, trials] = [TRIALS.slice(0, 2), TRIALS.slice(2)];
   const ran: string[] = [];
-  const endAs = (result: AttemptResult) => async (series: readonly Trial[]) => {
+  const endAs = (result: RerunResult) => async (series: readonly Trial[]) => {
     ran.push(nameTrials(series));
     return result;
   };
 
-  const { measured: before } = await play("", { prelude, trials, attempt: endAs("same") });
-  const { status } = await play("", { prelude, trials, before, attempt: endAs("passed") });
+  const { measured: before } = await play("", { prelude, trials, rerun: endAs("same") });
+  const { status } = await play("", { prelude, trials, before, rerun: endAs("passed") });
 
   expect([status, ran]).toEqual(["valid", Array(20).fill("abd")]);
 });
@@ -173,19 +165,19 @@ test.each<[string, string, Script, string]>([
   ["it shows only once", `s${"p".repeat(99)}`, ALONE, "invalid after 66"],
   ["it was too rare", "p", { before: { ...BEFORE, hits: 1 } }, "unknown after 66"],
   ["it is gone", "p", { before: BEFORE, failFast: true }, "valid after 10"],
-  ["every attempt misses", "m", {}, "unknown after 10"],
-  ["every other attempt misses", "pm", { before: BEFORE }, "unknown after 199"],
-  ["no attempt has a verdict", "u", {}, "unknown after 10"],
-  ["every other attempt has no verdict", "pu", { before: BEFORE }, "unknown after 10"],
+  ["every rerun misses", "m", {}, "unknown after 10"],
+  ["every other rerun misses", "pm", { before: BEFORE }, "unknown after 199"],
+  ["no rerun has a verdict", "u", {}, "unknown after 10"],
+  ["every other rerun has no verdict", "pu", { before: BEFORE }, "unknown after 10"],
   ["any violation is enough", "po", { before: BEFORE, failFast: true }, "invalid after 2"],
-  ["only three are allowed", "s", { attemptsMax: 3 }, "invalid after 3"],
+  ["only three are allowed", "s", { rerunsMax: 3 }, "invalid after 3"],
   ["the search is interrupted", "pp!", {}, "unknown after 2"],
-])("the attempts end in time if %s", async (_, letters, script, expected) => {
+])("the reruns end in time if %s", async (_, letters, script, expected) => {
   const { status, tally } = await play(letters, script);
   expect(`${status} after ${tally.all}`).toBe(expected);
 });
 
 test("a whole measurement replaces the earlier rate, and a part of one is better than none", async () => {
-  expect((await play("s", { before: BEFORE })).measured).toMatchObject({ hits: 10, attempts: 10 });
-  expect((await play("ps!")).measured).toMatchObject({ hits: 1, attempts: 2 });
+  expect((await play("s", { before: BEFORE })).measured).toMatchObject({ hits: 10, reruns: 10 });
+  expect((await play("ps!")).measured).toMatchObject({ hits: 1, reruns: 2 });
 });

@@ -2,22 +2,22 @@
 
 import { expect, test } from "vitest";
 import { draw } from "../../checker/base/random.js";
-import { type AttemptResult, play } from "./play-attempts.js";
+import { type RerunResult, play } from "./play-reruns.js";
 
 test.each([0.02, 0.1, 0.2, 0.4, 0.7])(
-  "a defect that shows in a share of %d of the attempts is called fixed in at most 1 of 50 tries, even if a change hides it",
+  "a defect that shows in a share of %d of the reruns is called fixed in at most 1 of 50 tries, even if a change hides it",
   async (share) => {
     let count = 0;
-    const attempt = async (): Promise<AttemptResult> =>
+    const rerun = async (): Promise<RerunResult> =>
       draw(1, count++, "attempt") < share ? "same" : "passed";
 
-    const hidden = async () => ((await attempt()) === "same" ? "missed" : "passed");
+    const hidden = async () => ((await rerun()) === "same" ? "missed" : "passed");
 
     const statuses = { unchanged: [] as string[], hidden: [] as string[] };
     for (let i = 0; i < 1000; i++) {
-      const { measured: before } = await play("", { attempt });
-      statuses.unchanged.push((await play("", { attempt, before })).status);
-      statuses.hidden.push((await play("", { attempt: hidden, before })).status);
+      const { measured: before } = await play("", { rerun });
+      statuses.unchanged.push((await play("", { rerun, before })).status);
+      statuses.hidden.push((await play("", { rerun: hidden, before })).status);
     }
     expect(statuses.unchanged).toContain("invalid");
     for (const all of Object.values(statuses)) {
