@@ -2,7 +2,7 @@
  * `kvtest campaign` searches for rare violations. It draws a test for each seed, or runs the tests
  * of a suite with many seeds.
  *
- * A campaign can be split into shards, such as one for each machine. Each shard writes a file of
+ * A campaign can be split into parts, such as one for each machine. Each part writes a file of
  * results, and `--merge` combines these files.
  */
 
@@ -20,13 +20,13 @@ import type { ConfiguredDatabase } from "../core/database.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { requireNoInput } from "../core/inputs.js";
-import type { Shard } from "../batch/campaign/campaign-file.js";
+import type { Part } from "../batch/campaign/campaign-file.js";
 import { formatCampaign, formatProgress, renderCampaign } from "../batch/campaign/campaign-page.js";
 import { listKnownFailures } from "../batch/campaign/campaign-report.js";
 import { judgeCampaign } from "../batch/campaign/judge-campaign.js";
-import { judgeShard, mergeResults, readKnown } from "../batch/campaign/campaign-results.js";
-import { readShard } from "../batch/campaign/campaign-shard.js";
-import { type CampaignRun, type CampaignTest, runShard } from "../batch/campaign/campaign.js";
+import { judgePart, mergeResults, readKnown } from "../batch/campaign/campaign-results.js";
+import { readPart } from "../batch/campaign/campaign-part.js";
+import { type CampaignRun, type CampaignTest, runPart } from "../batch/campaign/campaign.js";
 import { orderTestMatrix } from "../batch/campaign/test-matrix.js";
 import { createTestMatrix, type DrawRequest, drawTest } from "../batch/campaign/draw-test.js";
 import { readProgramState } from "../batch/campaign/program-state.js";
@@ -79,14 +79,14 @@ export function campaignCommand(): Command {
     .option("--fail-fast", "stop at the first violation")
     .option(
       "--for <time>",
-      `time limit of each shard, such as 30m (default: ${DEFAULT_TIME}, unless --runs is given)`,
+      `time limit of each part, such as 30m (default: ${DEFAULT_TIME}, unless --runs is given)`,
     )
-    .option("--runs <n>", "runs of each test, in all shards together")
-    .option("--shard <k/n>", "be shard k of n (default: from the scheduler)")
-    .option("--seed <n>", "first seed, the same in all shards", "1")
+    .option("--runs <n>", "runs of each test, in all parts together")
+    .option("--shard <k/n>", "run part k of n (default: from the scheduler)")
+    .option("--seed <n>", "first seed, the same in all parts", "1")
     .option("--jobs <n>", "parallel runs (default: one for each core)")
     .option("--known <file>", "repeat the failures of an earlier campaign first (failures.jsonl)")
-    .option("--merge <paths...>", "combine the results of all shards, and run nothing")
+    .option("--merge <paths...>", "combine the results of all parts, and run nothing")
     .option("--html <file>", "write the page to this file")
     .option("--out <dir>", "directory for the results, which are continued")
     .option("--json", "print the results as JSON")
@@ -117,7 +117,7 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
               `${suite}: a suite has no effect with --merge`,
             ]);
           }
-          process.exitCode = mergeShards(merge, otherFlags);
+          process.exitCode = mergeParts(merge, otherFlags);
           return;
         }
 
@@ -133,10 +133,10 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
 const givenRunFlags = (command: Command): readonly string[] =>
   listGivenOptions(command).filter((name) => name in SWEPT_OPTIONS);
 
-/** Parses the options of a shard. Throws a `UsageError` that lists every problem. */
+/** Parses the options of a part. Throws a `UsageError` that lists every problem. */
 function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly string[]) {
   const problems: string[] = [];
-  const shard = readShard(flags.shard, process.env, problems);
+  const part = readPart(flags.shard, process.env, problems);
   const seed =
     parseValue("--seed", flags.seed, integer({ min: 0, max: 2 ** 32 - 1 }), problems) ?? 0;
   const runs = parseValue("--runs", flags.runs, integer({ min: 1, max: 1e9 }), problems) ?? null;
@@ -147,20 +147,20 @@ function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly stri
   const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems) ?? cores;
   const known = flags.known === undefined ? [] : readKnown(flags.known, problems);
 
-  if (shard.count > 1 && flags.html !== undefined) {
-    problems.push("--html has no effect on one of several shards (add it to --merge)");
+  if (part.count > 1 && flags.html !== undefined) {
+    problems.push("--html has no effect on one of several parts (add it to --merge)");
   }
   if (suite !== undefined && runFlags.length > 0) {
     problems.push("options of kvtest run cannot be combined with a suite, which has its own");
   }
-  if (shard.count > 1 && flags.out === undefined) {
+  if (part.count > 1 && flags.out === undefined) {
     problems.push(
-      `shard ${shard.index + 1} of ${shard.count} needs --out, a directory that --merge finds later`,
+      `part ${part.index + 1} of ${part.count} needs --out, a directory that --merge finds later`,
     );
   }
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  return { shard, seed, runs, time, forMs, jobs, known };
+  return { part, seed, runs, time, forMs, jobs, known };
 }
 
 /** Where the tests of a campaign come from. */
@@ -171,13 +171,13 @@ interface TestSource {
 }
 
 /**
- * Runs one shard and returns the exit code. `runFlags` names the options of `kvtest run` that are
+ * Runs one part and returns the exit code. `runFlags` names the options of `kvtest run` that are
  * on the command line.
  */
 async function run(source: TestSource, flags: Flags, runFlags: readonly string[]): Promise<number> {
   const { suite, isDrawn } = source;
   const parsed = parseFlags(source, flags, runFlags);
-  const { shard, seed, runs, time, forMs, jobs, known } = parsed;
+  const { part, seed, runs, time, forMs, jobs, known } = parsed;
 
   const { tests, databases, file, unknownMax } = isDrawn
     ? await readSettings(flags, seed)
@@ -198,25 +198,25 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
   const startedAt = new Date();
   const out = flags.out ?? join("runs", formatRunId(startedAt, ["campaign"]));
   const html = flags.html ?? join(out, PAGE_FILES.campaign);
-  if (shard.count === 1) requireNoInputs(html);
+  if (part.count === 1) requireNoInputs(html);
 
   const quiet = flags.quiet === true || flags.json === true;
   const log = (text: string): void => {
     if (!quiet) say(text);
   };
-  log(describeStart(tests, shard, { time, runs: flags.runs, out }));
+  log(describeStart(tests, part, { time, runs: flags.runs, out }));
 
   const shutdown = handleShutdown((name) => log(`\n${name}: stopping the runs in progress`));
   try {
-    const outcome = await runShard({
+    const outcome = await runPart({
       out,
       header: {
         format: 8,
-        kind: "shard",
+        kind: "part",
         version: readVersionOfKvtest(),
         program: readProgramState(databases, file),
         startedAt: startedAt.toISOString(),
-        shard,
+        part,
         seed,
       },
       tests,
@@ -236,8 +236,8 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
       ]);
     }
 
-    if (shard.count > 1) return reportShard(outcome.file, out, flags);
-    const exitCode = mergeShards([outcome.file], { ...flags, html });
+    if (part.count > 1) return reportPart(outcome.file, out, flags);
+    const exitCode = mergeParts([outcome.file], { ...flags, html });
     if (flags.out === undefined) updateIndex("runs", { warning: warn });
     else updateIndexAbove(out, { warning: warn });
     return exitCode;
@@ -246,13 +246,13 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
   }
 }
 
-/** Prints the result of one of several shards, and returns its exit code. */
-function reportShard(file: string, out: string, { json }: Flags): number {
-  const { status, report, problems } = judgeShard(file);
+/** Prints the result of one of several parts, and returns its exit code. */
+function reportPart(file: string, out: string, { json }: Flags): number {
+  const { status, report, problems } = judgePart(file);
   const lines = [
     `${status.toUpperCase()}  ${relativePath(file)}: ${formatCount(report.runs, "run")}`,
     ...problems.map((problem) => `  ${problem}`),
-    `  when all shards have finished: npx kvtest campaign --merge ${quoteArgument(out)}`,
+    `  when all parts have finished: npx kvtest campaign --merge ${quoteArgument(out)}`,
   ];
   process.stdout.write(
     `${json === true ? JSON.stringify({ status, ...report, problems }) : lines.join("\n")}\n`,
@@ -262,14 +262,14 @@ function reportShard(file: string, out: string, { json }: Flags): number {
 
 function describeStart(
   tests: readonly CampaignTest[],
-  { index, count }: Shard,
+  { index, count }: Part,
   { time, runs, out }: { readonly time?: string; readonly runs?: string; readonly out: string },
 ): string {
-  const parts = [describeTests(tests)];
-  if (count > 1) parts.push(`shard ${index + 1} of ${count}`);
-  if (time !== undefined) parts.push(`for ${time}`);
-  if (runs !== undefined) parts.push(`${runs} runs${tests.length > 1 ? " of each" : ""}`);
-  return [...parts, `results in ${relativePath(out)}`].join(", ");
+  const phrases = [describeTests(tests)];
+  if (count > 1) phrases.push(`part ${index + 1} of ${count}`);
+  if (time !== undefined) phrases.push(`for ${time}`);
+  if (runs !== undefined) phrases.push(`${runs} runs${tests.length > 1 ? " of each" : ""}`);
+  return [...phrases, `results in ${relativePath(out)}`].join(", ");
 }
 
 function describeTests(tests: readonly CampaignTest[]): string {
@@ -389,8 +389,8 @@ function requireNoInputs(html: string): void {
   for (const output of [html, locateFailures(html)]) requireNoInput(output);
 }
 
-/** Combines the results of shards, prints them and writes the page. Returns the exit code. */
-function mergeShards(paths: readonly string[], flags: Flags): number {
+/** Combines the results of parts, prints them and writes the page. Returns the exit code. */
+function mergeParts(paths: readonly string[], flags: Flags): number {
   const { html, json } = flags;
   const problems = paths
     .filter((path) => !existsSync(path))

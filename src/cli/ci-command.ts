@@ -17,8 +17,8 @@ import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../co
 import { listSharedTrials, type Trial, dropRepeated } from "../core/trial.js";
 import { integer, parseValue } from "../option.js";
 import { writeOutput } from "../directory/create-run.js";
-import type { Shard } from "../batch/campaign/campaign-file.js";
-import { readShard } from "../batch/campaign/campaign-shard.js";
+import type { Part } from "../batch/campaign/campaign-file.js";
+import { readPart } from "../batch/campaign/campaign-part.js";
 import { judgeSuite } from "../batch/ci/policy.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
@@ -124,7 +124,7 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
   const suite = await loadSuite(path, seed);
   requireNoInput(flags.junit);
   const { file } = suite;
-  const { repeat, shard, jobs } = parseSelection(flags);
+  const { repeat, part, jobs } = parseSelection(flags);
 
   const allTests = suite.tests.map((test, index) => ({ index, test }));
   const named = withFlags(selectTests(allTests, flags.only), flags);
@@ -134,10 +134,10 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
       `no test contains --only "${flags.only}" (expected part of: ${names})`,
     ]);
   }
-  const tests = selectShard(named, shard);
+  const tests = selectPart(named, part);
   if (tests.length === 0) {
     throw new UsageError("no test selected:", [
-      `--shard ${flags.shard}: no test or trial is left for this shard (use fewer shards)`,
+      `--shard ${flags.shard}: no test or trial is left for this part (use fewer parts)`,
     ]);
   }
 
@@ -226,7 +226,7 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
     });
     progressLine.close();
 
-    const skippedCount = selectShard(allTests, shard).filter(
+    const skippedCount = selectPart(allTests, part).filter(
       ({ index }) => !results.some((result) => result.index === index),
     ).length;
     const interrupted = shutdown.signal.aborted;
@@ -252,17 +252,17 @@ async function gate(path: string | undefined, flags: Flags, ended: TestResult[])
 type Indexed = Omit<SelectedTest, "isWanted">;
 
 /**
- * Selects the tests and trials of this shard. The trials of a test are divided among all shards,
- * and tests that cannot be divided go to the shards in turn.
+ * Selects the tests and trials of this part. The trials of a test are divided among all parts,
+ * and tests that cannot be divided go to the parts in turn.
  *
  * Trials are divided by family, such as all trials that kill one node. Their names would not do: a
  * trial is named after a node or after a role, depending on whether the cluster turns out to have a
  * leader. If a trial is skipped whenever another family runs (see `repeatedIn`), it goes to the
- * shard of that family.
+ * part of that family.
  */
-function selectShard(tests: readonly Indexed[], shard: Shard): readonly SelectedTest[] {
+function selectPart(tests: readonly Indexed[], part: Part): readonly SelectedTest[] {
   return tests.flatMap(({ index, test }) => {
-    const isOwn = (place: number): boolean => (index + place) % shard.count === shard.index;
+    const isOwn = (place: number): boolean => (index + place) % part.count === part.index;
     const plan = canShareTrials(test.planned) ? createPlan(test.planned) : null;
     // No cluster runs yet, so a leader is assumed in order to learn the values of `repeatedIn`.
     const withLeader = plan?.arrange?.({ leader: "leader" }).trials ?? [];
@@ -352,9 +352,9 @@ function parseSelection(flags: Flags) {
   const problems: string[] = [];
   const selection = {
     repeat: parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? 1,
-    // The shard is not read from the environment, because a CI server that numbers its jobs may use
+    // The part is not read from the environment, because a CI server that numbers its jobs may use
     // them for other things than this suite.
-    shard: readShard(flags.shard, {}, problems),
+    part: readPart(flags.shard, {}, problems),
     jobs: parseValue("--jobs", flags.jobs, integer({ min: 1, max: 64 }), problems) ?? null,
   };
   if (problems.length > 0) throw new UsageError("invalid options:", problems);

@@ -2,24 +2,24 @@ import { expect, test } from "vitest";
 import type {
   CampaignBlock,
   CampaignHeader,
-  ShardFile,
+  PartFile,
 } from "../../src/batch/campaign/campaign-file.js";
 import { formatCampaign, renderCampaign } from "../../src/batch/campaign/campaign-page.js";
 import { listKnownFailures, reportCampaign } from "../../src/batch/campaign/campaign-report.js";
 import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
 import { judgeCampaign } from "../../src/batch/campaign/judge-campaign.js";
 
-/** A shard with ten runs of each test, `invalid` of which found a violation. */
-function shardOf(
+/** A part with ten runs of each test, `invalid` of which found a violation. */
+function partOf(
   tests: readonly { readonly expected: "valid" | "invalid"; readonly invalid: number }[],
-): ShardFile {
+): PartFile {
   const header: CampaignHeader = {
     format: 8,
-    kind: "shard",
+    kind: "part",
     version: "1",
     program: { commit: null, sources: {}, programs: {}, host: "a" },
     startedAt: "2026-01-01T00:00:00Z",
-    shard: { index: 0, count: 1 },
+    part: { index: 0, count: 1 },
     seed: 1,
     tests: tests.map(({ expected }, i) => ({
       name: `t${i}`,
@@ -69,8 +69,8 @@ function shardOf(
   };
 }
 
-const summarize = (tests: Parameters<typeof shardOf>[0]): string =>
-  formatCampaign(reportCampaign([shardOf(tests)])).split("\n")[0] ?? "";
+const summarize = (tests: Parameters<typeof partOf>[0]): string =>
+  formatCampaign(reportCampaign([partOf(tests)])).split("\n")[0] ?? "";
 
 test("known bugs count neither as violations nor as claims that held", () => {
   const found = { expected: "invalid", invalid: 4 } as const;
@@ -86,11 +86,11 @@ test("known bugs count neither as violations nor as claims that held", () => {
 });
 
 test("an inconclusive campaign begins with the reason, and gives no bound", () => {
-  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
   const format = (counts: Partial<CampaignBlock>, isFinished = true): string =>
     formatCampaign(
       reportCampaign([
-        { ...shard, isFinished, blocks: shard.blocks.map((block) => ({ ...block, ...counts })) },
+        { ...part, isFinished, blocks: part.blocks.map((block) => ({ ...block, ...counts })) },
       ]),
     ).split("\n\n")[0]!;
   const unproved = "t0: 2 of 10 runs proved nothing (the campaign accepts none)";
@@ -101,7 +101,7 @@ test("an inconclusive campaign begins with the reason, and gives no bound", () =
     "UNKNOWN  1 run ended without a result. No claim was violated in 9 runs.",
   );
   expect(format({ valid: 8, unknown: 2 }, false)).toBe(
-    `UNKNOWN  results-1-of-1.jsonl: the shard stopped after 10 runs, before the end of its budget. No claim was violated in 8 runs.\n  ${unproved}`,
+    `UNKNOWN  results-1-of-1.jsonl: the part stopped after 10 runs, before the end of its budget. No claim was violated in 8 runs.\n  ${unproved}`,
   );
   expect(
     summarize([
@@ -112,13 +112,13 @@ test("an inconclusive campaign begins with the reason, and gives no bound", () =
 });
 
 test("runs that proved nothing are accepted only up to the stated share", () => {
-  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
   const judge = (unknownMax: number): string =>
     formatCampaign(
       reportCampaign([
         {
-          ...shard,
-          blocks: shard.blocks.map((block) => ({
+          ...part,
+          blocks: part.blocks.map((block) => ({
             ...block,
             valid: 8,
             inconclusive: 1,
@@ -138,7 +138,7 @@ test("runs that proved nothing are accepted only up to the stated share", () => 
 });
 
 test("a campaign names the faults without an effect, and does not pass if no partition had one", () => {
-  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
   const judge = (faults: { readonly [kind: string]: number }): string => {
     const exercised = {
       ...sumExercised([]),
@@ -147,7 +147,7 @@ test("a campaign names the faults without an effect, and does not pass if no par
       idle: { partition: 2, delay: 1 },
     };
     return formatCampaign(
-      reportCampaign([{ ...shard, blocks: shard.blocks.map((one) => ({ ...one, exercised })) }]),
+      reportCampaign([{ ...part, blocks: part.blocks.map((one) => ({ ...one, exercised })) }]),
     );
   };
   expect(judge({ kill: 3 })).toMatch(/^UNKNOWN[^]*t0: no partition had an effect/);
@@ -157,7 +157,7 @@ test("a campaign names the faults without an effect, and does not pass if no par
 });
 
 test("the summary gives rates per minute, and the measured failover time", () => {
-  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
   const counts = {
     operations: 900,
     faults: { kill: 2, pause: 1 },
@@ -165,21 +165,21 @@ test("the summary gives rates per minute, and the measured failover time", () =>
     failoversMs: 1000,
   };
   const exercised = { ...sumExercised([]), ...counts, nodes: { 1: 2, 3: 8 } };
-  const blocks = shard.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
-  const text = formatCampaign(reportCampaign([{ ...shard, blocks }]));
+  const blocks = part.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
+  const text = formatCampaign(reportCampaign([{ ...part, blocks }]));
   expect(text).toContain("per minute  8.0 takeovers, 6.0 effective faults, 1,800 operations");
   expect(text).toContain("failover    250 ms, the mean of 4");
 });
 
-test("the summary and the page say which workloads and trials the shards have covered, and which not", () => {
-  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+test("the summary and the page say which workloads and trials the parts have covered, and which not", () => {
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
   const trials = ["no fault", "one node down", "slow links"].map((name) => ({
     name,
     forMs: 1,
     isFullSpeed: false,
   }));
   const workloads = ["bank", "set", "watch"].map((name) => ({ name, kind: name, trials }));
-  const tests = shard.header.tests.map((one) => ({
+  const tests = part.header.tests.map((one) => ({
     ...one,
     testMatrix: { cluster: "--nodes 3", workloads },
   }));
@@ -191,9 +191,9 @@ test("the summary and the page say which workloads and trials the shards have co
         { workload: "set", trials: ["no fault"] },
       ],
     ].map((passed, index) => ({
-      ...shard,
-      header: { ...shard.header, shard: { index, count: 2 }, tests },
-      blocks: shard.blocks.map((block) => ({ ...block, passed })),
+      ...part,
+      header: { ...part.header, part: { index, count: 2 }, tests },
+      blocks: part.blocks.map((block) => ({ ...block, passed })),
     })),
   );
   const text = formatCampaign(report);
@@ -208,14 +208,14 @@ test("the summary and the page say which workloads and trials the shards have co
 });
 
 test("a campaign on single nodes says nothing about takeovers", () => {
-  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
   const exercised = {
     ...sumExercised([]),
     operations: 900,
     nodes: { 1: 10 },
   };
-  const blocks = shard.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
-  const text = formatCampaign(reportCampaign([{ ...shard, blocks }]));
+  const blocks = part.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
+  const text = formatCampaign(reportCampaign([{ ...part, blocks }]));
   expect(text).toContain("per minute  0.0 effective faults, 1,800 operations");
   expect(text).not.toContain("failover");
 });
@@ -230,7 +230,7 @@ test.each([
     const known = [
       { kind: "known", test: "t0", checker: "linearizable", seed: 99, commit: null, status },
     ] as const;
-    const report = reportCampaign([{ ...shardOf([{ expected: "valid", invalid: 0 }]), known }]);
+    const report = reportCampaign([{ ...partOf([{ expected: "valid", invalid: 0 }]), known }]);
     expect(formatCampaign(report).slice(0, start.length)).toBe(start);
     expect(listKnownFailures(report).map(({ seed }) => seed)).toEqual(
       status === "valid" ? [] : [99],
@@ -245,7 +245,7 @@ test.each([
 ])(
   "%i runs without a recovery, recurring %i times, make a campaign %s whatever share may be unknown",
   (stalls, recurred, status) => {
-    const shard = shardOf([{ expected: "valid", invalid: 0 }]);
+    const part = partOf([{ expected: "valid", invalid: 0 }]);
     const title = "no recovery after the faults";
     const run = { seed: 1, command: "kvtest run --seed 1", costMs: 1, foundAfterMs: 1, dir: null };
     const failures = [
@@ -255,8 +255,8 @@ test.each([
     const text = formatCampaign(
       reportCampaign([
         {
-          ...shard,
-          blocks: shard.blocks.map((block) => ({ ...block, ...counts, failures })),
+          ...part,
+          blocks: part.blocks.map((block) => ({ ...block, ...counts, failures })),
           repeats: [
             {
               kind: "repeat",
@@ -273,8 +273,8 @@ test.each([
         },
       ]),
     );
-    const blocks = shard.blocks.map((block) => ({ ...block, ...counts, failures }));
-    const unrepeated = { ...reportCampaign([{ ...shard, blocks }]), unknownMax: 1 };
+    const blocks = part.blocks.map((block) => ({ ...block, ...counts, failures }));
+    const unrepeated = { ...reportCampaign([{ ...part, blocks }]), unknownMax: 1 };
     expect(judgeCampaign(unrepeated)).toBe("unknown");
     expect(text.split(" ")[0]).toBe(status);
     expect(text).toContain(
@@ -283,29 +283,29 @@ test.each([
   },
 );
 
-test("a violation counts although another run of the same shard has none", () => {
-  const clean = shardOf([{ expected: "valid", invalid: 0 }]);
-  const refuted = shardOf([{ expected: "valid", invalid: 1 }]);
+test("a violation counts although another run of the same part has none", () => {
+  const clean = partOf([{ expected: "valid", invalid: 0 }]);
+  const refuted = partOf([{ expected: "valid", invalid: 1 }]);
   expect(formatCampaign(reportCampaign([clean, refuted]))).toMatch(/^INVALID/);
   expect(formatCampaign(reportCampaign([refuted, clean]))).toMatch(/^INVALID/);
   expect(formatCampaign(reportCampaign([clean, clean]))).toMatch(/^UNKNOWN/);
 });
 
 test("a known failure that recurs fails the campaign, unless its test documents a bug", () => {
-  const shard = shardOf([
+  const part = partOf([
     { expected: "valid", invalid: 0 },
     { expected: "invalid", invalid: 1 },
   ]);
   const judgeKnown = (name: string) => {
     const known = [
-      { test: name, seed: 9, commit: null, status: "invalid" } as ShardFile["known"][0],
+      { test: name, seed: 9, commit: null, status: "invalid" } as PartFile["known"][0],
     ];
-    return judgeCampaign(reportCampaign([{ ...shard, known }]));
+    return judgeCampaign(reportCampaign([{ ...part, known }]));
   };
   expect([judgeKnown("t0"), judgeKnown("t1")]).toEqual(["invalid", "valid"]);
 });
 
 test("a campaign without a run does not pass", () => {
-  const shard = shardOf([{ expected: "valid", invalid: 0 }]);
-  expect(judgeCampaign(reportCampaign([{ ...shard, blocks: [] }]))).toBe("unknown");
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
+  expect(judgeCampaign(reportCampaign([{ ...part, blocks: [] }]))).toBe("unknown");
 });

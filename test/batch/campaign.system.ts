@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { mergeResults } from "../../src/batch/campaign/campaign-results.js";
-import { runShard } from "../../src/batch/campaign/campaign.js";
+import { runPart } from "../../src/batch/campaign/campaign.js";
 import { readProgramState } from "../../src/batch/campaign/program-state.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
@@ -30,15 +30,15 @@ async function runUntilResult(
     return { test: planReference(seed === 1 ? ofFirstSeed : STALE, seed), command: "kvtest run" };
   };
   const program = readProgramState([], null);
-  await runShard({
+  await runPart({
     out,
     header: {
       format: 8,
-      kind: "shard",
+      kind: "part",
       version: "1",
       program,
       startedAt: "",
-      shard: { index: 0, count: 1 },
+      part: { index: 0, count: 1 },
       seed: 1,
     },
     tests: [
@@ -64,7 +64,7 @@ async function runUntilResult(
   return seeds;
 }
 
-test("an interrupted shard keeps a finding although an earlier run has not ended, and continues with that run", async () => {
+test("an interrupted part keeps a finding although an earlier run has not ended, and continues with that run", async () => {
   const out = freshDir();
   expect(await runUntilResult(out, ENDLESS)).toEqual([1, 2]);
   expect(mergeResults([out]).tests).toMatchObject([{ runs: 1, invalid: 1 }]);

@@ -47,8 +47,8 @@ const merge = async (...args: readonly string[]) => {
   return { exitCode, report: JSON.parse(stdout) as CampaignReport };
 };
 
-test("a killed shard continues from its file, and the merged campaign contains every seed once", async () => {
-  const shard = (k: number) => [
+test("a killed part continues from its file, and the merged campaign contains every seed once", async () => {
+  const part = (k: number) => [
     "--shard",
     `${k}/2`,
     "--out",
@@ -59,7 +59,7 @@ test("a killed shard continues from its file, and the merged campaign contains e
     ...WEAK,
   ];
   const file = join(dir, "results/results-1-of-2.jsonl");
-  const killed = campaign(...shard(1));
+  const killed = campaign(...part(1));
   const read = (): string => (existsSync(file) ? readFileSync(file, "utf8") : "");
   await until("a block with a violation is finished", read, (text) =>
     /"invalid":[1-9].*\n/.test(text),
@@ -74,12 +74,12 @@ test("a killed shard continues from its file, and the merged campaign contains e
   const half = await merge("results");
   expect(half.exitCode).toBe(1);
   expect(half.report.problems).toContainEqual(
-    expect.stringMatching(/^shard 2 of 2.* did not report$/),
+    expect.stringMatching(/^part 2 of 2.* did not report$/),
   );
 
   // As if it had been killed in the middle of a line.
   appendFileSync(file, '{"kind":"blo');
-  for (const k of [1, 2]) expect((await campaign(...shard(k))).exitCode).toBe(1);
+  for (const k of [1, 2]) expect((await campaign(...part(k))).exitCode).toBe(1);
   const { exitCode, report } = await merge("results", "--html", "campaign.html");
   expect(exitCode).toBe(1);
   expect(report.problems).toEqual([]);
@@ -127,7 +127,7 @@ test("a killed shard continues from its file, and the merged campaign contains e
   ]);
 });
 
-test("a run of the test matrix counts as covered, and a known failure keeps its part of the test matrix", async () => {
+test("a run of the test matrix counts as covered, and a known failure keeps its share of the test matrix", async () => {
   const options = [
     "--nodes",
     "1",

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { readShard } from "../../src/batch/campaign/campaign-shard.js";
+import { readPart } from "../../src/batch/campaign/campaign-part.js";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
 
@@ -49,7 +49,7 @@ test("a planted bug is found without further options, and --fail-fast stops ther
   expect(tests[0]?.violations[0]?.foundAfterMs).toBeGreaterThan(0);
 });
 
-test("duplicate shards and shards of different campaigns are reported when merged", async () => {
+test("duplicate parts and parts of different campaigns are reported when merged", async () => {
   const raft = [...TESTS, "--mode", "raft", "--runs", "2"];
   for (const out of ["a", "b"]) {
     expect((await campaign("--shard", "1/2", "--out", out, ...raft)).exitCode).toBe(0);
@@ -58,7 +58,7 @@ test("duplicate shards and shards of different campaigns are reported when merge
   expect(duplicate.exitCode).toBe(2);
   expect(duplicate.report.tests[0]?.runs).toBe(1);
   expect(duplicate.report.problems.join("\n")).toMatch(
-    /shard 2 of 2.* did not report\nshard 1 of 2 was run 2 times/,
+    /part 2 of 2.* did not report\npart 1 of 2 was run 2 times/,
   );
 
   expect((await campaign("--shard", "2/2", "--out", "c", ...raft, "--seed", "9")).exitCode).toBe(0);
@@ -109,10 +109,10 @@ test("a campaign passes only if its file is complete and intact, and its suite i
   ]);
 });
 
-test("the shard number comes from the flag or from the environment of a scheduler, and is never guessed", () => {
+test("the part number comes from the flag or from the environment of a scheduler, and is never guessed", () => {
   const read = (flag: string | undefined, env: { readonly [name: string]: string }) => {
     const problems: string[] = [];
-    const { index, count } = readShard(flag, env, problems);
+    const { index, count } = readPart(flag, env, problems);
     return problems[0] ?? `${index} of ${count}`;
   };
   expect(read(undefined, {})).toBe("0 of 1");

@@ -120,17 +120,17 @@ tests:
   expect(report.results[0]?.attempts[0]?.seed).toBe(5);
 });
 
-test("shards divide the trials of a test among them, whatever their seeds are", async () => {
+test("parts divide the trials of a test among them, whatever their seeds are", async () => {
   const dir = project("run: { mode: raft, nodes: 3 }");
   const list = async (...args: readonly string[]): Promise<readonly string[]> =>
     (await kvtestHere(["ci", "--list", ...args], dir)).stdout.split("\n").slice(1);
-  const shards = [
+  const parts = [
     await list("--shard", "1/3"),
     await list("--shard", "2/3"),
     await list("--shard", "3/3"),
   ];
-  expect(shards.flat().toSorted()).toEqual((await list()).toSorted());
-  for (const trials of shards) expect(trials.length).toBeGreaterThan(4);
+  expect(parts.flat().toSorted()).toEqual((await list()).toSorted());
+  for (const trials of parts) expect(trials.length).toBeGreaterThan(4);
 });
 
 test("a mistake in the suite is written to JUnit too", async () => {

@@ -72,7 +72,7 @@ test.each([
   ["sweep --simulate --db-bin /opt", "--db-bin /opt requires --db"],
   ["sweep --resume x --nodes 3", "--nodes has no effect with --resume"],
   ["campaign --merge x --runs 3", "--runs has no effect with --merge"],
-  ["campaign --shard 1/2 --out x --html x.html", "--html has no effect on one of several shards"],
+  ["campaign --shard 1/2 --out x --html x.html", "--html has no effect on one of several parts"],
   ["ci --list --junit x.xml", "--junit has no effect with --list"],
   ["doctor --via {}", "requires --hosts"],
   ["report --json", "--json requires --list"],
@@ -107,9 +107,7 @@ test("a failure in ci prints the command that repeats its last attempt", async (
   expect(command).toBe("ci kvtest.config.yaml --only a --seed 8");
   expect((await here(command)).exitCode).toBe(1);
   expect(["faults.json", "history.jsonl"].map(readLatest)).toEqual(recorded);
-  expect((await here("ci --shard 2/2")).stderr).toContain(
-    "no test or trial is left for this shard",
-  );
+  expect((await here("ci --shard 2/2")).stderr).toContain("no test or trial is left for this part");
 });
 
 test("a sweep exits with 0 only if it can recommend a setting", async () => {

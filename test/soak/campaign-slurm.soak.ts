@@ -114,8 +114,8 @@ function readScript(): string {
   return script.replaceAll("16", "4").replace("0-15", "0-3");
 }
 
-const blocksOf = (shard: number): number => {
-  const file = join(dir, `results/results-${shard}-of-4.jsonl`);
+const blocksOf = (part: number): number => {
+  const file = join(dir, `results/results-${part}-of-4.jsonl`);
   return existsSync(file) ? readFileSync(file, "utf8").split("\n").length - 2 : 0;
 };
 

@@ -1,5 +1,5 @@
 /**
- * The results of one shard of a campaign: a header, then a line for each finished block of runs.
+ * The results of one part of a campaign: a header, then a line for each finished block of runs.
  */
 
 import { readdirSync, statSync } from "node:fs";
@@ -10,22 +10,22 @@ import { testMatrixRunSchema, testMatrixSchema } from "./test-matrix.js";
 import { programStateSchema } from "./program-state.js";
 import { exercised, violation } from "./run-outcome.js";
 
-export const SHARDS_MAX = 100_000;
+export const PARTS_MAX = 100_000;
 
-/** Shard `index` (from 0) of `count`. */
-export type Shard = Readonly<CampaignHeader["shard"]>;
+/** Part `index` (from 0) of `count`. */
+export type Part = Readonly<CampaignHeader["part"]>;
 
 const countSchema = z.int().nonnegative();
 
 const headerSchema = z.object({
   format: z.literal(8),
-  kind: z.literal("shard"),
+  kind: z.literal("part"),
   version: z.string(),
   program: programStateSchema,
   startedAt: z.string(),
-  shard: z.object({ index: countSchema, count: z.int().positive().max(SHARDS_MAX) }),
+  part: z.object({ index: countSchema, count: z.int().positive().max(PARTS_MAX) }),
   /**
-   * Seed number j of the campaign is `seed` + j. It belongs to shard j modulo the number of shards.
+   * Seed number j of the campaign is `seed` + j. It belongs to part j modulo the number of parts.
    */
   seed: countSchema,
   tests: z
@@ -49,12 +49,12 @@ export type CampaignHeader = Readonly<z.output<typeof headerSchema>>;
 
 const failureSchema = violation.extend({
   seed: countSchema,
-  /** The part of the test matrix that the run tested. Absent for other runs. */
+  /** The share of the test matrix that the run tested. Absent for other runs. */
   listed: testMatrixRunSchema.optional(),
   /** The command that repeats the run. */
   command: z.string(),
   costMs: z.number(),
-  /** The time from the start of its shard to the end of the run. */
+  /** The time from the start of its part to the end of the run. */
   foundAfterMs: z.number(),
   /** The folder of a real run that was kept, relative to the file; null: none. */
   dir: z
@@ -64,12 +64,12 @@ const failureSchema = violation.extend({
 });
 export type CampaignFailure = Readonly<z.output<typeof failureSchema>>;
 
-/** The runs of one test that have ended in a shard since that test's previous block. */
+/** The runs of one test that have ended in a part since that test's previous block. */
 const blockSchema = z.object({
   kind: z.literal("block"),
   /** The index of the test in the header. */
   test: countSchema,
-  /** How many of the shard's seeds had begun. A shard that is resumed continues from here. */
+  /** How many of the part's seeds had begun. A part that is resumed continues from here. */
   begun: countSchema,
   /** The positions, among the seeds that had begun, of those whose runs had not ended. */
   unfinished: z.array(countSchema).readonly(),
@@ -86,7 +86,7 @@ const blockSchema = z.object({
   error: z.string().nullable(),
   /** Processor time of simulated runs, duration of real ones. */
   costMs: z.number(),
-  /** The time of the shard since its previous line. */
+  /** The time of the part since its previous line. */
   tookMs: z.number(),
   exercised,
   /** For each valid run of the test matrix, the trials that it has tested. */
@@ -129,7 +129,7 @@ export const knownFailureSchema = z.object({
   test: z.string(),
   checker: z.string(),
   seed: countSchema,
-  /** The part of the test matrix that failed. In another campaign, its seed would get another. */
+  /** The share of the test matrix that failed. In another campaign, its seed would get another. */
   listed: testMatrixRunSchema.optional(),
   commit: z.string().nullable(),
 });
@@ -142,16 +142,16 @@ const recheckSchema = knownFailureSchema.extend({
 });
 export type RecheckedFailure = Readonly<z.output<typeof recheckSchema>>;
 
-/** When to stop. A shard that continues from its file counts what it has done before. */
+/** When to stop. A part that continues from its file counts what it has done before. */
 const budgetSchema = z.object({
-  /** Time of each shard. */
+  /** Time of each part. */
   forMs: z.number().nullable(),
-  /** Runs of each test, in all shards together. */
+  /** Runs of each test, in all parts together. */
   runs: countSchema.nullable(),
 });
 export type CampaignBudget = Readonly<z.output<typeof budgetSchema>>;
 
-/** The line that is written whenever a shard starts or continues. */
+/** The line that is written whenever a part starts or continues. */
 const beginSchema = z.object({
   kind: z.literal("begin"),
   budget: budgetSchema,
@@ -159,7 +159,7 @@ const beginSchema = z.object({
   unknownMax: z.number().min(0).max(1),
 });
 
-/** The budget is used up or `--fail-fast` ended the shard, and the program is still the same. */
+/** The budget is used up or `--fail-fast` ended the part, and the program is still the same. */
 const endSchema = z.object({ kind: z.literal("end") });
 
 const lineSchema = z.discriminatedUnion("kind", [
@@ -172,30 +172,30 @@ const lineSchema = z.discriminatedUnion("kind", [
 ]);
 type Line = z.output<typeof lineSchema>;
 
-export interface ShardFile {
+export interface PartFile {
   readonly file: string;
   readonly header: CampaignHeader;
   readonly blocks: readonly CampaignBlock[];
   readonly repeats: readonly RepeatedFailure[];
   readonly known: readonly RecheckedFailure[];
-  /** What the shard was last asked to do; null: it never began. */
+  /** What the part was last asked to do; null: it never began. */
   readonly goal: Omit<z.output<typeof beginSchema>, "kind"> | null;
   readonly isFinished: boolean;
   /** Numbers of the lines that are not as they were written, or follow a lost one. */
   readonly damaged: readonly number[];
 }
 
-export const shardFileName = ({ index, count }: Shard): string =>
+export const partFileName = ({ index, count }: Part): string =>
   `results-${index + 1}-of-${count}.jsonl`;
-const SHARD_FILE = /^results-\d+-of-\d+\.jsonl$/;
+const PART_FILE = /^results-\d+-of-\d+\.jsonl$/;
 
-export const openShardFile: (file: string) => (line: Line) => void = openResults;
+export const openPartFile: (file: string) => (line: Line) => void = openResults;
 
 /** Returns a problem if the file has no valid header. */
-export function readShardFile(file: string): ShardFile | { readonly problem: string } {
+export function readPartFile(file: string): PartFile | { readonly problem: string } {
   const { lines, isTorn } = readResults(file, lineSchema);
   const [header] = lines;
-  if (header?.kind !== "shard") return { problem: `${file}: no valid header of a campaign` };
+  if (header?.kind !== "part") return { problem: `${file}: no valid header of a campaign` };
 
   return {
     file,
@@ -209,8 +209,8 @@ export function readShardFile(file: string): ShardFile | { readonly problem: str
   };
 }
 
-/** Lists the shard files in or below these paths. */
-export function findShardFiles(paths: readonly string[]): readonly string[] {
+/** Lists the part files in or below these paths. */
+export function findPartFiles(paths: readonly string[]): readonly string[] {
   return paths.flatMap((path) => {
     if (!statSync(path).isDirectory()) return [path];
 
@@ -219,8 +219,8 @@ export function findShardFiles(paths: readonly string[]): readonly string[] {
     );
     return entries.flatMap((entry) => {
       const inner = join(path, entry.name);
-      if (entry.isDirectory()) return entry.name === "runs" ? [] : findShardFiles([inner]);
-      return entry.isFile() && SHARD_FILE.test(entry.name) ? [inner] : [];
+      if (entry.isDirectory()) return entry.name === "runs" ? [] : findPartFiles([inner]);
+      return entry.isFile() && PART_FILE.test(entry.name) ? [inner] : [];
     });
   });
 }

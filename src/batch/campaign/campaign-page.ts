@@ -30,7 +30,7 @@ import {
 import { type Exercised, sumExercised } from "./run-outcome.js";
 
 export function renderCampaign(report: CampaignReport): string {
-  const { header, shards, runs, costMs, tests, known, commits } = report;
+  const { header, parts, runs, costMs, tests, known, commits } = report;
   const problems = listProblems(report);
   const { commit } = header.program;
   const status = judgeCampaign(report);
@@ -64,7 +64,7 @@ export function renderCampaign(report: CampaignReport): string {
     facts: [
       formatCount(runs, "run"),
       `${formatCost(costMs)} of computing time`,
-      `${formatNumber(shards.reported)} of ${formatCount(shards.count, "shard")}`,
+      `${formatNumber(parts.reported)} of ${formatCount(parts.count, "part")}`,
       ...(commit === null ? [] : [html`commit <code>${commit.slice(0, 10)}</code>`]),
       `seeds from ${header.seed}`,
       `kvtest ${header.version}`,
@@ -108,7 +108,7 @@ const RATE_NOTE = "Rate: violations among the runs that proved something, with t
 const INCONCLUSIVE_NOTE =
   "Inconclusive runs tested too little, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
-  "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and not every outage is probed. A minute is one of a shard, with all its parallel runs.";
+  "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and not every outage is probed. Minutes are added up over the parts of the campaign, not over parallel runs.";
 const TEST_MATRIX_NOTE =
   "A pair is covered once its faults have taken effect in a valid run of the test matrix. Runs with random faults do not count.";
 const HISTORY_NOTE = "Runs with a violation, of those that proved something.";
@@ -340,7 +340,7 @@ function describeShortest({ trials, of }: NonNullable<RepeatedFailure["shortest"
   return `with ${trials.length} of its ${formatCount(of, "trial")}: ${omitted}${lastTrials}`;
 }
 
-/** Formats one line of progress for the terminal. `spentMs` is the time of the shard so far. */
+/** Formats one line of progress for the terminal. `spentMs` is the time of the part so far. */
 export function formatProgress(
   name: string,
   done: CampaignBlock | RepeatedFailure,

@@ -1,4 +1,4 @@
-/** Combines the files of all shards of a campaign. Pure. */
+/** Combines the files of all parts of a campaign. Pure. */
 
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
 import { formatList } from "../../diagnosis/format.js";
@@ -14,17 +14,17 @@ import type {
   KnownFailure,
   RecheckedFailure,
   RepeatedFailure,
-  ShardFile,
+  PartFile,
 } from "./campaign-file.js";
 
 export interface CampaignReport {
   readonly header: CampaignHeader;
   /**
-   * What keeps the campaign from being complete: missing or unfinished shards, damaged lines, mixed
+   * What keeps the campaign from being complete: missing or unfinished parts, damaged lines, mixed
    * campaigns.
    */
   readonly problems: readonly string[];
-  readonly shards: { readonly reported: number; readonly count: number };
+  readonly parts: { readonly reported: number; readonly count: number };
   readonly runs: number;
   /** Processor time of simulated runs, duration of real ones. */
   readonly costMs: number;
@@ -84,7 +84,7 @@ export interface ViolationReport {
   readonly violated: number;
   /** Mean cost until a run shows it. */
   readonly findMs: number;
-  /** From the start of a shard to the first run that showed it. */
+  /** From the start of a part to the first run that showed it. */
   readonly foundAfterMs: number;
   /** How often the run of `seed` showed it again; null: it was not repeated. */
   readonly repeated: Pick<RepeatedFailure, "seed" | "runs" | "recurred" | "shortest"> | null;
@@ -103,7 +103,7 @@ const FAILURES_MAX = 4;
  * Reports on the campaign of `files`, which must not be empty. If they belong to several campaigns,
  * the latest one is reported, and the others give its history.
  */
-export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
+export function reportCampaign(files: readonly PartFile[]): CampaignReport {
   const campaigns = groupCampaigns(files);
   const latest = campaigns.at(-1);
   if (latest === undefined) throw new Error("a campaign without files");
@@ -114,12 +114,12 @@ export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
       ? campaigns.map((campaign) => shortCommit(campaign.header.program.commit))
       : [];
   const tests = header.tests.map((test) => reportTest(test, campaigns, commits));
-  const known = [...latest.byShard.values()].flatMap((file) => file.known);
+  const known = [...latest.byPart.values()].flatMap((file) => file.known);
 
   return {
     header,
     problems: campaigns.flatMap((campaign, i) => findProblems(campaign, campaigns.slice(0, i))),
-    shards: { reported: latest.byShard.size, count: header.shard.count },
+    parts: { reported: latest.byPart.size, count: header.part.count },
     runs: tests.reduce((sum, { runs }) => sum + runs, 0),
     costMs: tests.reduce((sum, { costMs }) => sum + costMs, 0),
     tests,
@@ -134,17 +134,17 @@ export function reportCampaign(files: readonly ShardFile[]): CampaignReport {
 
 interface Campaign {
   readonly header: CampaignHeader;
-  readonly files: readonly ShardFile[];
-  /** The file that counts for each shard, by its index. */
-  readonly byShard: ReadonlyMap<number, ShardFile>;
+  readonly files: readonly PartFile[];
+  /** The file that counts for each part, by its index. */
+  readonly byPart: ReadonlyMap<number, PartFile>;
 }
 
 const byStart = (a: { header: CampaignHeader }, b: { header: CampaignHeader }): number =>
   a.header.startedAt < b.header.startedAt ? -1 : 1;
 
 /** Groups the files by campaign. The oldest campaign comes first. */
-function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
-  const groups: ShardFile[][] = [];
+function groupCampaigns(files: readonly PartFile[]): readonly Campaign[] {
+  const groups: PartFile[][] = [];
   for (const file of files) {
     const group = groups.find(([first]) => findDifference(first!.header, file.header) === null);
     if (group === undefined) groups.push([file]);
@@ -153,47 +153,47 @@ function groupCampaigns(files: readonly ShardFile[]): readonly Campaign[] {
 
   return groups
     .map((group): Campaign => {
-      // If a shard was run twice, the file with more violations counts, or else the first one.
+      // If a part was run twice, the file with more violations counts, or else the first one.
       const ranked = group.toSorted((a, b) => countViolations(b) - countViolations(a));
-      const byShard = new Map(ranked.toReversed().map((file) => [file.header.shard.index, file]));
-      return { header: group.toSorted(byStart)[0]!.header, files: group, byShard };
+      const byPart = new Map(ranked.toReversed().map((file) => [file.header.part.index, file]));
+      return { header: group.toSorted(byStart)[0]!.header, files: group, byPart };
     })
     .toSorted(byStart);
 }
 
-function countViolations({ header, blocks, known }: ShardFile): number {
+function countViolations({ header, blocks, known }: PartFile): number {
   const mustPass = blocks.filter(({ test }) => header.tests[test]?.expected === "valid");
   return sumOf(mustPass, "invalid") + known.filter(({ status }) => status === "invalid").length;
 }
 
 /** Describes what keeps a campaign from being complete. `earlier` has the campaigns before it. */
 function findProblems(
-  { header, files, byShard }: Campaign,
+  { header, files, byPart }: Campaign,
   earlier: readonly Campaign[],
 ): readonly string[] {
-  const { count } = header.shard;
+  const { count } = header.part;
   const { commit } = header.program;
   const ofCommit = commit === null ? "" : ` of commit ${shortCommit(commit)}`;
   const problems: string[] = [];
 
   const missing = Array.from({ length: count }, (_, index) => index).filter(
-    (index) => !byShard.has(index),
+    (index) => !byPart.has(index),
   );
   if (missing.length > 0) {
-    const noun = missing.length === 1 ? "shard" : "shards";
+    const noun = missing.length === 1 ? "part" : "parts";
     const numbers = formatList(missing.map((index) => String(index + 1)));
     problems.push(`${noun} ${numbers} of ${count}${ofCommit} did not report`);
   }
 
-  for (const index of byShard.keys()) {
-    const same = files.filter((file) => file.header.shard.index === index).map(({ file }) => file);
+  for (const index of byPart.keys()) {
+    const same = files.filter((file) => file.header.part.index === index).map(({ file }) => file);
     if (same.length < 2) continue;
     problems.push(
-      `shard ${index + 1} of ${count} was run ${same.length} times with the same seeds (${formatList(same)}): does every job get its own number?`,
+      `part ${index + 1} of ${count} was run ${same.length} times with the same seeds (${formatList(same)}): does every job get its own number?`,
     );
   }
 
-  for (const { file, damaged, isFinished, blocks } of byShard.values()) {
+  for (const { file, damaged, isFinished, blocks } of byPart.values()) {
     if (damaged.length > 0) {
       problems.push(
         `${file}: line ${damaged[0]} is damaged, or several processes wrote to the file`,
@@ -201,15 +201,15 @@ function findProblems(
     }
     if (!isFinished) {
       const runs = formatCount(sumOf(blocks, "runs"), "run");
-      problems.push(`${file}: the shard stopped after ${runs}, before the end of its budget`);
+      problems.push(`${file}: the part stopped after ${runs}, before the end of its budget`);
     }
   }
 
   const budgets = new Set(
-    [...byShard.values()].flatMap(({ goal }) => (goal === null ? [] : JSON.stringify(goal.budget))),
+    [...byPart.values()].flatMap(({ goal }) => (goal === null ? [] : JSON.stringify(goal.budget))),
   );
   if (budgets.size > 1) {
-    problems.push(`the shards${ofCommit} had different values of --for or --runs`);
+    problems.push(`the parts${ofCommit} had different values of --for or --runs`);
   }
 
   // Campaigns of different commits form a history. Two of the same commit are a mistake.
@@ -223,9 +223,9 @@ function findProblems(
   return problems;
 }
 
-const blocksOf = ({ byShard, header }: Campaign, name: string): readonly CampaignBlock[] => {
+const blocksOf = ({ byPart, header }: Campaign, name: string): readonly CampaignBlock[] => {
   const test = header.tests.findIndex((one) => one.name === name);
-  return [...byShard.values()].flatMap(({ blocks }) =>
+  return [...byPart.values()].flatMap(({ blocks }) =>
     blocks.filter((block) => block.test === test),
   );
 };
@@ -247,7 +247,7 @@ function reportTest(
 
   const latest = campaigns.at(-1)!;
   const index = latest.header.tests.findIndex(({ name }) => name === test.name);
-  const repeats = [...latest.byShard.values()].flatMap((file) =>
+  const repeats = [...latest.byPart.values()].flatMap((file) =>
     file.repeats.filter((one) => one.test === index),
   );
 

@@ -1,14 +1,14 @@
-/** Reads what campaigns have left on disk: the results of shards, and known failures. */
+/** Reads what campaigns have left on disk: the results of parts, and known failures. */
 
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { toValidity } from "../../../checker/verdict.js";
 import {
-  findShardFiles,
+  findPartFiles,
   type KnownFailure,
   knownFailureSchema,
-  readShardFile,
-  type ShardFile,
+  readPartFile,
+  type PartFile,
 } from "./campaign-file.js";
 import { type CampaignReport, reportCampaign } from "./campaign-report.js";
 import { hasViolation, listOpenQuestions } from "./judge-campaign.js";
@@ -17,17 +17,17 @@ import { UsageError } from "../../core/usage-error.js";
 import { readInput } from "../../core/inputs.js";
 
 /**
- * Judges the runs of one shard of several. Whether the campaign passes is decided by
+ * Judges the runs of one part of several. Whether the campaign passes is decided by
  * `mergeResults`.
  */
-export function judgeShard(file: string) {
-  const read = readShardFile(file);
+export function judgePart(file: string) {
+  const read = readPartFile(file);
   if ("problem" in read) throw new UsageError("cannot read the results:", [read.problem]);
   const report = reportCampaign([read]);
 
   const problems: string[] = [];
   if (!read.isFinished || read.damaged.length > 0) {
-    problems.push(findChangeSince(read.header.program) ?? "the shard did not finish");
+    problems.push(findChangeSince(read.header.program) ?? "the part did not finish");
   }
   for (const { name, failed, error } of report.tests) {
     if (failed > 0) problems.push(`${name}: ${error}`);
@@ -58,29 +58,29 @@ export function readKnown(file: string, problems: string[]): readonly KnownFailu
   });
 }
 
-/** Makes the folders of failed runs relative to `page`, instead of to the shard's file. */
-const withLinksFrom = (page: string, shard: ShardFile): ShardFile => {
+/** Makes the folders of failed runs relative to `page`, instead of to the part's file. */
+const withLinksFrom = (page: string, part: PartFile): PartFile => {
   const linked = (dir: string | null): string | null =>
-    dir === null ? null : join(relative(page, dirname(shard.file)), dir);
-  const blocks = shard.blocks.map((block) => ({
+    dir === null ? null : join(relative(page, dirname(part.file)), dir);
+  const blocks = part.blocks.map((block) => ({
     ...block,
     failures: block.failures.map((failure) => ({ ...failure, dir: linked(failure.dir) })),
   }));
-  return { ...shard, blocks };
+  return { ...part, blocks };
 };
 
 /**
- * Combines the results of all shards.
+ * Combines the results of all parts.
  * @param html the page that will link to their runs
  * @throws UsageError if there are no results
  */
 export function mergeResults(paths: readonly string[], html?: string): CampaignReport {
-  const found = findShardFiles(paths);
+  const found = findPartFiles(paths);
   if (found.length === 0) {
     throw new UsageError("cannot merge:", [`${paths.join(", ")}: no results of a campaign`]);
   }
 
-  const read = found.map(readShardFile);
+  const read = found.map(readPartFile);
   const unreadable = read.flatMap((file) => ("problem" in file ? [file.problem] : []));
   const files = read.flatMap((file) => ("problem" in file ? [] : [file]));
   if (files.length === 0) throw new UsageError("cannot merge:", unreadable);

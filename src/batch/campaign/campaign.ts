@@ -1,6 +1,6 @@
 /**
- * Runs one shard of a campaign: the same tests with many seeds. There is no coordinator. A shard
- * owns every n-th seed and runs all tests with it, so any scheduler can start the shards, on any
+ * Runs one part of a campaign: the same tests with many seeds. There is no coordinator. A part
+ * owns every n-th seed and runs all tests with it, so any scheduler can start the parts, on any
  * machines and in any order.
  */
 
@@ -17,16 +17,16 @@ import type { Trial } from "../../core/trial.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import {
   type CampaignBudget,
-  openShardFile,
+  openPartFile,
   type CampaignBlock,
   type CampaignFailure,
   type CampaignHeader,
   type KnownFailure,
-  readShardFile,
+  readPartFile,
   type RepeatedFailure,
-  type Shard,
-  type ShardFile,
-  shardFileName,
+  type Part,
+  type PartFile,
+  partFileName,
 } from "./campaign-file.js";
 import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
@@ -48,7 +48,7 @@ export interface CampaignTest {
   /** What all its runs have in common. */
   readonly command: string;
   readonly testMatrix: TestMatrix | null;
-  /** The part of the test matrix that a seed has in this campaign, if any. */
+  /** The share of the test matrix that a seed has in this campaign, if any. */
   readonly findListed: (seed: number) => TestMatrixRun | undefined;
   readonly plan: (request: DrawRequest) => CampaignRun;
 }
@@ -62,7 +62,7 @@ export interface CampaignRun
   readonly listed?: TestMatrixRun;
 }
 
-export interface RunShardOptions {
+export interface RunPartOptions {
   readonly out: string;
   readonly header: Omit<CampaignHeader, "tests">;
   readonly tests: readonly CampaignTest[];
@@ -73,19 +73,19 @@ export interface RunShardOptions {
   readonly known: readonly KnownFailure[];
   /** The number of runs at once. */
   readonly jobs: number;
-  /** Whether the shard stops at the first violation, without repeating it. */
+  /** Whether the part stops at the first violation, without repeating it. */
   readonly failFast: boolean;
   readonly signal: AbortSignal;
-  /** Called for each line of results. `spentMs` is the time of the shard so far. */
+  /** Called for each line of results. `spentMs` is the time of the part so far. */
   readonly onProgress: (done: CampaignBlock | RepeatedFailure, spentMs: number) => void;
 }
 
 /**
- * How often the results of simulations are written. A shard that is killed loses at most this much
+ * How often the results of simulations are written. A part that is killed loses at most this much
  * work, besides the real runs in progress.
  */
 const BLOCK_MS = 10_000;
-/** Of each kind of failure, a block records so many, and a shard keeps the folders of so many. */
+/** Of each kind of failure, a block records so many, and a part keeps the folders of so many. */
 const FAILURES_MAX = 4;
 /** The share of the time for repeating the findings, if there are any. */
 const REPEAT_SHARE = 0.2;
@@ -102,17 +102,17 @@ const OVERTIME_MS = 45_000;
 const FAILED_STARTS_MAX = 2;
 
 /**
- * Runs or resumes a shard, and returns its file. Returns a problem if that file exists and is
+ * Runs or resumes a part, and returns its file. Returns a problem if that file exists and is
  * damaged or belongs to another campaign.
  */
-export async function runShard(
-  options: RunShardOptions,
+export async function runPart(
+  options: RunPartOptions,
 ): Promise<{ readonly file: string } | { readonly problem: string }> {
   const { out, header, tests, budget, unknownMax, signal } = options;
-  const file = join(out, shardFileName(header.shard));
+  const file = join(out, partFileName(header.part));
   const fullHeader = { ...header, tests: tests.map(describeTest) };
 
-  const earlier = existsSync(file) ? readShardFile(file) : null;
+  const earlier = existsSync(file) ? readPartFile(file) : null;
   if (earlier !== null) {
     if ("problem" in earlier) return earlier;
     const difference = findDifference(earlier.header, hideInOptions(fullHeader));
@@ -124,14 +124,14 @@ export async function runShard(
     }
   }
 
-  const append = openShardFile(file);
+  const append = openPartFile(file);
   if (earlier === null) append(fullHeader);
   append({ kind: "begin", budget, unknownMax });
 
   const isFinished = await withRunner({ label: file, signal }, async (runner) => {
-    const shard = new ShardRun(options, { file, append, runner }, earlier);
-    await shard.recheck(earlier?.known.filter(({ status }) => status !== "unknown") ?? []);
-    return shard.run();
+    const part = new PartRun(options, { file, append, runner }, earlier);
+    await part.recheck(earlier?.known.filter(({ status }) => status !== "unknown") ?? []);
+    return part.run();
   });
   if (isFinished && findChangeSince(header.program) === null) append({ kind: "end" });
   return { file };
@@ -155,27 +155,27 @@ export function findDifference(a: CampaignHeader, b: CampaignHeader): string | n
     compareProgramStates(a.program, b.program) ??
     differ("kvtest", a.version, b.version) ??
     differ("seed", a.seed, b.seed) ??
-    differ("number of shards", a.shard.count, b.shard.count) ??
+    differ("number of parts", a.part.count, b.part.count) ??
     (JSON.stringify(a.tests) === JSON.stringify(b.tests) ? null : "other tests")
   );
 }
 
-/** How far a shard has got with one test. */
+/** How far a part has got with one test. */
 interface TestProgress {
   readonly test: CampaignTest;
   /** The number of runs that are in the file. */
   written: number;
-  /** The number of this shard's seeds whose runs have begun. */
+  /** The number of this part's seeds whose runs have begun. */
   begun: number;
-  /** The positions, among the shard's seeds, of the runs that have begun and not ended. */
+  /** The positions, among the part's seeds, of the runs that have begun and not ended. */
   readonly unfinished: Set<number>;
-  /** The unfinished positions from an earlier start of the shard that have not begun again. */
+  /** The unfinished positions from an earlier start of the part that have not begun again. */
   readonly toResume: number[];
   /** The runs that have ended, until they are written. */
   readonly unwritten: Ended[];
   /** The time that its blocks in the file account for. */
   tookMs: number;
-  /** The number of runs that ended without a result since the shard last started. */
+  /** The number of runs that ended without a result since the part last started. */
   failed: number;
   /** The failures that are in the file. */
   readonly failures: CampaignFailure[];
@@ -189,7 +189,7 @@ interface Ended extends EndedRun<RunOutcome> {
   readonly command: string;
   /** The command that repeats the run in `dir`. Null if the run has no directory. */
   readonly like: string | null;
-  /** The time that the shard had spent when the run ended. */
+  /** The time that the part had spent when the run ended. */
   readonly endedMs: number;
   readonly findings: RunOutcome["violations"];
 }
@@ -197,24 +197,24 @@ interface Ended extends EndedRun<RunOutcome> {
 /** One run of the search. */
 interface SeedJob {
   readonly progress: TestProgress;
-  /** The position of its seed among those of the shard. */
+  /** The position of its seed among those of the part. */
   readonly position: number;
   /** The time that was left for the search when the run began. */
   readonly leftMs: number;
 }
 
-interface ShardContext {
+interface PartContext {
   readonly file: string;
-  readonly append: ReturnType<typeof openShardFile>;
+  readonly append: ReturnType<typeof openPartFile>;
   readonly runner: Runner;
 }
 
-/** One start of a shard. It searches for failures, seed by seed, and then repeats what it found. */
-class ShardRun {
-  readonly #options: RunShardOptions;
+/** One start of a part. It searches for failures, seed by seed, and then repeats what it found. */
+class PartRun {
+  readonly #options: RunPartOptions;
   readonly #file: string;
   readonly #progress: readonly TestProgress[];
-  readonly #append: ShardContext["append"];
+  readonly #append: PartContext["append"];
   readonly #runner: Runner;
   readonly #repeats: RepeatedFailure[];
   readonly #scheduler: Scheduler;
@@ -224,9 +224,9 @@ class ShardRun {
   #writtenAt = performance.now();
 
   constructor(
-    options: RunShardOptions,
-    { file, append, runner }: ShardContext,
-    earlier: ShardFile | null,
+    options: RunPartOptions,
+    { file, append, runner }: PartContext,
+    earlier: PartFile | null,
   ) {
     this.#options = options;
     this.#file = file;
@@ -256,7 +256,7 @@ class ShardRun {
       leftMs < 2 ** 31 ? AbortSignal.timeout(Math.ceil(leftMs)) : new AbortController().signal;
   }
 
-  /** The time that the shard has spent, in all of its starts. */
+  /** The time that the part has spent, in all of its starts. */
   get #spentMs(): number {
     const writtenMs = [...this.#progress, ...this.#repeats].reduce(
       (sum, { tookMs }) => sum + tookMs,
@@ -273,12 +273,12 @@ class ShardRun {
   }
 
   /**
-   * Repeats this shard's part of the known failures, except for those in `done`, which were
+   * Repeats this part's share of the known failures, except for those in `done`, which were
    * repeated before an interruption.
    */
   async recheck(done: readonly KnownFailure[]): Promise<void> {
     const { known, header, tests, signal } = this.#options;
-    const { index, count } = header.shard;
+    const { index, count } = header.part;
     const own = known.filter((_, i) => i % count === index);
 
     for (const failure of own.filter((one) => !done.some((other) => isSameFailure(one, other)))) {
@@ -292,7 +292,7 @@ class ShardRun {
     }
   }
 
-  /** Returns whether the shard has done what it was asked to do. */
+  /** Returns whether the part has done what it was asked to do. */
   async run(): Promise<boolean> {
     const { signal, budget, jobs } = this.#options;
     await this.#scheduler.run(
@@ -318,7 +318,7 @@ class ShardRun {
     return !signal.aborted;
   }
 
-  /** Whether a violation has ended the shard, because of `failFast`. */
+  /** Whether a violation has ended the part, because of `failFast`. */
   get #hasFailedFast(): boolean {
     if (!this.#options.failFast) return false;
     return this.#progress.some(
@@ -369,7 +369,7 @@ class ShardRun {
     const [job] = this.#progress
       .map((progress) => ({ progress, position: progress.toResume[0] ?? progress.begun, leftMs }))
       .toSorted((a, b) => a.position - b.position);
-    const seedsMax = budget.runs === null ? Infinity : countOwnSeeds(budget.runs, header.shard);
+    const seedsMax = budget.runs === null ? Infinity : countOwnSeeds(budget.runs, header.part);
     if (job === undefined || job.position >= seedsMax || leftMs <= 0) return undefined;
 
     const { test, toResume, unfinished } = job.progress;
@@ -637,10 +637,10 @@ function listFindings({ drawn }: CampaignTest, result: RunOutcome | null) {
   return drawn && result?.stall ? [result.stall] : (result?.violations ?? []);
 }
 
-/** The seed at this position among those of the shard. */
-const seedAt = ({ seed, shard }: RunShardOptions["header"], position: number): number =>
-  (seed + shard.index + position * shard.count) % 2 ** 32;
+/** The seed at this position among those of the part. */
+const seedAt = ({ seed, part }: RunPartOptions["header"], position: number): number =>
+  (seed + part.index + position * part.count) % 2 ** 32;
 
-/** How many of the first `seeds` seeds of a campaign belong to the shard. */
-const countOwnSeeds = (seeds: number, { index, count }: Shard): number =>
+/** How many of the first `seeds` seeds of a campaign belong to the part. */
+const countOwnSeeds = (seeds: number, { index, count }: Part): number =>
   Math.max(0, Math.ceil((seeds - index) / count));

@@ -33,7 +33,7 @@ export const testMatrixSchema = z.object({
 export type TestMatrix = Readonly<z.output<typeof testMatrixSchema>>;
 type Workload = TestMatrix["workloads"][number];
 
-/** The part of the test matrix that one run has. */
+/** The share of the test matrix that one run has. */
 export const testMatrixRunSchema = z.object({
   workload: z.string(),
   options: optionsSchema,

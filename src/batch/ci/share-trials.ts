@@ -21,7 +21,7 @@ export interface Sharing extends Pick<RunTestOptions, "signal" | "failFast" | "o
   readonly jobs: number | null;
   /** Whether a new cluster is a fresh one. A database that was already running stays as it is. */
   readonly canRestart: boolean;
-  /** Whether a trial belongs to this shard. */
+  /** Whether a trial belongs to this part. */
   readonly isWanted: (trial: Trial) => boolean;
   readonly onProgress: (progress: TrialProgress, clusters: number) => void;
 }

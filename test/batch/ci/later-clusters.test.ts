@@ -64,7 +64,7 @@ async function share({ stops = {}, misses }: Store, options: Partial<Sharing> = 
   return runs.map(({ verdict }) => verdict.because).join(" ");
 }
 
-test("only the first cluster measures the failover, and it does so on every shard", async () => {
+test("only the first cluster measures the failover, and it does so in every part", async () => {
   expect(await share({}, { jobs: 2 })).toBe("mac bd");
   expect(await share({}, { isWanted: ({ name }) => name === "c" })).toBe("mc");
 });

@@ -69,7 +69,7 @@ test("a trial is done when its cluster asks for the next one", () => {
   );
 });
 
-test("a trial is skipped only if the one that repeats its outage runs in the same shard", () => {
+test("a trial is skipped only if the one that repeats its outage runs in the same part", () => {
   const trials: readonly Trial[] = [
     { name: "leader down", repeatedIn: "churn", actions: [] },
     ...plan("churn"),

@@ -1,8 +1,8 @@
 /**
- * Which shard of a campaign this process is: from --shard, or from the environment of its job.
+ * Which part of a campaign this process is: from --shard, or from the environment of its job.
  */
 
-import { type Shard, SHARDS_MAX } from "./campaign-file.js";
+import { type Part, PARTS_MAX } from "./campaign-file.js";
 
 /** A service that starts the same command as several parallel jobs. */
 interface JobRunner {
@@ -22,24 +22,24 @@ const JOB_RUNNERS: readonly JobRunner[] = [
   { name: "Kubernetes", index: "JOB_COMPLETION_INDEX", count: null },
 ];
 
-const SHARDS = "KVTEST_SHARDS";
-/** The only shard of a campaign that is not divided. */
-const WHOLE: Shard = { index: 0, count: 1 };
+const COUNT_VARIABLE = "KVTEST_SHARDS";
+/** The only part of a campaign that is not divided. */
+const WHOLE: Part = { index: 0, count: 1 };
 
 /**
- * Reads the shard from `flag`, where "3/16" is the third of 16 shards, or else from `env`. If that
+ * Reads the part from `flag`, where "3/16" is the third of 16 parts, or else from `env`. If that
  * is invalid, appends to `problems` instead of guessing.
  */
-export function readShard(
+export function readPart(
   flag: string | undefined,
   env: { readonly [name: string]: string | undefined },
   problems: string[],
-): Shard {
+): Part {
   if (flag !== undefined) {
     const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(flag)?.map(Number) ?? [];
-    if (index >= 1 && index <= count && count <= SHARDS_MAX) return { index: index - 1, count };
+    if (index >= 1 && index <= count && count <= PARTS_MAX) return { index: index - 1, count };
 
-    const limit = count > SHARDS_MAX ? `, with at most ${SHARDS_MAX} shards` : "";
+    const limit = count > PARTS_MAX ? `, with at most ${PARTS_MAX} parts` : "";
     problems.push(`invalid value for --shard: "${flag}" (expected k/n, such as 3/16${limit})`);
     return WHOLE;
   }
@@ -48,7 +48,7 @@ export function readShard(
   if (runner === undefined) return WHOLE;
 
   const { name, index: indexName, count: countName } = runner;
-  const countFrom = isSet(env[SHARDS]) || countName === null ? SHARDS : countName;
+  const countFrom = isSet(env[COUNT_VARIABLE]) || countName === null ? COUNT_VARIABLE : countName;
   const readNumber = (variable: string): number =>
     isSet(env[variable]) ? Number(env[variable]) : Number.NaN;
   const index = readNumber(indexName);
@@ -61,11 +61,11 @@ export function readShard(
 
   const countText = isSet(env[countFrom]) ? `"${env[countFrom]}"` : "not set";
   problems.push(
-    `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${countText} (set ${SHARDS} to the number of shards, or pass --shard k/n)`,
+    `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${countText} (set ${COUNT_VARIABLE} to the number of parts, or pass --shard k/n)`,
   );
   return WHOLE;
 }
 
 const isSet = (text: string | undefined): boolean => text !== undefined && text !== "";
 const isCount = (value: number, min: number): boolean =>
-  Number.isInteger(value) && value >= min && value <= SHARDS_MAX;
+  Number.isInteger(value) && value >= min && value <= PARTS_MAX;
