@@ -3,8 +3,8 @@ on: [push, pull_request]
 permissions:
   contents: read
 jobs:
-  # The gate of the README, on kvtest's own store.
-  gate:
+  # The suite of the README, on kvtest's own store.
+  suite:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
@@ -13,7 +13,7 @@ jobs:
         with:
           node-version: 20
       - run: npm ci
-      - run: npx kvtest ci src/docs/examples/gate.yaml --junit kvtest.xml
+      - run: npx kvtest ci src/docs/examples/suite.yaml --junit kvtest.xml
       - uses: actions/upload-artifact@v4
         if: always()
         with:

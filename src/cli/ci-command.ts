@@ -1,5 +1,5 @@
 /**
- * `kvtest ci` runs a suite of tests as a CI gate.
+ * `kvtest ci` runs a suite of tests in CI.
  *
  * A test may consist of trials, each of which is one situation, such as "all nodes killed". The
  * baseline is the trial without faults. With `--shard k/n`, n machines divide the tests and their
@@ -102,7 +102,7 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
       recordInput(findSuiteFile(file ?? ".") ?? "");
       const results: TestResult[] = [];
       try {
-        process.exitCode = await gate(file, flags, results);
+        process.exitCode = await runCi(file, flags, results);
       } catch (error) {
         if (flags.list !== true) {
           writeFiles([...results, describeFailure(describeRunError(error))], file ?? ".", flags);
@@ -118,7 +118,7 @@ const INTERRUPTED = "kvtest was interrupted before this test ended";
  * Runs the suite and returns the exit code. Each result is appended to `ended` at once, so that the
  * caller has the results so far even if this function throws.
  */
-async function gate(path: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
+async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
   const startedAt = new Date();
   const seed = parseSeed(flags.seed);
   const suite = await loadSuite(path, seed);

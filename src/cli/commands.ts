@@ -35,7 +35,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "ci",
-    summary: "run a suite of tests as a CI gate",
+    summary: "run a suite of tests in CI",
     load: async () => (await import("./ci-command.js")).ciCommand(),
   },
   {

@@ -159,7 +159,7 @@ function formatResult(result: Result): string {
 /** Says whether the reruns confirm a fix and, if they do not, what the user can do next. */
 function describeNextStep({ status, tally, before, measured }: Result): string {
   if (status === "valid") {
-    return "Luck is unlikely to explain this. Only these trials were repeated, and the defect may now need a longer fault, so run the whole gate next.";
+    return "Luck is unlikely to explain this. Only these trials were repeated, and the defect may now need a longer fault, so run the whole suite next.";
   }
   if (tally.counted === 0 && tally.all > 0) {
     return "No rerun has counted. Remove the cause above, and run the same line.";
@@ -170,7 +170,7 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
     return "This violation is of another kind. It may be a second defect, or a new symptom of the first.";
   }
   if (rate === null) {
-    return "This confirms no fix, because the rate of the violation was never measured. Run this line on the code that has the defect first. If this is that code, the violation is rare: a gate without --fail-fast may find a trial that shows it more often.";
+    return "This confirms no fix, because the rate of the violation was never measured. Run this line on the code that has the defect first. If this is that code, the violation is rare: kvtest ci without --fail-fast may find a trial that shows it more often.";
   }
 
   const needed = countConfirmations(rate);

@@ -15,7 +15,7 @@ import { freshDir } from "../cli/kvtest.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */
-const file = join(dir, "gate.yaml");
+const file = join(dir, "ci.yaml");
 
 async function write(planned: PlannedTest) {
   const trials = createPlan(planned).known.slice(-1);
@@ -32,7 +32,7 @@ async function load(text: string) {
   return (await loadSuite(file, 0)).tests;
 }
 
-/** Plans a test as `kvtest run --db gate.yaml` does. */
+/** Plans a test as `kvtest run --db suite.yaml` does. */
 async function planWithSuite(text: string, options: GivenOptions) {
   writeFileSync(file, text);
   return requirePlan(withOptions(await requireDatabase(file), options));

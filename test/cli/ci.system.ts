@@ -116,7 +116,7 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
   });
 });
 
-test("an interrupted gate lists the trials that have not ended in JUnit", async () => {
+test("an interrupted suite lists the trials that have not ended in JUnit", async () => {
   const dir = project(`
 run: { nodes: 3, rate: 50 }
 tests:

@@ -11,13 +11,13 @@ test.each([
   ["fails the run if the definition forbids it", "failOnLog: [index .* range]", 1],
 ])("a panic in a log %s, in every output", async (_, fields, exitCode) => {
   const dir = createQuirkyProject("panics", { fields, rest });
-  const gate = await kvtest(["ci", "--junit", "junit.xml"], dir);
+  const ci = await kvtest(["ci", "--junit", "junit.xml"], dir);
   const again = await kvtestHere(["check", "runs/latest"], dir);
-  expect([gate.exitCode, again.exitCode], gate.stdout + gate.stderr).toEqual([exitCode, exitCode]);
+  expect([ci.exitCode, again.exitCode], ci.stdout + ci.stderr).toEqual([exitCode, exitCode]);
 
   const files = ["junit.xml", "runs/latest/verdict.json", "runs/latest/report.html"];
   const written = files.map((file) => readFileSync(join(dir, file), "utf8"));
-  for (const text of [gate.stdout, again.stdout, ...written]) {
+  for (const text of [ci.stdout, again.stdout, ...written]) {
     expect(text).toContain("panic: index out of range");
   }
 });

@@ -7,7 +7,7 @@ import { runInProject } from "../run/broken-stores.js";
 import { freshDir } from "./kvtest.js";
 import { isolate } from "../../nemesis/schedule/grudge.js";
 
-const STORE = join(import.meta.dirname, "../run/gate-store.mjs");
+const STORE = join(import.meta.dirname, "../run/suite-store.mjs");
 const LIKE = ["run", "--db", "kvtest.config.yaml", "--like", "runs/latest"];
 
 function writeSuite(dir: string, run: object, fields: object = {}): void {
@@ -26,8 +26,8 @@ test.concurrent("a change that only delays the stale answer past the timeout is 
   const dir = freshDir();
   writeSuite(dir, { timeLimit: "5s", faults: "at 0.5s isolate n3 for 4s" });
   const broken = { BUGS: "local-read-on-timeout" };
-  const gate = await runInProject(dir, ["ci", "--quiet"], broken);
-  expect(gate.exitCode, gate.output).toBe(1);
+  const ci = await runInProject(dir, ["ci", "--quiet"], broken);
+  expect(ci.exitCode, ci.output).toBe(1);
 
   const delayed = await runInProject(dir, [...LIKE, "--fail-fast"], {
     ...broken,
@@ -51,8 +51,8 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   );
   const run = { faults: "trials.json" };
   writeSuite(dir, run);
-  const gate = await runInProject(dir, ["ci", "--quiet"], { READS: "local" });
-  expect(gate.exitCode, gate.output).toBe(1);
+  const ci = await runInProject(dir, ["ci", "--quiet"], { READS: "local" });
+  expect(ci.exitCode, ci.output).toBe(1);
 
   // The rate is written down instead of measured, which would take ten more reruns.
   const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/faults.json"), "utf8"));

@@ -116,7 +116,7 @@ test.each([
   ["run: { recovery-timeout: 5s }", 2, /16 of 16 probe keys were still blocked after n1/],
   ["failover: never", 0, /the database states that it has\s+no\s+failover/],
 ])(
-  "a leader that is never replaced, with %s: the gate exits with %i",
+  "a leader that is never replaced, with %s: the suite exits with %i",
   async (field, code, says) => {
     const dir = project(`
 database:

@@ -23,7 +23,7 @@ test("the schema accepts the suites and definitions of the manual", () => {
     ...PAGES.flatMap((page) => listBlocks(readPage(page)))
       .filter(({ language, text }) => language === "yaml" && /^(?:database|name):/m.test(text))
       .map(({ text }) => text),
-    readPage("src/docs/examples/gate.yaml"),
+    readPage("src/docs/examples/suite.yaml"),
     "{ name: db, nodes: { a: null }, http: { read: { path: / }, write: { path: /, method: PUT } } }",
   ];
   expect(texts.length).toBeGreaterThan(3);

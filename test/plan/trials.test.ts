@@ -62,9 +62,9 @@ test.each(["0.5s", "3s", "15s", "5m"])(
     const { trials } = await unfoldPlan(planned);
 
     // The time limit shortens no trial, and only keeps further ones from beginning.
-    const ofGate = unfold(planReference({ nemesis: "partition,kill", timeLimit: "1h" })).trials;
+    const ofSuite = unfold(planReference({ nemesis: "partition,kill", timeLimit: "1h" })).trials;
     expect(trials.slice(0, 2).map(({ name }) => name)).toEqual(["leader isolated", "leader down"]);
-    expect(trials.slice(0, 2).map(listWaits)).toEqual(ofGate.slice(0, 2).map(listWaits));
+    expect(trials.slice(0, 2).map(listWaits)).toEqual(ofSuite.slice(0, 2).map(listWaits));
     expect(estimateDuration(trials)).toBeGreaterThanOrEqual(planned.test.timeLimitMs);
     expect(estimateDuration(trials.slice(1, -1))).toBeLessThan(planned.test.timeLimitMs);
   },
@@ -264,7 +264,7 @@ test("a node misses as many writes as its database needs for a snapshot, and the
   expect(Math.min(...waits.map(({ limitMs }) => limitMs!))).toBeGreaterThan(100_000);
 });
 
-test("a gate leaves the short outages to churn, unless it has no elections or they are asked for", async () => {
+test("a suite leaves the short outages to churn, unless it has no elections or they are asked for", async () => {
   const hasShortOutage = async (trials: string, failoverMs: number | null = 1000) =>
     dropRepeated(unfold(await planStore({}, { trials }), "n1", failoverMs).trials).some(
       ({ name }) => name === "leader isolated",

@@ -17,7 +17,8 @@ import {
 } from "./broken-stores.js";
 
 describe.concurrent("with the suite of kvtest init", () => {
-  // The whole gate on one cluster takes ten minutes on a busy machine. The limit only catches a hang.
+  // The whole suite on one cluster takes ten minutes on a busy machine. The limit only catches a
+  // hang.
   test("the store without a defect passes", { timeout: 1_200_000 }, async () => {
     const { exitCode, output } = await runInProject(await createProject(), [
       "ci",
@@ -170,14 +171,14 @@ describe.concurrent("a node that stops itself when it has no quorum", () => {
 });
 
 /** Runs one trial of a store with a fixed leader that its definition does not name. */
-async function runGate(
+async function runSuite(
   trial: string,
   env: { readonly [name: string]: string },
   registers: string | null = "linearizable",
 ) {
   const dir = freshDir();
   const args = [
-    join(import.meta.dirname, "gate-store.mjs"),
+    join(import.meta.dirname, "suite-store.mjs"),
     "{name}",
     "{port}",
     "{data}",
@@ -208,14 +209,14 @@ describe.concurrent("a defect that needs a certain situation", () => {
     ["local-read-after-5s", "long partition of n3"],
   ])("%s is found by the trial %s, which the correct store passes", async (defect, trial) => {
     const [broken, correct] = await Promise.all([
-      runGate(trial, { BUGS: defect }),
-      runGate(trial, {}),
+      runSuite(trial, { BUGS: defect }),
+      runSuite(trial, {}),
     ]);
     expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
   });
 
   test("a store with Lamport clocks is not accused of losing the writes that its clocks order first", async () => {
-    const { exitCode, output } = await runGate(
+    const { exitCode, output } = await runSuite(
       "n1 isolated",
       { MODE: "eventual", CLOCK: "logical" },
       null,

@@ -31,7 +31,7 @@ const defineDatabase = (store: string) => ({
   run: { timeout: "2s" },
 });
 
-function runGate({ store = "raft", bug = "", seed = 1 }, ...args: readonly string[]) {
+function runSuite({ store = "raft", bug = "", seed = 1 }, ...args: readonly string[]) {
   const database = defineDatabase(store);
   const dir = freshDir();
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run: { rate: 200 } }));
@@ -43,7 +43,7 @@ function runGate({ store = "raft", bug = "", seed = 1 }, ...args: readonly strin
 test.each(["raft", "pre-vote"])(
   "the store %s without a defect passes the whole plan",
   async (store) => {
-    const { exitCode, output } = await runGate({ store });
+    const { exitCode, output } = await runSuite({ store });
     expect(exitCode, output).toBe(0);
   },
 );
@@ -61,7 +61,7 @@ test.each([
 ])("%s is found by the trial %s", async (bug, trial) => {
   const codes: (number | undefined)[] = [];
   while (codes.length < SEEDS && !codes.includes(1)) {
-    codes.push((await runGate({ bug, seed: codes.length + 1 }, "--only", trial)).exitCode);
+    codes.push((await runSuite({ bug, seed: codes.length + 1 }, "--only", trial)).exitCode);
   }
   console.log(`${bug}: exit codes ${codes.join(", ")}`);
   expect(codes).toContain(1);
@@ -79,7 +79,7 @@ test.each([
 ])("%s is found by the whole plan", async (bug) => {
   const codes: (number | undefined)[] = [];
   while (codes.length < SEEDS && !codes.includes(1)) {
-    codes.push((await runGate({ store: "pre-vote", bug, seed: codes.length + 1 })).exitCode);
+    codes.push((await runSuite({ store: "pre-vote", bug, seed: codes.length + 1 })).exitCode);
   }
   console.log(`${bug}: exit codes ${codes.join(", ")}`);
   expect(codes).toContain(1);

@@ -36,7 +36,7 @@ export interface RegressionInput {
   readonly rateFile: string;
 }
 
-/** The share of gates that would miss the defect if it came back at the measured rate. */
+/** The share of CI runs that would miss the defect if it came back at the measured rate. */
 const MISS_SHARE = 0.05;
 
 /** Returns null if the test has something that a suite cannot express, such as data centres. */

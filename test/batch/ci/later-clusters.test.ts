@@ -1,4 +1,4 @@
-/** What the later clusters of a gate take over from the earlier ones, and when there are any. */
+/** What the later clusters of a suite take over from the earlier ones, and when there are any. */
 
 import { expect, test } from "vitest";
 import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";

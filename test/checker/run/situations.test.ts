@@ -300,7 +300,7 @@ test("saved counts are read back unchanged, with what was ruled out", () => {
   expect(reachedSchema.parse(JSON.parse(JSON.stringify(reached)))).toEqual(reached);
 });
 
-test("a gate counts the situations that were not tested by their reason", () => {
+test("a suite counts the situations that were not tested by their reason", () => {
   const reached = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
 
   expect(listUnreached(reached).map(({ what, why }) => `${what.length}: ${why}`)).toEqual([
