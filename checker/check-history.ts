@@ -22,8 +22,8 @@ import { suggestModel } from "./history/suggest-model.js";
 import { transactionsOf } from "./history/transactions.js";
 import type { LevelName } from "./isolation/levels.js";
 import {
-  CLAIM_NAMES,
-  type ClaimName,
+  CHECK_NAMES,
+  type CheckName,
   judgeHistory,
   type JudgeOptions,
   type RunVerdict,
@@ -39,14 +39,14 @@ import { readRunRecord } from "./run/run-record.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
 import { formatCount } from "./base/text.js";
 
-type Expected = ClaimName | ConsistencyName | LevelName;
+type Expected = CheckName | ConsistencyName | LevelName;
 
 /** The options of `kvtest check`. By default the history must have what its workload promises. */
 export interface CheckOptions
   extends Partial<Omit<JudgeOptions, "workload">>,
     Pick<ReadOptions, "map"> {
   /**
-   * What must hold, such as "causal" or ["fresh", "converges"]. It replaces `claims` and
+   * What must hold, such as "causal" or ["fresh", "converges"]. It replaces `expectedChecks` and
    * `consistency`.
    */
   readonly expect?: Expected | readonly Expected[];
@@ -183,21 +183,21 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const workload = chooseWorkload(read, options);
 
   const { availability = read.test.availability, consistency } = options;
-  const registerClaim = consistency === undefined ? "linearizable" : "consistency";
-  const claims = options.claims ?? [
-    workload === null ? registerClaim : checkerForWorkload(workload.name)!,
+  const registerCheck = consistency === undefined ? "linearizable" : "consistency";
+  const expectedChecks = options.expectedChecks ?? [
+    workload === null ? registerCheck : checkerForWorkload(workload.name)!,
     ...(availability === undefined ? [] : (["available"] as const)),
   ];
 
   // A run has its own workload. The user's checkers and the comparison of dumps use none.
-  const usesWorkload = (claim: string): boolean =>
-    options.checkers?.some(({ name }) => name === claim) !== true &&
-    (claim !== "converges" || read.history.dumps === undefined);
-  if (options.isRun !== true && claims.some(usesWorkload)) {
+  const usesWorkload = (checkName: string): boolean =>
+    options.checkers?.some(({ name }) => name === checkName) !== true &&
+    (checkName !== "converges" || read.history.dumps === undefined);
+  if (options.isRun !== true && expectedChecks.some(usesWorkload)) {
     requireKnownOperations(selectOperations(read.history, options), workload, options.model);
   }
 
-  const judge = createJudge(read, { ...options, claims, availability }, workload);
+  const judge = createJudge(read, { ...options, expectedChecks, availability }, workload);
   const asRead = judge(read.history);
 
   const { model = "auto" } = options;
@@ -215,11 +215,11 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   }
   requireAllUsed(read, judged.verdict, builtIn);
 
-  // If the user has named no workload, model or claim, reads may have been meant to lag.
+  // If the user has named no workload, model or expectation, reads may have been meant to lag.
   const isDetected =
     workload === null && options.workload?.name === undefined && options.model === undefined;
   const { history, verdict, notes } =
-    isDetected && options.claims === undefined ? allowLag(judged, read) : judged;
+    isDetected && options.expectedChecks === undefined ? allowLag(judged, read) : judged;
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
   const assumed = hasInit ? ["the first operation, init, gives the initial rows"] : [];
   return { history, workload, verdict, notes: [...read.notes, ...assumed, ...notes] };
@@ -286,7 +286,7 @@ function requireAllUsed(
 /** Returns a function that judges the history as it was read, or another reading of it. */
 function createJudge(
   read: ReadHistory,
-  options: CheckOptions & Pick<JudgeOptions, "claims">,
+  options: CheckOptions & Pick<JudgeOptions, "expectedChecks">,
   workload: CheckableWorkload | null,
 ): Readings["judge"] {
   // Whether a run was tested to its end does not depend on the keys that are checked.
@@ -303,21 +303,21 @@ function createJudge(
     workload?.name === "eventual-counter";
   const usesFinalReads =
     hasFinalReads &&
-    options.claims.includes("converges") &&
+    options.expectedChecks.includes("converges") &&
     record === null &&
     read.history.dumps === undefined;
 
   // The user's checkers may use the verdicts of the informational checkers, which then always run.
   const hasOwnCheckers = (options.checkers ?? []).length > 0;
 
-  return (reading, onlyClaims = false) => {
+  return (reading, onlyExpected = false) => {
     const history = selectOperations(
       workload?.name === "kafka" ? withoutClientCrashes(reading) : reading,
       options,
     );
     const verdict = judgeHistory(history, {
       ...options,
-      informational: onlyClaims && !hasOwnCheckers ? [] : options.informational,
+      informational: onlyExpected && !hasOwnCheckers ? [] : options.informational,
       workload: workload ?? undefined,
       knownVerdicts: {
         ...fromRunRecord,
@@ -356,10 +356,11 @@ function findMissingRecovery(history: History): Verdict<null> | null {
   };
 }
 
-const isClaim = (name: string): name is ClaimName => CLAIM_NAMES.some((claim) => claim === name);
+const isCheckName = (name: string): name is CheckName =>
+  CHECK_NAMES.some((checkName) => checkName === name);
 
 /**
- * Turns the names in `expect` into options. A name that is no claim is a consistency model, or an
+ * Turns the names in `expect` into options. A name that is no check is a consistency model, or an
  * isolation level if the history has transactions.
  */
 function applyExpected(
@@ -367,15 +368,15 @@ function applyExpected(
   options: CheckOptions,
   names: readonly Expected[],
 ): CheckOptions {
-  const models = names.filter((name) => !isClaim(name));
-  const claims = names.filter(isClaim);
-  if (models.length === 0) return { ...options, claims };
+  const models = names.filter((name) => !isCheckName(name));
+  const expectedChecks = names.filter(isCheckName);
+  if (models.length === 0) return { ...options, expectedChecks };
 
   return chooseWorkload(read, options) === null
-    ? { ...options, claims: [...claims, "consistency"], consistency: models }
+    ? { ...options, expectedChecks: [...expectedChecks, "consistency"], consistency: models }
     : {
         ...options,
-        claims: [...claims, "isolation"],
+        expectedChecks: [...expectedChecks, "isolation"],
         workload: { ...options.workload, consistency: models },
       };
 }
@@ -386,13 +387,13 @@ type Judged = Omit<CheckedHistory, "workload">;
 interface Readings {
   readonly history: History;
   readonly assumptions: readonly FindReading[];
-  /** With `onlyClaims`, it runs only the checkers that decide the status, which is faster. */
-  readonly judge: (history: History, onlyClaims?: boolean) => Judged;
+  /** With `onlyExpected`, it runs only the checkers that decide the status, which is faster. */
+  readonly judge: (history: History, onlyExpected?: boolean) => Judged;
 }
 
 /** The events that prove the violation; empty if there is none. */
-const proofOf = ({ verdicts, claims }: RunVerdict): readonly number[] =>
-  verdicts.flatMap(({ checker, witness }) => (claims.includes(checker) ? witness : []));
+const proofOf = ({ verdicts, expectedChecks }: RunVerdict): readonly number[] =>
+  verdicts.flatMap(({ checker, witness }) => (expectedChecks.includes(checker) ? witness : []));
 
 /**
  * Applies one lenient reading after the other, as long as there is a violation. The readings add
@@ -400,16 +401,16 @@ const proofOf = ({ verdicts, claims }: RunVerdict): readonly number[] =>
  * the verdict becomes unknown.
  */
 function confirmViolation(asRead: Judged, { history, assumptions, judge }: Readings): Judged {
-  const judgeClaims = memoize((one: History) => (one === history ? asRead : judge(one, true)));
+  const judgeExpected = memoize((one: History) => (one === history ? asRead : judge(one, true)));
   let judged = asRead;
   let current = history;
 
   for (const assume of assumptions) {
-    const reading = assume(current, (one) => judgeClaims(one).verdict.verdicts);
+    const reading = assume(current, (one) => judgeExpected(one).verdict.verdicts);
     if (reading === null) continue;
     if (reading.isOpen === true) return leaveOpen(judged, reading.because);
 
-    const lenient = judgeClaims(reading.history);
+    const lenient = judgeExpected(reading.history);
     // An unlikely reading only adds a note. It does not change the verdict.
     if (reading.isRemote === true) {
       if (lenient.verdict.because !== judged.verdict.because) {
@@ -456,11 +457,11 @@ function confirmValid(
   );
 }
 
-/** Returns the same verdict with its claims undecided. */
+/** Returns the same verdict with its expectations undecided. */
 function leaveOpen(judged: Judged, because: string): Judged {
-  const { claims } = judged.verdict;
+  const { expectedChecks } = judged.verdict;
   const verdicts = judged.verdict.verdicts.flatMap((verdict): RunVerdict["verdicts"] => {
-    if (verdict.checker === claims[0]) {
+    if (verdict.checker === expectedChecks[0]) {
       return [{ status: "unknown", checker: verdict.checker, because, witness: [], details: null }];
     }
     // What the other checkers found rests on the same reading.

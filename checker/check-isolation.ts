@@ -46,15 +46,15 @@ import { type Verdict, toValidity } from "./verdict.js";
 /** What the transactions do, and which levels they must have. */
 export interface IsolationOptions {
   readonly workload: TransactionWorkload;
-  /** Levels claimed, by any of their names. Default: strict-serializable. */
+  /** The expected levels, by any of their names. Default: strict-serializable. */
   readonly consistency?: readonly string[];
   /**
-   * Steps that the search may take for each level. Default: a billion for a claim, up to a minute,
-   * and fewer for others.
+   * Steps that the search may take for each level. Default: a billion for an expectation, up to a
+   * minute, and fewer for others.
    */
   readonly stepsMax?: number;
   /**
-   * Set this if only the claimed levels are of interest. Other levels that take long are then left
+   * Set this if only the expected levels are of interest. Other levels that take long are then left
    * undecided. Default: false.
    */
   readonly isBrief?: boolean;
@@ -62,11 +62,11 @@ export interface IsolationOptions {
   readonly source?: History;
 }
 
-/** The default budget for a level that is claimed. A search uses it up within about a minute. */
+/** The default budget for a level that is expected. A search uses it up within about a minute. */
 export const STEPS_MAX = 1e9;
 /**
- * The budget for a level that says nothing about a claim. Its search should not take much longer
- * than reading the history.
+ * The budget for a level that says nothing about an expectation. Its search should not take much
+ * longer than reading the history.
  */
 const informationalStepsMax = (history: TxnHistory): number => 3e7 + 20 * history.mopKind.length;
 /**
@@ -98,17 +98,18 @@ export const checkIsolation = (
   const problems = levelProblems(consistency);
   if (problems.length > 0) throw new RangeError(problems.join("; "));
 
-  // Each claim is replaced by the strongest level that it implies and that this history can show.
-  // In a history without times, a claim about real time thus becomes one about program order.
+  // Each expectation is replaced by the strongest level that it implies and that this history can
+  // show. In a history without times, an expectation about real time thus becomes one about program
+  // order.
   const levels = levelsShownBy(history);
-  const claimed = [
+  const expected = [
     ...new Set(
       consistency
         .flatMap((name) => levelOf(name, history.predicates.size > 0))
-        .map((claim) => levels.findLast((level) => implies(claim, level))!),
+        .map((expectation) => levels.findLast((level) => implies(expectation, level))!),
     ),
   ];
-  const baseDetails = emptyDetails(history, listNames(claimed));
+  const baseDetails = emptyDetails(history, listNames(expected));
   const unknown = (because: string, details: IsolationDetails): Verdict<IsolationDetails> => {
     return {
       status: "unknown",
@@ -139,7 +140,7 @@ export const checkIsolation = (
   if (observed.committed.txns === 0) {
     return unknown("no transaction committed: there was nothing to check", withLostAppends);
   }
-  return judgeLevels(separated.history, observed, claimed, withLostAppends, options);
+  return judgeLevels(separated.history, observed, expected, withLostAppends, options);
 };
 
 /**
@@ -207,11 +208,11 @@ const forbids = (level: Level, type: string): boolean => {
   return from !== undefined && levelOf(from).some((weakest) => implies(level, weakest));
 };
 
-/** Decides every level, and explains the violations of those that are claimed. */
+/** Decides every level, and explains the violations of those that are expected. */
 const judgeLevels = (
   history: TxnHistory,
   observed: Observed,
-  claimed: readonly Level[],
+  expected: readonly Level[],
   baseDetails: IsolationDetails,
   {
     stepsMax: budget,
@@ -222,18 +223,18 @@ const judgeLevels = (
   const { committed, findings, writers, missedOwnWrites } = observed;
   const stepsMax = budget ?? STEPS_MAX;
 
-  // A level proves a claim if it has the same rule and is at least as strong. Such a level also
-  // fixes part of the order, so it is often the fastest way to decide the claim.
-  const provesClaim = (level: Level): boolean =>
-    claimed.some((claim) => claim.rule === level.rule && implies(level, claim));
+  // A level proves an expectation if it has the same rule and is at least as strong. Such a level
+  // also fixes part of the order, so it is often the fastest way to decide the expectation.
+  const provesExpected = (level: Level): boolean =>
+    expected.some((expectation) => expectation.rule === level.rule && implies(level, expectation));
   const decisions = decideAll(committed, {
     levels,
-    wanted: isBrief ? claimed : levels,
+    wanted: isBrief ? expected : levels,
     known: knownViolations(observed),
-    isNeeded: (level) => budget !== undefined || provesClaim(level),
+    isNeeded: (level) => budget !== undefined || provesExpected(level),
     passesMax: informationalStepsMax(history) / (PASS_STEPS * history.mopKind.length),
     stepsMax: (level) => {
-      if (provesClaim(level)) return stepsMax;
+      if (provesExpected(level)) return stepsMax;
       return budget ?? informationalStepsMax(history);
     },
   });
@@ -243,9 +244,9 @@ const judgeLevels = (
   const violated = listDecided("violated");
   const weakestViolated = weakestOf(violated);
 
-  // Count the anomalies that single reads prove: in `counts` if a claim forbids them, and in
+  // Count the anomalies that single reads prove: in `counts` if an expectation forbids them, and in
   // `tolerated` if none does.
-  const types = findings.types.filter((type) => claimed.some((level) => forbids(level, type)));
+  const types = findings.types.filter((type) => expected.some((level) => forbids(level, type)));
   const counts: { [type: string]: number } = {};
   const tolerated: { [type: string]: number } = {};
   for (const type of findings.types) {
@@ -255,7 +256,7 @@ const judgeLevels = (
   const candidates = [...candidatesOf(history, writers, findings, types)];
 
   // Levels that allow reading a key twice with different results still forbid missing an own write.
-  if (!types.includes("internal") && claimed.some((level) => forbids(level, "G1a"))) {
+  if (!types.includes("internal") && expected.some((level) => forbids(level, "G1a"))) {
     for (const [type, count] of missedOwnWrites.counts) {
       counts[type] = count;
       tolerated[type] = (tolerated[type] ?? 0) - count;
@@ -265,15 +266,15 @@ const judgeLevels = (
   }
 
   // Add the anomalies between committed transactions. The forbidden ones get the budget first.
-  const brokenClaims = claimed.filter((level) => decisions.get(level)!.kind === "violated");
-  const isForbidden = (level: Level): boolean => brokenClaims.some((one) => implies(one, level));
+  const brokenLevels = expected.filter((level) => decisions.get(level)!.kind === "violated");
+  const isForbidden = (level: Level): boolean => brokenLevels.some((one) => implies(one, level));
   const weakest = weakestViolated.toSorted(
     (a, b) => Number(isForbidden(b)) - Number(isForbidden(a)),
   );
   const explainBudget = { left: explainStepsMax(committed) };
   const contradictions = findContradictions(
     observed,
-    { decisions, weakest, broken: brokenClaims },
+    { decisions, weakest, broken: brokenLevels },
     explainBudget,
   );
   for (const contradiction of contradictions) {
@@ -285,10 +286,10 @@ const judgeLevels = (
   }
   const { anomalies, txns } = selectAnomalies(history, candidates);
 
-  const undecidedClaims = claimed.filter((level) => decisions.get(level)!.kind === "unknown");
+  const undecidedLevels = expected.filter((level) => decisions.get(level)!.kind === "unknown");
   const status = toValidity({
-    isViolated: brokenClaims.length > 0,
-    isUndecided: undecidedClaims.length > 0,
+    isViolated: brokenLevels.length > 0,
+    isUndecided: undecidedLevels.length > 0,
   });
   const strongest = strongestOf(listDecided("holds"));
   const anomalyTypes = Object.keys(counts).sort();
@@ -296,9 +297,9 @@ const judgeLevels = (
   // The types of the selected anomalies come first, because those are the clearest.
   const found = new Set([...anomalies.map(({ type }) => type), ...anomalyTypes]);
   const because = {
-    invalid: `not ${listNames(brokenClaims).join(" and ")}: ${[...found].join(", ")}. ${anomalies[0]?.because ?? ""}`,
-    unknown: `${listNames(undecidedClaims).join(" and ")} could not be decided within ${stepsMax} steps`,
-    valid: `${listNames(claimed).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
+    invalid: `not ${listNames(brokenLevels).join(" and ")}: ${[...found].join(", ")}. ${anomalies[0]?.because ?? ""}`,
+    unknown: `${listNames(undecidedLevels).join(" and ")} could not be decided within ${stepsMax} steps`,
+    valid: `${listNames(expected).join(" and ")}: an order of all ${committed.txns} commits explains every read`,
   }[status];
   const { judged = 0, lost = 0, proven = [] } = baseDetails.lostAppends ?? {};
   const missing = `${lost} of ${judged} acknowledged appends ${lost === 1 ? "is" : "are"} missing in the last reads`;
@@ -320,7 +321,7 @@ const judgeLevels = (
     details: {
       ...baseDetails,
       decided: true,
-      ...(brokenClaims.length === 0 ? {} : { broken: listNames(brokenClaims) }),
+      ...(brokenLevels.length === 0 ? {} : { broken: listNames(brokenLevels) }),
       anomalyTypes,
       counts,
       tolerated,
@@ -384,7 +385,7 @@ const minimizePart = (
 
 /**
  * One contradiction for each of the weakest violated levels, then further disjoint ones for the
- * violated claims.
+ * violated expectations.
  */
 const findContradictions = (
   { committed, findings }: Observed,

@@ -44,8 +44,8 @@ export type { IsolationDetails } from "./isolation/details.js";
 export {
   type Checker,
   type CheckerResult,
-  type ClaimName,
-  CLAIM_NAMES,
+  type CheckName,
+  CHECK_NAMES,
   linearizable,
   judgeHistory,
   type JudgeOptions,

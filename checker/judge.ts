@@ -5,9 +5,10 @@
  * succeeded, and in a run of kvtest the faults took effect, the nodes survived, and the database
  * worked until the end. Missing evidence is unknown.
  *
- * A "claim" is a property that the history must have, and is named after the checker that decides
- * it. An "evidence" checker decides whether the database was really tested. The verdicts of these
- * two kinds decide the status. All other checkers are informational: their verdicts are only shown.
+ * An "expected check" is a property that the history must have, and is named after the checker that
+ * decides it. An "evidence" checker decides whether the database was really tested. The verdicts of
+ * these two kinds decide the status. All other checkers are informational: their verdicts are only
+ * shown.
  */
 
 import { isObject } from "./base/json.js";
@@ -54,8 +55,8 @@ import { findDetails, hasAllowedExits } from "./details.js";
 
 export { checkerForWorkload };
 
-/** Properties that a test can claim, named after the checkers that decide them. */
-export const CLAIM_NAMES = [
+/** Properties that a test can expect, named after the checkers that decide them. */
+export const CHECK_NAMES = [
   "linearizable",
   "consistency",
   "fresh",
@@ -65,8 +66,8 @@ export const CLAIM_NAMES = [
   "protocol",
   ...WORKLOAD_CHECKERS,
 ] as const;
-/** One of `CLAIM_NAMES`. */
-export type ClaimName = (typeof CLAIM_NAMES)[number];
+/** One of `CHECK_NAMES`. */
+export type CheckName = (typeof CHECK_NAMES)[number];
 
 /** Decides one property of a history. */
 export interface Checker {
@@ -92,9 +93,10 @@ export interface JudgeOptions {
    * write and cas.
    */
   readonly workload?: CheckableWorkload;
-  readonly claims: readonly ClaimName[];
+  readonly expectedChecks: readonly CheckName[];
   /**
-   * Models claimed by "consistency", by any of their names. Default: linearizable. Registers only.
+   * The models that "consistency" expects, by any of their names. Default: linearizable. Registers
+   * only.
    */
   readonly consistency?: readonly string[];
   /** Further checkers, all of which must find the history valid. */
@@ -107,14 +109,14 @@ export interface JudgeOptions {
    */
   readonly isRun?: boolean;
   /**
-   * Also claim `converges` if the run found nodes that serve no clients but answer reads. Default:
+   * Also expect `converges` if the run found nodes that serve no clients but answer reads. Default:
    * true.
    */
   readonly convergesIfReadable?: boolean;
   /**
    * Kinds of faults that destroy synced data, and that the database does not promise to survive. A
-   * violation of `claims` gives `unknown` unless it was proven before the first of them. Default:
-   * none.
+   * violation of `expectedChecks` gives `unknown` unless it was proven before the first of them.
+   * Default: none.
    */
   readonly unpromised?: readonly ("damage" | "wipe")[];
   /**
@@ -122,14 +124,15 @@ export interface JudgeOptions {
    * be proven. Default: false.
    */
   readonly latestWriteWins?: boolean;
-  /** The minimum share of successful operations, 0..1, for the claim "available". */
+  /** The minimum share of successful operations, 0..1, for the check "available". */
   readonly availability?: number;
   /** Step budget of the linearizability search. */
   readonly stepsMax?: number;
   /** Sequential specification of the object. Default: detected from the operation names. */
   readonly model?: LinearizableOptions["model"];
   /**
-   * Checkers to run in addition to those of the claims, for information. Default: all that apply.
+   * Checkers to run in addition to those of the expectations, for information. Default: all that
+   * apply.
    */
   readonly informational?: readonly string[];
   /** Whether to measure latency, throughput and availability, too. Default: true. */
@@ -139,7 +142,7 @@ export interface JudgeOptions {
 }
 
 /**
- * `verdict.json`: the worst verdict of the claimed checkers. Verdicts of other checkers are
+ * `verdict.json`: the worst verdict of the expected checkers. Verdicts of other checkers are
  * informational.
  */
 export interface RunVerdict {
@@ -148,7 +151,7 @@ export interface RunVerdict {
   /** One or two sentences for people. */
   readonly because: string;
   /** Names of the checkers whose verdict counts. */
-  readonly claims: readonly string[];
+  readonly expectedChecks: readonly string[];
   readonly verdicts: readonly (Result & { readonly details?: unknown })[];
   /** The acknowledged writes that are missing at the end, or null if they were not counted. */
   readonly lostWrites: LostWrites | null;
@@ -164,8 +167,8 @@ type GetVerdict = (checker: string) => Result | null;
 type Check = (history: History, options: JudgeOptions, verdictOf: GetVerdict) => Result | null;
 
 /**
- * The step budget for finding the strongest consistency model if none is claimed. It grows with the
- * length of the history. It is small, because with repeated values sequential consistency is
+ * The step budget for finding the strongest consistency model if none is expected. It grows with
+ * the length of the history. It is small, because with repeated values sequential consistency is
  * decided early or not at all, and its search would take most of the time of a check.
  */
 const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
@@ -173,13 +176,13 @@ const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 
 /** Checkers that understand only register operations. */
 const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
   linearizable: (history, { stepsMax, model }) => checkLinearizable(history, { stepsMax, model }),
-  consistency: (history, { consistency, claims }, verdictOf) => {
-    const budget = claims.includes("consistency")
+  consistency: (history, { consistency, expectedChecks }, verdictOf) => {
+    const budget = expectedChecks.includes("consistency")
       ? {}
       : { stepsMax: informationalStepsMax(columnsOf(history).count), isInformational: true };
     return checkStrongest(history, {
       ...budget,
-      claimed: consistency,
+      expected: consistency,
       linearizable: verdictOf("linearizable") ?? undefined,
     });
   },
@@ -220,14 +223,14 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
 /** Checkers that apply to every history. */
 const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   // The protocol of Maelstrom has no request for the state of a replica.
-  converges: (history, { claims, latestWriteWins = false }) =>
-    claims.includes("protocol")
+  converges: (history, { expectedChecks, latestWriteWins = false }) =>
+    expectedChecks.includes("protocol")
       ? null
       : checkConvergence(history, {
-          isWeak: !latestWriteWins && !claims.includes("linearizable"),
+          isWeak: !latestWriteWins && !expectedChecks.includes("linearizable"),
         }),
-  durable: (history, { claims, workload }, verdictOf) =>
-    claims.includes("durable")
+  durable: (history, { expectedChecks, workload }, verdictOf) =>
+    expectedChecks.includes("durable")
       ? (findLossInWorkload(history, workload, verdictOf) ??
         checkDurability(verdictOf("converges")))
       : null,
@@ -239,8 +242,9 @@ const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
   ...EVIDENCE_CHECKERS,
   available: (history, { availability }) =>
     availability === undefined ? null : checkAvailability(history, availability),
-  // Only harnesses that validate replies record protocol errors, and they claim this.
-  protocol: (history, { claims }) => (claims.includes("protocol") ? checkProtocol(history) : null),
+  // Only harnesses that validate replies record protocol errors, and they expect this.
+  protocol: (history, { expectedChecks }) =>
+    expectedChecks.includes("protocol") ? checkProtocol(history) : null,
   statistics: (history, { statistics = true }) => (statistics ? checkPerformance(history) : null),
 };
 
@@ -290,7 +294,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
     .map(({ name }) => name)
     .filter((name) => !Object.hasOwn(EVIDENCE_CHECKERS, name));
   const required = listRequired(history, options, verdictOf).filter(
-    (claim) => !replaced.includes(claim),
+    (checkName) => !replaced.includes(checkName),
   );
 
   // Durability is judged by the details of convergence.
@@ -313,11 +317,11 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
       return locateViolation(earlier ?? verdict, history, options);
     });
 
-  // A claim without a checker must not pass silently.
+  // An expectation without a checker must not pass silently.
   const workload = options.workload?.name ?? "registers";
   const unanswered = required
-    .filter((claim) => !answered.some(({ checker }) => checker === claim))
-    .map((claim) => undecided(claim, `no checker for ${workload} decides this claim`));
+    .filter((checkName) => !answered.some(({ checker }) => checker === checkName))
+    .map((checkName) => undecided(checkName, `no checker for ${workload} decides this check`));
 
   const { excused, excuse } = excuseDestruction(
     history,
@@ -330,20 +334,20 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   const lostWrites = countLostWrites(builtIn, readRunRecord(history)?.hasFinalReads ?? true);
   const found = { verdicts: builtIn, lostWrites };
   const ownVerdicts = ownCheckers.map((checker) => runOwnChecker(checker, history, found));
-  const isNothingExpected = options.claims.length === 0 && ownVerdicts.length === 0;
+  const isNothingExpected = options.expectedChecks.length === 0 && ownVerdicts.length === 0;
   const added = isNothingExpected ? [reportObservations(found)] : ownVerdicts;
 
   const verdicts = [...builtIn, ...added];
-  const claims = [
-    ...required.filter((claim) => !excused.includes(claim)),
+  const expectedChecks = [
+    ...required.filter((checkName) => !excused.includes(checkName)),
     ...[...excuse, ...added].map(({ checker }) => checker),
   ];
-  const deciding = verdicts.filter(({ checker }) => claims.includes(checker));
+  const deciding = verdicts.filter(({ checker }) => expectedChecks.includes(checker));
   return {
     format: 1,
     status: worstValidity(deciding),
     because: summarizeReasons(deciding),
-    claims,
+    expectedChecks,
     verdicts,
     lostWrites,
   };
@@ -365,18 +369,18 @@ function rememberVerdicts(history: History, options: JudgeOptions): GetVerdict {
 }
 
 /**
- * The checkers whose verdicts count: those of the claims, and those that every history of this kind
- * must satisfy.
+ * The checkers whose verdicts count: those of the expectations, and those that every history of
+ * this kind must satisfy.
  */
 function listRequired(
   history: History,
   options: JudgeOptions,
   verdictOf: GetVerdict,
 ): readonly string[] {
-  const { claims, convergesIfReadable = true, allowUntested = false } = options;
+  const { expectedChecks, convergesIfReadable = true, allowUntested = false } = options;
   const addsConvergence =
     convergesIfReadable &&
-    readRunRecord(history)?.waits.some(({ addsClaim }) => addsClaim) === true;
+    readRunRecord(history)?.waits.some(({ expectsConvergence }) => expectsConvergence) === true;
   const general = ["intact", "robust", "survived", "logs", "recovered", "completed"].filter(
     (name) => verdictOf(name) !== null,
   );
@@ -388,7 +392,7 @@ function listRequired(
     completion?.endedEarly === true || (allowUntested && columnsOf(history).count > 0);
 
   return [
-    ...new Set([...claims, ...(addsConvergence ? ["converges"] : [])]),
+    ...new Set([...expectedChecks, ...(addsConvergence ? ["converges"] : [])]),
     ...general,
     ...(mayBeUntested ? [] : ["tested"]),
   ];
@@ -439,8 +443,8 @@ const runOwnChecker = (
 /** The step budgets for checking a part of a history. Each takes about a second. */
 const PART_STEPS_MAX = { linearizable: 1e6, isolation: 1e8 };
 
-/** The options for a quick check of these claims, and of nothing else. */
-function narrowOptions(options: JudgeOptions, claims: readonly ClaimName[]): JudgeOptions {
+/** The options for a quick check of these expectations, and of nothing else. */
+function narrowOptions(options: JudgeOptions, expectedChecks: readonly CheckName[]): JudgeOptions {
   const { workload } = options;
   const bounded =
     workload !== undefined && "consistency" in workload
@@ -448,7 +452,7 @@ function narrowOptions(options: JudgeOptions, claims: readonly ClaimName[]): Jud
       : workload;
   return {
     ...options,
-    claims,
+    expectedChecks,
     workload: bounded,
     stepsMax: PART_STEPS_MAX.linearizable,
     checkers: [],
@@ -463,15 +467,20 @@ function narrowOptions(options: JudgeOptions, claims: readonly ClaimName[]): Jud
  * only if the run reads the data back after each trial.
  */
 function locateViolation(verdict: Result, history: History, options: JudgeOptions): Result {
-  const claim = WORKLOAD_CHECKERS.find((name) => name === verdict.checker);
+  const checkName = WORKLOAD_CHECKERS.find((name) => name === verdict.checker);
   const { trials = [], readsBack = false } = readRunRecord(history) ?? {};
-  if (verdict.status !== "invalid" || claim === undefined || !readsBack || trials.length === 0) {
+  if (
+    verdict.status !== "invalid" ||
+    checkName === undefined ||
+    !readsBack ||
+    trials.length === 0
+  ) {
     return verdict;
   }
 
   const checkUpTo = (trial: number): Validity | undefined => {
     const beginning = cutHistory(history, trials[trial]!.to);
-    return rememberVerdicts(beginning, narrowOptions(options, [claim]))(claim)?.status;
+    return rememberVerdicts(beginning, narrowOptions(options, [checkName]))(checkName)?.status;
   };
   const heldForTrials = countWhile(trials.length - 1, (trial) => checkUpTo(trial) === "valid");
 
@@ -519,7 +528,7 @@ export function findProofBefore(
 
   // Otherwise try the history up to the end of each trial. A shorter history may be easier to
   // decide, and the end of a trial has the final reads that some checkers need.
-  const quick = narrowOptions(options, options.claims);
+  const quick = narrowOptions(options, options.expectedChecks);
   const ends = listTrialEnds(history, checker).filter((event) => event < end);
   const validEnds = countWhile(
     ends.length,
@@ -550,22 +559,26 @@ export function findEarlyViolation(
   isSettled: boolean,
 ): Result | null {
   const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
-  const claims = options.claims.filter(
-    (claim) => claim !== "available" && (hasFinalReads || !needsFinalReads(claim)),
+  const expectedChecks = options.expectedChecks.filter(
+    (checkName) => checkName !== "available" && (hasFinalReads || !needsFinalReads(checkName)),
   );
-  const judged = judgeHistory(history, narrowOptions(options, claims));
+  const judged = judgeHistory(history, narrowOptions(options, expectedChecks));
 
   const isFinding = ({ checker, status }: Result): boolean =>
     status === "invalid" &&
-    judged.claims.includes(checker) &&
-    (checker === "logs" || claims.some((claim) => claim === checker));
+    judged.expectedChecks.includes(checker) &&
+    (checker === "logs" || expectedChecks.some((checkName) => checkName === checker));
   return judged.verdicts.find(isFinding) ?? null;
 }
 
 /** The first fault that destroyed data which the database does not promise to keep. */
-const findDestruction = ({ faults }: History, { unpromised = [], claims }: JudgeOptions) =>
+const findDestruction = ({ faults }: History, { unpromised = [], expectedChecks }: JudgeOptions) =>
   faults.find(({ f, fault, phase, value }) => {
-    if (phase !== "begin" || claims.length === 0 || !unpromised.some((kind) => kind === f)) {
+    if (
+      phase !== "begin" ||
+      expectedChecks.length === 0 ||
+      !unpromised.some((kind) => kind === f)
+    ) {
       return false;
     }
 
@@ -672,13 +685,13 @@ const SUMMARIES: {
   durable: { invalid: "lost writes", unknown: "unknown whether writes were lost" },
 };
 
-/** What a verdict is about. Claimed models are more specific than "consistency" or "isolation". */
+/** What a verdict is about. Expected models are more specific than "consistency" or "isolation". */
 export const listProperties = ({ checker, properties = [checker] }: Result): readonly string[] =>
   properties;
 
 export const nameProperty = (verdict: Result): string => listProperties(verdict).join(", ");
 
-/** Like `nameProperty`, without the claimed models that hold. */
+/** Like `nameProperty`, without the expected models that hold. */
 export const nameViolatedProperty = (verdict: Result): string =>
   (findDetails([verdict], "isolation") ?? findDetails([verdict], "consistency"))?.broken?.join(
     ", ",

@@ -27,7 +27,7 @@ export interface StrongestConsistency {
 }
 
 export interface StrongestDetails extends StrongestConsistency {
-  readonly claimed: readonly string[];
-  /** The claimed models that are violated. */
+  readonly expected: readonly string[];
+  /** The expected models that are violated. */
   readonly broken: readonly string[];
 }

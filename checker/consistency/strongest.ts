@@ -122,36 +122,36 @@ const explainNotApplicable = (history: History): ModelResult | null => {
 
 export interface StrongestVerdictOptions extends StrongestOptions {
   /**
-   * The claimed models, by any of their names. Default: linearizable. An unknown name throws a
+   * The expected models, by any of their names. Default: linearizable. An unknown name throws a
    * TypeError.
    */
-  readonly claimed?: readonly string[];
+  readonly expected?: readonly string[];
 }
 
 /**
- * One verdict for the claimed models: invalid if one is violated, valid if all hold. The sentence
+ * One verdict for the expected models: invalid if one is violated, valid if all hold. The sentence
  * names the strongest models that hold and the weakest that are violated, with the reason for the
  * first violated model.
  *
- * @throws TypeError if a claimed model is unknown
+ * @throws TypeError if an expected model is unknown
  */
 export const checkStrongest = (
   history: History,
-  { claimed = ["linearizable"], ...options }: StrongestVerdictOptions = {},
+  { expected = ["linearizable"], ...options }: StrongestVerdictOptions = {},
 ): Verdict<StrongestDetails> => {
   const found = strongestConsistency(history, options);
-  const claims = claimed.map((name): ModelFinding => {
+  const expectedModels = expected.map((name): ModelFinding => {
     const model = parseConsistencyName(name);
     if (model.kind === "problem") throw new TypeError(model.problem);
     return found.models.find((finding) => finding.model === model.model)!;
   });
 
-  const broken = claims.find(({ status }) => status === "invalid");
-  const open = claims.find(({ status }) => status === "unknown");
+  const broken = expectedModels.find(({ status }) => status === "invalid");
+  const open = expectedModels.find(({ status }) => status === "unknown");
   const [explained] = sortViolated(found, broken?.model);
   return {
     checker: "consistency",
-    properties: claimed,
+    properties: expected,
     status: toValidity({ isViolated: broken !== undefined, isUndecided: open !== undefined }),
     because: describeStrongest(found, broken?.model),
     row: broken && { detail: `the weakest violated model is ${explained}` },
@@ -162,13 +162,13 @@ export const checkStrongest = (
         : (found.models.find(({ model }) => model === explained) ?? broken).witness,
     details: {
       ...found,
-      claimed,
-      broken: claimed.filter((_, i) => claims[i]!.status === "invalid"),
+      expected,
+      broken: expected.filter((_, i) => expectedModels[i]!.status === "invalid"),
     },
   };
 };
 
-/** The weakest violated models. Those that refute the violated claim come first. */
+/** The weakest violated models. Those that refute the violated expectation come first. */
 const sortViolated = (
   { violated }: StrongestConsistency,
   broken: ConsistencyName | undefined,

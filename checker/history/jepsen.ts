@@ -16,7 +16,7 @@ type StatedWorkload =
 export interface JepsenTest {
   /** The workload, by its name in kvtest. */
   readonly workload?: StatedWorkload;
-  /** The claimed models of transactions. */
+  /** The expected models of transactions. */
   readonly consistency?: readonly string[];
   /** The required share of successful operations, 0..1. */
   readonly availability?: number;

@@ -168,7 +168,7 @@ export interface Questions {
   /** Decisions that were made before. */
   readonly known: ReadonlyMap<Level, Decision>;
   readonly stepsMax: (level: Level) => number;
-  /** Whether the decision of a level says something about a claimed level. */
+  /** Whether the decision of a level says something about an expected level. */
   readonly isNeeded: (level: Level) => boolean;
   /** How many searches for an order of commits the levels that are not needed may take together. */
   readonly passesMax: number;

@@ -112,24 +112,24 @@ export interface IsolationDetails {
   /** For lists: acknowledged appends that are missing in the last reads. */
   readonly lostAppends?: LostAppends;
   readonly workload: TransactionWorkload;
-  /** The claimed levels, by their main names. */
+  /** The expected levels, by their main names. */
   readonly models: readonly string[];
-  /** The claimed levels that are violated, if there are any. */
+  /** The expected levels that are violated, if there are any. */
   readonly broken?: readonly string[];
   readonly transactions: { readonly ok: number; readonly info: number; readonly fail: number };
   /** False if the history could not be checked at all. */
   readonly decided: boolean;
-  /** The types of the anomalies that violate the claim, sorted by name. */
+  /** The types of the anomalies that violate the expectation, sorted by name. */
   readonly anomalyTypes: readonly string[];
   /** How often each of these types was found. */
   readonly counts: { readonly [type: string]: number };
-  /** Anomalies that the claim permits. */
+  /** Anomalies that the expectation permits. */
   readonly tolerated: { readonly [type: string]: number };
   /** At most ten anomalies, the clearest first. */
   readonly anomalies: readonly ExplainedAnomaly[];
   /** Steps that were used to find and minimize them. Absent if nothing was decided. */
   readonly explainSteps?: number;
-  /** The weakest levels that the history violates, whether or not they were claimed. */
+  /** The weakest levels that the history violates, whether or not they were expected. */
   readonly not: readonly string[];
   /** The stronger levels that it violates too. */
   readonly alsoNot: readonly string[];

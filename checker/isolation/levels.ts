@@ -155,7 +155,7 @@ export const levelNamed = (name: string, hasPredicates = false): NamedLevel => {
   return because === undefined ? { kind: "unknown" } : { kind: "refused", because };
 };
 
-/** Problems with the names of claimed levels, one sentence each. */
+/** Problems with the names of expected levels, one sentence each. */
 export const levelProblems = (names: readonly string[]): readonly string[] =>
   names.flatMap((name) => {
     const named = levelNamed(name);

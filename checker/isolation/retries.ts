@@ -4,8 +4,8 @@
  *
  * Once an order of an element's appends is assumed, its first occurrence in a list belongs to the
  * first append, its second to the second, and so on. The history then has distinct elements and can
- * be checked as usual. A claim holds if it holds for some choice of these orders. The search varies
- * only the orders that a violation depends on.
+ * be checked as usual. An expectation holds if it holds for some choice of these orders. The search
+ * varies only the orders that a violation depends on.
  */
 
 import { addTo, countEach } from "../base/lists.js";
@@ -44,7 +44,7 @@ const ITEM_STEPS = 200;
 
 /**
  * Decides a history with retries. `check` decides a history without retries. A level that is not
- * claimed stays undecided unless it holds, because another order of the appends might satisfy it.
+ * expected stays undecided unless it holds, because another order of the appends might satisfy it.
  */
 export function checkRetries(
   history: TxnHistory,

@@ -340,8 +340,8 @@ const replicaWait = z.object({
   skipped: texts,
   /** After a stall, the nodes that did not even get all of the new writes. */
   behind: texts,
-  /** `converges` is claimed, because nodes that serve no clients answer reads. */
-  addsClaim: maybe(z.boolean()),
+  /** `converges` is expected, because nodes that serve no clients answer reads. */
+  expectsConvergence: maybe(z.boolean()),
   /** Number of nodes that hold each key; null: all. */
   replicas: orNull(z.number()),
   /**

@@ -22,8 +22,8 @@ export interface WorkloadChoice
     Pick<IsolationOptions, "stepsMax" | "isBrief"> {
   readonly name?: CheckableWorkload["name"];
   /**
-   * The claim about transactions. Default: that of the test, or the strongest that the file can
-   * show.
+   * The expectation about transactions. Default: that of the test, or the strongest that the file
+   * can show.
    */
   readonly consistency?: readonly string[];
 }
@@ -70,7 +70,7 @@ export function chooseWorkload(
  * single objects, which are checked for linearizability with the model from `suggestModel`.
  *
  * @param history paired operations
- * @param consistency the levels that are claimed if the history has transactions
+ * @param consistency the levels that are expected if the history has transactions
  */
 export function detectWorkload(
   history: History,

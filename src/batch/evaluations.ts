@@ -14,12 +14,12 @@ import { hideSecrets } from "../core/secrets.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
 export const EVALUATIONS = {
-  /** `kvtest sweep` compares figures, whatever the database claims. */
+  /** `kvtest sweep` compares figures, whatever the database promises. */
   figures: {
     checkers: ["linearizable", "fresh", "converges", "statistics", "tested"],
     evaluate: measureRun,
   },
-  /** `kvtest campaign` needs only the verdicts of the claims. */
+  /** `kvtest campaign` needs only the verdicts of the expectations. */
   outcome: { checkers: [], evaluate: summarizeOutcome },
 } as const satisfies {
   readonly [name: string]: {

@@ -12,7 +12,7 @@ import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { History } from "../../checker/history/operation.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import { FORMATS, type ReadHistory, type ReadOptions } from "../../checker/history/reader.js";
-import { CLAIM_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
+import { CHECK_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { Result } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
@@ -122,7 +122,12 @@ async function checkRead(
     return checkOwnWorkload(read, run, flags);
   }
 
-  const { workload, consistency, claims: expected, limits } = subjectIn(read, options, flags);
+  const {
+    workload,
+    consistency,
+    expectedChecks: expected,
+    limits,
+  } = subjectIn(read, options, flags);
   const selection = {
     initial: options.initial ?? undefined,
     model: search.model,
@@ -130,7 +135,8 @@ async function checkRead(
   const selected = selectOperations(read.history, selection);
   if (run === null || choosesModel) requireKnownOperations(selected, workload, search.model);
 
-  const claims = expected ?? (run?.workload.check === null ? undefined : run?.claims);
+  const expectedChecks =
+    expected ?? (run?.workload.check === null ? undefined : run?.expectedChecks);
   const decided: { readonly [checker: string]: Result } =
     workload === null ? { linearizable: checkLinearizable(selected, search) } : {};
   const ofRun: CheckOptions =
@@ -154,7 +160,7 @@ async function checkRead(
     ...search,
     workload: workload ?? (options.subject === null ? undefined : { name: "register" }),
     knownVerdicts: decided,
-    claims,
+    expectedChecks,
     checkers: [...recordedCheckers, ...limits.map(createLimitChecker)],
     ...(consistency === null ? {} : { consistency }),
     ...(flags.allowUntested === true ? { allowUntested: true } : {}),
@@ -197,7 +203,7 @@ async function checkRead(
 const isBrief = ({ verbose, json, html }: CheckFlags): boolean =>
   verbose !== true && json !== true && html === undefined;
 /** The checkers whose results the summary shows. */
-const IN_SUMMARY = [...CLAIM_NAMES.filter((name) => name !== "consistency"), "statistics"];
+const IN_SUMMARY = [...CHECK_NAMES.filter((name) => name !== "consistency"), "statistics"];
 
 /** Describes the accounts according to their first read. */
 function describeBank({ accounts, total, negative }: BankOptions): string {

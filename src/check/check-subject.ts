@@ -1,9 +1,9 @@
-/** Determines the workload and the claimed consistency models for `kvtest check`. */
+/** Determines the workload and the expected consistency models for `kvtest check`. */
 
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
-import type { ClaimName } from "../../checker/judge.js";
+import type { CheckName } from "../../checker/judge.js";
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
 import {
   checkerForWorkload,
@@ -34,10 +34,10 @@ export interface SubjectFlags {
 export interface CheckSubject {
   /** The workload, or null for registers with read, write and cas. */
   readonly workload: CheckableWorkload | null;
-  /** Additional models that are claimed for registers; null if there are none. */
+  /** Additional models that are expected for registers; null if there are none. */
   readonly consistency: readonly string[] | null;
   /** The checks that decide the verdict, or null for the default. */
-  readonly claims: readonly ClaimName[] | null;
+  readonly expectedChecks: readonly CheckName[] | null;
   /** Such as "p99 < 50ms". */
   readonly limits: readonly string[];
   /** Whether no value may be written twice to a key. */
@@ -123,7 +123,7 @@ export function parseCheckSubject(
     flags.expect === undefined ? null : readExpected(flags.expect, hasLevels, problems);
   const models = expected === null || expected.models.length === 0 ? null : expected.models;
   if (models !== null) problems.push(...modelProblems(models, name));
-  if (hasLevels && expected?.claims.includes("linearizable") === true) {
+  if (hasLevels && expected?.expectedChecks.includes("linearizable") === true) {
     problems.push(...modelProblems(["linearizable"], name));
   }
 
@@ -147,7 +147,7 @@ export function parseCheckSubject(
   return {
     workload,
     consistency: ofRegisters ? models : null,
-    claims: expected?.claims ?? null,
+    expectedChecks: expected?.expectedChecks ?? null,
     limits: expected?.limits ?? config?.limits ?? [],
     distinctValues: name === "unique-register",
   };
@@ -164,9 +164,9 @@ function workloadOf(
 ): CheckableWorkload | null {
   if (name === "register" || name === "unique-register") return null;
   if (name === "list-append" || name === "rw-register") {
-    const claimed =
+    const defaultModels =
       own !== null && "consistency" in own ? own.consistency : ["strict-serializable"];
-    return { name, consistency: models ?? claimed };
+    return { name, consistency: models ?? defaultModels };
   }
   if (own?.name === name) return own;
   // For a file, the accounts are determined when it has been read.

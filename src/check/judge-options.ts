@@ -5,7 +5,7 @@ import { LEVELS } from "../../checker/isolation/levels.js";
 import {
   builtInChecks,
   type Checker,
-  CLAIM_NAMES,
+  CHECK_NAMES,
   type JudgeOptions,
 } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
@@ -18,7 +18,7 @@ export interface CheckOptions {
   readonly allowUntested: boolean;
   /** Budget of the linearizability search, in steps. */
   readonly stepsMax?: number;
-  /** Checkers to run in addition to those that decide the claims. Default: all that apply. */
+  /** Checkers to run in addition to those that decide the expectations. Default: all that apply. */
   readonly informational?: readonly string[];
   /** The code of the checkers that the test names. */
   readonly checkers?: readonly Checker[];
@@ -28,11 +28,11 @@ export function createJudgeOptions(
   config: TestSpec,
   { allowUntested, stepsMax, informational, checkers = [] }: CheckOptions,
 ): JudgeOptions {
-  const { workload, claims, limits = [] } = config;
+  const { workload, expectedChecks, limits = [] } = config;
   const usualCheckers = limits.length === 0 ? informational : undefined;
   return {
     workload: workload.check ?? undefined,
-    claims,
+    expectedChecks,
     checkers: [
       ...listRecordedCheckers(config, checkers.map(hideInResults)),
       ...limits.map(createLimitChecker),
@@ -45,7 +45,7 @@ export function createJudgeOptions(
     consistency: workload.check?.consistency,
     stepsMax,
     // The built-in checkers know nothing about the workload of a user. Limits are measured by
-    // checkers that nothing claims.
+    // checkers that nothing expects.
     informational: workload.check === null ? ["statistics"] : usualCheckers,
   };
 }
@@ -54,7 +54,7 @@ export function createJudgeOptions(
 const NAMES = [
   ...Object.keys(SEVERITY),
   "evidence",
-  ...CLAIM_NAMES,
+  ...CHECK_NAMES,
   ...CONSISTENCY_NAMES,
   ...MODEL_NAMES,
   ...LEVELS.map(({ name }) => name),

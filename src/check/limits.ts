@@ -33,7 +33,7 @@ type Judged = Pick<RunVerdict, "verdicts" | "lostWrites">;
 export function createLimitChecker(text: string): Checker {
   const limit = parseExpectation(text);
   if (limit.kind !== "limit") {
-    throw new Error(limit.kind === "problem" ? limit.problem : `"${text}" is a claim, not a limit`);
+    throw new Error(limit.kind === "problem" ? limit.problem : `"${text}" is a check, not a limit`);
   }
   return {
     name: limit.text,
@@ -300,7 +300,7 @@ function describeValue(limit: Limit, value: number, prefix = ""): string {
  * The status of a verdict without its limits. A missed limit is a measurement, which a busy machine
  * or a short run may explain, and no proof.
  */
-export const judgeWithoutLimits = ({ verdicts, claims }: RunVerdict): Validity =>
+export const judgeWithoutLimits = ({ verdicts, expectedChecks }: RunVerdict): Validity =>
   worstValidity(
-    verdicts.filter(({ checker, role }) => claims.includes(checker) && role !== "limit"),
+    verdicts.filter(({ checker, role }) => expectedChecks.includes(checker) && role !== "limit"),
   );

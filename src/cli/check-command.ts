@@ -1,7 +1,7 @@
 /** `kvtest check FILE|RUN`: runs the checkers on a recorded history. Changes no file. */
 
 import { Command } from "commander";
-import { CLAIM_NAMES } from "../../checker/judge.js";
+import { CHECK_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
 import { checkPath, type CheckResult } from "../check/check-path.js";
 import { inputInWords } from "../check/check-input.js";
@@ -35,7 +35,7 @@ More options: add --all to --help`;
 const NAMES_HELP = `
 Workloads: ${CHECKABLE_NAMES.join(", ")}
 Models: ${MODEL_NAMES.join(", ")}
-Claims: ${CLAIM_NAMES.join(", ")}`;
+Checks for --expect: ${CHECK_NAMES.join(", ")}`;
 
 export function checkCommand(): Command {
   const command = new Command("check")

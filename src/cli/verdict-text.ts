@@ -46,11 +46,11 @@ export function paint(style: Style, status: Validity, text: string): string {
 
 /** One line per checker, the smallest counterexample, and the first anomaly. */
 export function formatChecks(verdict: RunVerdict, style: Style): string {
-  const isClaimed = ({ checker }: Result): boolean => verdict.claims.includes(checker);
-  const lines = verdict.verdicts.filter(isClaimed).map((check) => formatCheck(check, style));
-  const unclaimed = verdict.verdicts.filter((check) => !isClaimed(check));
-  if (unclaimed.length > 0) {
-    lines.push("", "Not required:", ...unclaimed.map((check) => formatCheck(check, style)));
+  const isExpected = ({ checker }: Result): boolean => verdict.expectedChecks.includes(checker);
+  const lines = verdict.verdicts.filter(isExpected).map((check) => formatCheck(check, style));
+  const informational = verdict.verdicts.filter((check) => !isExpected(check));
+  if (informational.length > 0) {
+    lines.push("", "Not required:", ...informational.map((check) => formatCheck(check, style)));
   }
 
   const picture = formatCounterexample(verdict, style);

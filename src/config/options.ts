@@ -4,7 +4,7 @@ import * as z from "zod";
 import { toKebabCase, invalidValue } from "../../checker/base/text.js";
 import type { ConsistencyName } from "../../checker/consistency/models.js";
 import type { LevelName } from "../../checker/isolation/levels.js";
-import type { ClaimName } from "../../checker/judge.js";
+import type { CheckName } from "../../checker/judge.js";
 import { NODE_NAME } from "../../nemesis/system.js";
 import { NODES_MAX, nameNodes, NAMED_NODES_MAX } from "../core/test-spec.js";
 import {
@@ -29,7 +29,7 @@ import { isFaultSetting } from "./faults.js";
 
 type Limit = `${string}${"<" | ">" | "="}${string}` | `converges within ${string}`;
 /** A check, a consistency model, an isolation level, or a limit such as "p99 < 50ms". */
-export type Expect = ClaimName | ConsistencyName | LevelName | Limit;
+export type Expect = CheckName | ConsistencyName | LevelName | Limit;
 
 const PAIRS = z
   .custom<{ readonly [name: string]: unknown } | string | readonly string[]>()

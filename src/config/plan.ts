@@ -5,7 +5,7 @@
 
 import { randomInt } from "node:crypto";
 import { invalidValue, formatList } from "../../checker/base/text.js";
-import { CLAIM_NAMES } from "../../checker/judge.js";
+import { CHECK_NAMES } from "../../checker/judge.js";
 import type { ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
 import {
   isRegister,
@@ -18,7 +18,7 @@ import { requireValue } from "../core/usage-error.js";
 import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { type Workload, listMethods } from "../workload/workload.js";
-import { chooseClaims } from "./claims.js";
+import { chooseExpectedChecks } from "./expected-checks.js";
 import { readWrittenTrials } from "./faults-file.js";
 import type { PlannedTest, LoadedTest } from "./loaded-test.js";
 import {
@@ -126,7 +126,7 @@ export interface PlanContext {
 /** The `deleteRate` of a register workload, unless the test sets one or cannot have deletes. */
 const DELETE_RATE = 0.15;
 
-/** The second half of planning: chooses the workload, the faults and the claims. */
+/** The second half of planning: chooses the workload, the faults and the expectations. */
 export function planOnCluster(
   loaded: LoadedTest,
   { database, placement, freshSeed }: PlanContext,
@@ -183,20 +183,20 @@ export function planOnCluster(
   if (chosen === null) return { ok: false, problems };
 
   const subject = { database, workload: chosen, faults: nemesis.faults };
-  const { check, ...claimed } = chooseClaims(subject, load.expect, problems);
+  const { check, ...expected } = chooseExpectedChecks(subject, load.expect, problems);
 
   // After a delete, a read of nothing does not identify its write, which the checkers of weaker
   // models need.
   const canDelete =
-    support.operations.includes("delete") && !claimed.claims.includes("consistency");
+    support.operations.includes("delete") && !expected.expectedChecks.includes("consistency");
   const workload =
     canDelete && loaded.workload === undefined && isRegister(chosen)
       ? WORKLOADS.get(chosen.name)!.create({ deleteRate: DELETE_RATE, ...chosen.options })
       : chosen;
 
-  // A checker with the name of one of kvtest's would take its place, and the claim would pass
+  // A checker with the name of one of kvtest's would take its place, and the expectation would pass
   // unchecked.
-  const taken: readonly string[] = check === null ? claimed.claims : CLAIM_NAMES;
+  const taken: readonly string[] = check === null ? expected.expectedChecks : CHECK_NAMES;
   for (const checker of loaded.checkers.filter((ownChecker) => taken.includes(ownChecker.name))) {
     problems.push(
       invalidValue(
@@ -226,7 +226,7 @@ export function planOnCluster(
       options["timeout"] === undefined ? (workload.timeoutMs ?? load.timeout) : load.timeout,
     recoveryTimeoutMs: load.recoveryTimeout,
     nemesis,
-    ...claimed,
+    ...expected,
     ...(loaded.checkers.length > 0 && { checkers: loaded.checkers.map((checker) => checker.name) }),
   };
 

@@ -46,7 +46,7 @@ export interface PossibleFault {
   /** The words that its parameters may have, for `--set`. */
   readonly params: { readonly [param: string]: readonly string[] };
   /** Whether the test still expects something under this kind of fault. */
-  readonly keepsClaims: boolean;
+  readonly keepsExpectations: boolean;
 }
 
 /** The same options without those of faults. */
@@ -55,8 +55,16 @@ export const withoutFaults = (options: GivenOptions): GivenOptions => ({
   set: omit(options.set ?? {}, Object.keys(splitSettings(options).faults)),
 });
 
-export const expectsSomething = ({ claims, limits, checkers, workload }: TestSpec): boolean =>
-  claims.length > 0 || limits !== undefined || checkers !== undefined || workload.check === null;
+export const expectsSomething = ({
+  expectedChecks,
+  limits,
+  checkers,
+  workload,
+}: TestSpec): boolean =>
+  expectedChecks.length > 0 ||
+  limits !== undefined ||
+  checkers !== undefined ||
+  workload.check === null;
 
 /** Plans a test with other options on the same cluster. */
 type Replan = (planned: PlannedTest, options: GivenOptions) => ParseResult<PlannedTest>;
@@ -120,11 +128,11 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan): readon
     const usable = Object.fromEntries(params);
     if (params.some(([, words]) => words.length === 0)) return [];
 
-    // Planning a test with this kind alone shows whether it can run, and what it still claims.
+    // Planning a test with this kind alone shows whether it can run, and what it still expects.
     const alone = { nemesis: kind, trials: RANDOM_TRIALS, set: usable, timeLimit: 1, seed: 0 };
     const tried = replan(planned, mergeOptions(loaded.options, alone));
     return tried.ok
-      ? { kind, params: usable, keepsClaims: expectsSomething(tried.value.test) }
+      ? { kind, params: usable, keepsExpectations: expectsSomething(tried.value.test) }
       : [];
   });
 }
@@ -139,7 +147,7 @@ export function expandAllFaults(
   replan: Replan,
 ): ParseResult<GivenOptions> {
   const possible = listPossibleFaults(calm, replan);
-  const promised = possible.filter(({ keepsClaims }) => keepsClaims);
+  const promised = possible.filter(({ keepsExpectations }) => keepsExpectations);
   const faults = promised.length > 0 ? promised : possible;
   if (faults.length === 0) {
     return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
@@ -172,8 +180,8 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
   // A database that promises nothing under faults still gets the faults, so that it does not pass
   // without having had any.
-  const chosen = usable.some(({ keepsClaims }) => keepsClaims)
-    ? usable.filter(({ keepsClaims }) => keepsClaims)
+  const chosen = usable.some(({ keepsExpectations }) => keepsExpectations)
+    ? usable.filter(({ keepsExpectations }) => keepsExpectations)
     : usable;
 
   // Why a kind, or its faults with these values, are not tested. Null means that they are.
@@ -185,7 +193,7 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
     const fits =
       values.length === 0 || values.some((value) => fault?.params[param]?.includes(value));
     if (fault !== undefined && chosen.includes(fault) && fits) return null;
-    if (fault?.keepsClaims === false) {
+    if (fault?.keepsExpectations === false) {
       return "the database promises nothing under it; to test it, add --expect";
     }
     if (excluded.includes(kind)) return "the definition lists it under `withoutFaults`";

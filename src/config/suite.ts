@@ -29,11 +29,11 @@ export interface TestDefinition {
   /** These options override those of the suite. */
   readonly run?: SuiteOptions;
   /**
-   * Claims (linearizable, fresh, converges, ...) and limits ("p99 < 50ms during partition").
-   * Default: what the database promises.
+   * What must hold: checks (linearizable, fresh, converges, ...) and limits ("p99 < 50ms during
+   * partition"). Default: what the database promises.
    */
   readonly expect?: readonly Expect[] | Expect;
-  /** "invalid": the test passes when a claim is refuted or a limit is missed. Default: valid. */
+  /** "invalid": the test passes when a check fails or a limit is missed. Default: valid. */
   readonly expected?: "valid" | "invalid";
   /** How often `kvtest ci` runs it, for a defect that does not show every time. Default: 1. */
   readonly runs?: number;
@@ -78,7 +78,7 @@ export const defineConfig = (suite: SuiteDefinition): SuiteDefinition => suite;
 export interface SuiteTest {
   readonly name: string;
   readonly planned: PlannedTest;
-  /** The claims and limits of the test. */
+  /** The expected checks and limits of the test. */
   readonly expect: readonly string[];
   readonly expected: "valid" | "invalid";
   readonly unknown: UnknownPolicy;
@@ -149,7 +149,7 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
     return {
       ...test,
       planned: plan.value,
-      expect: test.expect ?? plan.value.test.claims,
+      expect: test.expect ?? plan.value.test.expectedChecks,
       isSeeded: plan.value.loaded.options["seed"] !== undefined,
     };
   });
@@ -335,7 +335,7 @@ function readExpectations(
   report: Report,
 ): readonly string[] | undefined {
   if (expect === undefined) return undefined;
-  if (expect.length === 0) report(path, "expected at least one claim or limit");
+  if (expect.length === 0) report(path, "expected at least one check or limit");
   const texts = [expect].flat().flatMap((written, i) => {
     const expectation = parseExpectation(written);
     if (expectation.kind === "problem") {

@@ -3,7 +3,7 @@
  * implement this.
  */
 
-import type { Checker, ClaimName } from "../../checker/judge.js";
+import type { Checker, CheckName } from "../../checker/judge.js";
 import type { DataCoverage, NodeExit, Failover } from "../../checker/run/run-record.js";
 import type { CustomFault, FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
 import type { Given } from "../option.js";
@@ -154,7 +154,7 @@ export interface DatabaseSupport {
   readonly delayMs?: number;
 }
 
-/** What a run claims by default. */
+/** What a run expects by default. */
 export interface Promised {
   /** The consistency model of registers, or null if the database promises no model. */
   readonly registers: string | null;
@@ -162,17 +162,17 @@ export interface Promised {
   readonly transactions: string | null;
   /** Workloads such as watch, lock and log, whose checks the database need not pass. */
   readonly except?: readonly string[];
-  /** Whether the promises hold under faults. If not, a run with faults claims nothing. */
+  /** Whether the promises hold under faults. If not, a run with faults expects nothing. */
   readonly underFaults: boolean;
   /** The replicas converge only under these kinds of faults. Absent: under all. */
   readonly convergesUnder?: readonly string[];
   /** The promises do not hold after these faults. */
   readonly unpromised?: TestSpec["unpromised"];
   /**
-   * Claimed in every run, together with the check of its workload. Only limits can be expected in
+   * Expected in every run, together with the check of its workload. Only limits can be expected in
    * addition.
    */
-  readonly always?: readonly ClaimName[];
+  readonly always?: readonly CheckName[];
 }
 
 /**

@@ -1,11 +1,11 @@
 /**
- * Parses `--expect`, and `expect` in a suite: claims ("converges"), models ("serializable") and
+ * Parses `--expect`, and `expect` in a suite: checks ("converges"), models ("serializable") and
  * limits ("p99 < 50ms during partition").
  */
 
 import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelNamed } from "../../checker/isolation/levels.js";
-import { CLAIM_NAMES, type ClaimName } from "../../checker/judge.js";
+import { CHECK_NAMES, type CheckName } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 
@@ -60,17 +60,17 @@ export interface Limit {
   readonly during: string | null;
 }
 
-interface ClaimExpectation {
-  readonly kind: "claim";
+interface CheckExpectation {
+  readonly kind: "check";
   readonly text: string;
-  readonly claim: ClaimName;
+  readonly check: CheckName;
   /**
-   * With the claim "consistency": the model or isolation level that is required, such as "causal".
+   * With the check "consistency": the model or isolation level that is required, such as "causal".
    */
   readonly model?: string;
 }
 
-export type Expectation = ClaimExpectation | Limit;
+export type Expectation = CheckExpectation | Limit;
 
 /**
  * Metrics that have one value for the whole run, with the kind of operation that they are about.
@@ -95,10 +95,10 @@ export function parseExpectation(
   text: string,
 ): Expectation | { readonly kind: "problem"; readonly problem: string } {
   const words = text.trim().replace(/\s+/g, " ");
-  const claim = CLAIM_NAMES.find((claimName) => claimName === words);
-  if (claim !== undefined) return { kind: "claim", text: words, claim };
+  const check = CHECK_NAMES.find((checkName) => checkName === words);
+  if (check !== undefined) return { kind: "check", text: words, check };
   if (parseConsistencyName(words).kind !== "problem" || levelNamed(words).kind !== "unknown") {
-    return { kind: "claim", text: words, claim: "consistency", model: words };
+    return { kind: "check", text: words, check: "consistency", model: words };
   }
 
   const problem = (why: string) => ({
@@ -110,7 +110,7 @@ export function parseExpectation(
   const match = LIMIT.exec(within === null ? words : `converges within <= ${within[1]}`);
   if (match === null) {
     return problem(
-      `expected a claim (${[...new Set([...CLAIM_NAMES, ...CONSISTENCY_NAMES])].join(", ")}), an isolation level such as serializable or snapshot-isolation, or a limit, ${LIMIT_EXAMPLES}`,
+      `expected a check (${[...new Set([...CHECK_NAMES, ...CONSISTENCY_NAMES])].join(", ")}), an isolation level such as serializable or snapshot-isolation, or a limit, ${LIMIT_EXAMPLES}`,
     );
   }
 
@@ -170,7 +170,7 @@ export function parseExpectation(
 
 export interface Expected {
   /** The checks that decide the verdict, besides the limits. */
-  readonly claims: readonly ClaimName[];
+  readonly expectedChecks: readonly CheckName[];
   /**
    * Models of registers, or isolation levels. Whether the workload has them is not checked here.
    */
@@ -190,16 +190,16 @@ export function readExpected(text: string, hasLevels: boolean, problems: string[
     return [];
   });
 
-  const claims = expectations.flatMap((expectation): ClaimName | [] => {
+  const expectedChecks = expectations.flatMap((expectation): CheckName | [] => {
     if (expectation.kind === "limit") {
       return expectation.metric === "converges within" ? "converges" : [];
     }
-    return hasLevels && expectation.model !== undefined ? "isolation" : expectation.claim;
+    return hasLevels && expectation.model !== undefined ? "isolation" : expectation.check;
   });
   return {
-    claims: [...new Set(claims)],
+    expectedChecks: [...new Set(expectedChecks)],
     models: expectations.flatMap((expectation) =>
-      expectation.kind === "claim" ? (expectation.model ?? []) : [],
+      expectation.kind === "check" ? (expectation.model ?? []) : [],
     ),
     limits: expectations.flatMap((expectation) =>
       expectation.kind === "limit" ? expectation.text : [],

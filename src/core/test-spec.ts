@@ -8,7 +8,7 @@ import * as z from "zod";
 import type { JsonObject } from "../../checker/base/json.js";
 import { parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelNamed, levelProblems } from "../../checker/isolation/levels.js";
-import { CLAIM_NAMES } from "../../checker/judge.js";
+import { CHECK_NAMES } from "../../checker/judge.js";
 import type { Validity } from "../../checker/verdict.js";
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
 import { type CheckableWorkload, WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
@@ -294,12 +294,13 @@ const testFields = {
    */
   recoveryTimeoutMs: z.number().positive().max(DAY_MS).exactOptional(),
   nemesis,
-  claims: z.array(z.enum(CLAIM_NAMES)).readonly(),
-  /** `converges` is claimed too if a node that serves no clients turns out to answer reads. */
+  expectedChecks: z.array(z.enum(CHECK_NAMES)).readonly(),
+  /** `converges` is expected too if a node that serves no clients turns out to answer reads. */
   convergesIfReadable: z.literal(true).exactOptional(),
   /**
-   * The claims are the database's promises, and do not hold after these faults. The field is absent
-   * if the promises hold after all faults of the test, or if the user chose the claims.
+   * The expectations are the database's promises, and do not hold after these faults. The field is
+   * absent if the promises hold after all faults of the test, or if the user chose the
+   * expectations.
    */
   unpromised: z
     .array(z.enum(["damage", "wipe"]))
@@ -354,12 +355,15 @@ export const isRegister = ({ check }: { readonly check?: CheckableWorkload | nul
   check?.name === "register" || check?.name === "unique-register";
 
 /** Whether the checks rely on each client having one connection for all its operations. */
-export function needsSessions({ workload: { isBuiltIn, check }, claims }: TestSpec): boolean {
+export function needsSessions({
+  workload: { isBuiltIn, check },
+  expectedChecks,
+}: TestSpec): boolean {
   const levels = (check?.consistency ?? []).map((name) => levelNamed(name));
   return (
     !isBuiltIn ||
     ["lock", "jobs", "watch", "log"].includes(check?.name ?? "") ||
-    claims.includes("consistency") ||
+    expectedChecks.includes("consistency") ||
     levels.some((named) => named.kind === "level" && named.level.order === "process")
   );
 }

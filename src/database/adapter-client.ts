@@ -53,7 +53,7 @@ export interface AdapterClientOptions {
   readonly jobLeaseMs?: number;
   /** Default: keys and values are sent as they are. */
   readonly encoding?: Encoding;
-  /** Whether the test claims that every node knows the latest write. Default: no. */
+  /** Whether the test expects that every node knows the latest write. Default: no. */
   readonly isFresh?: boolean;
   /** Whether the client consists only of kvtest's own code. Default: no. */
   readonly isOwn?: boolean;

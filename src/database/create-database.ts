@@ -320,7 +320,7 @@ export async function connectClients(
   const survey = await checkDefinition(cluster, chosen, context, {
     edgeCases: wanted,
     isOneByOne: earlierExits !== null,
-    isFresh: test.claims.includes("linearizable"),
+    isFresh: test.expectedChecks.includes("linearizable"),
   });
   const exits = survey?.exits ?? [];
   const tried = survey?.results.edgeCases ?? null;
@@ -531,7 +531,7 @@ function describeClients(
         locks,
         jobLeaseMs: check?.name === "jobs" ? Number(options["lease"]) : undefined,
         encoding,
-        isFresh: test.claims.includes("linearizable"),
+        isFresh: test.expectedChecks.includes("linearizable"),
         isOwn,
         isShared: typeof definition.client === "object" && !hasSession,
         checksWaiting: !isOwn && !test.database.isBuiltIn && definition.smokeTest !== false,

@@ -46,7 +46,7 @@ export { applySteps, runSteps, type TransactionAccess } from "./run-steps.js";
 export type HardwareFaultConfig = HardwareAccess<Probe>;
 
 /**
- * What the documentation of a database promises. A run claims this by default. A model of null
+ * What the documentation of a database promises. A run expects this by default. A model of null
  * promises nothing. Default: registers are linearizable, transactions strictly serializable, and no
  * acknowledged write is lost.
  */
@@ -66,7 +66,7 @@ export interface Promises {
   readonly jobs?: boolean;
   /** If false, a log may lose, duplicate or reorder messages. */
   readonly log?: boolean;
-  /** If false, a fault may lose acknowledged writes, so a run with faults claims nothing. */
+  /** If false, a fault may lose acknowledged writes, so a run with faults expects nothing. */
   readonly underFaults?: boolean;
 }
 

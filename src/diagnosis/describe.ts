@@ -39,15 +39,15 @@ export type Subject = Readonly<z.output<typeof subjectSchema>>;
 
 /** Says what was tested, and what was expected of it. */
 export function describeSubject(config: RunConfig, verdict: RunVerdict | null = null): Subject {
-  const { database, nodes, workload, claims, limits = [], checkers = [] } = config;
+  const { database, nodes, workload, expectedChecks, limits = [], checkers = [] } = config;
   const models = workload.check?.consistency ?? [];
-  const named = claims.flatMap((claim) =>
-    ["consistency", "isolation"].includes(claim) && models.length > 0 ? models : claim,
+  const named = expectedChecks.flatMap((checkName) =>
+    ["consistency", "isolation"].includes(checkName) && models.length > 0 ? models : checkName,
   );
 
   // The run may have found nodes that serve no clients but answer reads.
-  if (verdict?.claims.includes("converges") === true) named.push("converges");
-  if (verdict?.claims.includes("durable") === true) named.push("durable");
+  if (verdict?.expectedChecks.includes("converges") === true) named.push("converges");
+  if (verdict?.expectedChecks.includes("durable") === true) named.push("durable");
 
   const { name, title = name, version, description } = database;
   return {

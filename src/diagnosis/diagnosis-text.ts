@@ -30,10 +30,11 @@ export const describeRest = ({ meaning, circumstances, holds }: Violation): stri
   [meaning, circumstances, holds].filter((text) => text !== "").join(" ");
 
 /** Describes the required checks that could not decide. They are shown beside any violation. */
-export const listUndecided = ({ verdicts, claims }: RunVerdict): readonly string[] =>
+export const listUndecided = ({ verdicts, expectedChecks }: RunVerdict): readonly string[] =>
   verdicts
     .filter(
-      (check) => check.status === "unknown" && claims.includes(check.checker) && !isEvidence(check),
+      (check) =>
+        check.status === "unknown" && expectedChecks.includes(check.checker) && !isEvidence(check),
     )
     .map((check) => `${capitalize(describeVerdict(check))}. ${capitalize(check.because)}`);
 

@@ -48,18 +48,18 @@ const OF_CHECKER = new Map<string, NextStep>([
  * Chooses the advice for an unknown verdict, and returns null for any other. Missing evidence comes
  * first, because it explains why other checks could not decide.
  */
-export function findNextStep({ status, verdicts, claims }: RunVerdict): NextStep | null {
+export function findNextStep({ status, verdicts, expectedChecks }: RunVerdict): NextStep | null {
   if (status !== "unknown") return null;
 
   const open = verdicts.filter(
-    (check) => check.status === "unknown" && claims.includes(check.checker),
+    (check) => check.status === "unknown" && expectedChecks.includes(check.checker),
   );
   const first = open.find(isEvidence) ?? open[0];
   if (first?.thrown) return "a-checker-failed";
   if (first?.checker === "expected") return "nothing-was-expected";
 
   // Only kvtest's own runs must have completed, and only they can be repeated with its options.
-  if (!claims.includes("completed")) return "a-history-from-elsewhere-is-undecided";
+  if (!expectedChecks.includes("completed")) return "a-history-from-elsewhere-is-undecided";
   return (first && chooseStep(first)) ?? "a-check-could-not-decide";
 }
 

@@ -50,14 +50,14 @@ export const DATA_CHECKERS = ["intact", "robust"];
 
 /** Collects what the commands print about a verdict. */
 export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
-  const { status, verdicts, claims } = verdict;
+  const { status, verdicts, expectedChecks } = verdict;
 
   // The checks of unusual keys and values are no expectations: they appear only if they have found
   // a defect.
   const expected = verdicts
     .filter(
       (check) =>
-        claims.includes(check.checker) &&
+        expectedChecks.includes(check.checker) &&
         !isEvidence(check) &&
         !DATA_CHECKERS.includes(check.checker),
     )
@@ -103,9 +103,12 @@ export const describeLogged = ({ verdicts }: RunVerdict): string | null =>
  * Says why a verdict is unknown. If evidence is missing, that is given as the reason, together with
  * any checkers that threw.
  */
-function explainUnknown({ verdicts, claims }: RunVerdict): Pick<Outline, "title" | "reason"> {
+function explainUnknown({
+  verdicts,
+  expectedChecks,
+}: RunVerdict): Pick<Outline, "title" | "reason"> {
   const open = verdicts.filter(
-    ({ status, checker }) => status === "unknown" && claims.includes(checker),
+    ({ status, checker }) => status === "unknown" && expectedChecks.includes(checker),
   );
   const missing = open.filter(isEvidence);
   if (missing.length === 0) {

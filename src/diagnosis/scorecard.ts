@@ -38,7 +38,12 @@ const DETAIL_LENGTH_MAX = 300;
  * workloads get the row of their own checker, and those of the four that apply to them. Whatever
  * else the test expects follows.
  */
-export function scoreVerdict({ status, verdicts, claims, lostWrites }: RunVerdict): Scorecard {
+export function scoreVerdict({
+  status,
+  verdicts,
+  expectedChecks,
+  lostWrites,
+}: RunVerdict): Scorecard {
   const hasRegisters = Boolean(findDetails(verdicts, "fresh")?.reads);
   const isMeasured = new Map([
     ["durable", lostWrites !== null],
@@ -50,9 +55,9 @@ export function scoreVerdict({ status, verdicts, claims, lostWrites }: RunVerdic
   const shown = [
     ...ran.filter(isOwn),
     ...[...STANDARD.keys()].filter(
-      (checker) => hasRegisters || claims.includes(checker) || isMeasured.get(checker),
+      (checker) => hasRegisters || expectedChecks.includes(checker) || isMeasured.get(checker),
     ),
-    ...ran.filter((checker) => claims.includes(checker)),
+    ...ran.filter((checker) => expectedChecks.includes(checker)),
   ];
 
   const scores = shown.map((checker): Score => {
@@ -69,7 +74,7 @@ export function scoreVerdict({ status, verdicts, claims, lostWrites }: RunVerdic
       ...row,
       answer: formatAnswer(row),
       detail: truncate(row.detail.replace(/\.$/, ""), DETAIL_LENGTH_MAX),
-      isExpected: claims.includes(checker),
+      isExpected: expectedChecks.includes(checker),
     };
   });
   // Two checkers decide linearizability if the test expects it as a model.

@@ -137,8 +137,8 @@ export interface Evidence extends Recording {
 }
 
 /**
- * Lists the symptoms of a run. Every refuted claim has one. Stale reads, lost writes and diverged
- * replicas are listed even if the test allows them.
+ * Lists the symptoms of a run. Every refuted expectation has one. Stale reads, lost writes and
+ * diverged replicas are listed even if the test allows them.
  */
 export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const { verdict } = evidence;
@@ -146,7 +146,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const isRefuted = (checker: string): boolean =>
     refuted.some((check) => check.checker === checker);
   const isRequired = (checker: string): boolean =>
-    isRefuted(checker) && verdict.claims.includes(checker);
+    isRefuted(checker) && verdict.expectedChecks.includes(checker);
 
   // Find the reads that missed a write.
   const model = findDetails(verdict.verdicts, "linearizable")?.model;
@@ -187,7 +187,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     separateUnproven({ ...candidate, isRequired: isRequired(candidate.checker) }, verdict),
   );
 
-  // A refuted claim that none of these explains is described in the words of its checker.
+  // A refuted expectation that none of these explains is described in the words of its checker.
   const isExplained = (checker: string): boolean =>
     symptoms.some(
       (symptom) =>
@@ -663,7 +663,7 @@ function showExitInRecovery(history: Evidence["history"]): Pick<Example, "why" |
   };
 }
 
-/** The symptom of a refuted claim, in the words of its checker. */
+/** The symptom of a refuted expectation, in the words of its checker. */
 function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
   const { checker, witness, example = witness } = verdict;
 
@@ -700,7 +700,7 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
   };
 }
 
-/** Names the kind of defect that a refuted claim stands for. */
+/** Names the kind of defect that a refuted expectation stands for. */
 function choosePattern(verdict: Result): string {
   const { checker } = verdict;
   const known = verdict.pattern ?? findPattern(checker);
@@ -710,7 +710,7 @@ function choosePattern(verdict: Result): string {
   return `the check "${checker}" failed`;
 }
 
-/** The scene of a refuted claim: that of its proof, or else the trial in which it broke. */
+/** The scene of a refuted expectation: that of its proof, or else the trial in which it broke. */
 function locateVerdict(
   { checker, heldForTrials }: Result,
   shown: readonly Operation[],

@@ -204,23 +204,23 @@ const nameColumnOf = ({ pattern, checker }: PlacedSymptom, evidence: Evidence): 
 
 /** The required properties, those that were measured anyway, and those that some trial violated. */
 function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): readonly Column[] {
-  const { verdicts, claims, lostWrites } = evidence.verdict;
+  const { verdicts, expectedChecks, lostWrites } = evidence.verdict;
   const isLinear =
-    claims.includes("linearizable") && verdicts.some(({ checker }) => checker === "fresh");
+    expectedChecks.includes("linearizable") && verdicts.some(({ checker }) => checker === "fresh");
   const columns = new Map<string, Column>();
   const add = (column: Column): void =>
     void columns.set(column.name, { ...columns.get(column.name), ...column });
 
   for (const verdict of verdicts) {
     const { checker, status, role } = verdict;
-    const isRequired = claims.includes(checker) || (checker === "fresh" && isLinear);
+    const isRequired = expectedChecks.includes(checker) || (checker === "fresh" && isLinear);
     const isShown = ["fresh", "converges"].includes(checker) && status !== "unknown";
     const isOwn = isRequired && role === undefined && checker !== "intact" && checker !== "robust";
 
     // The column of stale reads stands for linearizability, unless that is undecided.
     if (checker === "linearizable" && isLinear && status !== "unknown") continue;
     if (checker === "converges" && lostWrites !== null) {
-      const isKeptRequired = isLinear || claims.includes("durable");
+      const isKeptRequired = isLinear || expectedChecks.includes("durable");
       add({ name: LOST, isRequired: isKeptRequired });
     }
     if (isShown || isOwn) add({ name: nameColumn(checker, evidence), verdict, status, isRequired });

@@ -300,7 +300,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
 
   // Where both sides of a partition took writes, the example is from that partition.
   const isLinear =
-    verdict.claims.includes("linearizable") &&
+    verdict.expectedChecks.includes("linearizable") &&
     ["linearizable", "converges"].includes(symptom.checker);
   const splits = isLinear ? listSplits(history) : [];
   const ofSplits = symptom.occurrences.filter(({ causes }) =>

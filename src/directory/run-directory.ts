@@ -201,7 +201,7 @@ export const storedVerdict = z.object({
   format: z.literal(1),
   status: validity,
   because: z.string(),
-  claims: z.array(z.string()),
+  expectedChecks: z.array(z.string()),
   verdicts: z.array(
     z.object({
       status: validity,

@@ -30,7 +30,7 @@ import type { ProtocolConfig } from "./server/protocol/wire.js";
 import { startReferenceCluster } from "./start-cluster.js";
 import type { Dial } from "./connection.js";
 import { ElectedLeaderClient } from "./elected-leader-client.js";
-import { MATRIX_FAULTS } from "./modes/claims.js";
+import { MATRIX_FAULTS } from "./modes/promises.js";
 import { scaleTimeout } from "./modes/mode.js";
 import { findMode, MODE_NAMES, modeOf, MODES } from "./modes/modes.js";
 import { RegisterClient } from "./register-client.js";
@@ -280,7 +280,7 @@ export function describeReferenceStore({ protocol, nodes, bug, given }: StoreCon
 
 /**
  * Lists what the store guarantees. It guarantees nothing without fsync, with a planted bug, or
- * under faults that the claims matrix does not test, such as wrong clocks.
+ * under faults that the matrix of promises does not test, such as wrong clocks.
  */
 function listGuarantees(
   { protocol, nodes, bug, fsync }: StoreConfig,

@@ -91,7 +91,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       nodes,
       lanes: describeLanes(history, nodes, end / 1e9),
       faults,
-      checks: verdict.verdicts.map((each) => describeCheck(each, verdict.claims, faults)),
+      checks: verdict.verdicts.map((each) => describeCheck(each, verdict.expectedChecks, faults)),
       levels: describeLevels(findDetails(verdict.verdicts, "isolation")),
       stale: describeStaleReads(findDetails(verdict.verdicts, "fresh")),
       weakSettings: isOrderViolated ? (config?.database.weakSettings ?? []) : [],
@@ -186,7 +186,7 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
   ["Timeout", formatDuration(config.timeoutMs)],
   ["Duration", formatDuration(config.timeLimitMs)],
   ["Faults", describeNemesis(config)],
-  ["Required", formatList(config.claims)],
+  ["Required", formatList(config.expectedChecks)],
   ["Seed", String(config.seed)],
   ["Started", formatStart(config.startedAt)],
   ["kvtest", config.version],
@@ -320,7 +320,7 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
 
 const describeCheck = (
   { checker, status, because, properties: [model] = [] }: Result,
-  claims: readonly string[],
+  expectedChecks: readonly string[],
   faults: readonly FaultOnPage[],
 ): Check => {
   const name =
@@ -331,7 +331,7 @@ const describeCheck = (
   return {
     name: checker === "tested" && !isEffectKnown ? "Operations succeeded" : name,
     status,
-    isRequired: claims.includes(checker),
+    isRequired: expectedChecks.includes(checker),
     because: capitalize(truncate(because, 1500)),
   };
 };
@@ -385,8 +385,10 @@ function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summ
 
   // Linearizability is always proved. For any other property the reason of its checker is quoted,
   // because only that text says whether the checker has a proof or has just found nothing.
-  const { verdicts, claims } = verdict;
-  const required = verdicts.filter((check) => claims.includes(check.checker) && !isEvidence(check));
+  const { verdicts, expectedChecks } = verdict;
+  const required = verdicts.filter(
+    (check) => expectedChecks.includes(check.checker) && !isEvidence(check),
+  );
   const main = required.find(({ checker }) => checker !== "converges") ?? required[0];
   const held =
     main?.checker === "linearizable" ? [] : [main?.because ?? "No property was required"];

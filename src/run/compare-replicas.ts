@@ -171,7 +171,7 @@ export async function compareReplicas(
     behind: outcome === "stalled" ? comparison.listBehind() : [],
     replicas: run.clients.replicas,
     source: replicas.source,
-    ...(replicas.addsClaim === true && { addsClaim: true }),
+    ...(replicas.expectsConvergence === true && { expectsConvergence: true }),
     ...((!replicas.isLast || keys.length < tracker.keys.size) && { keys }),
     // The lost writes of registers are found in the history, which shows what each node had seen.
     ...((workload.writesOf ?? workload.mapping) !== undefined &&

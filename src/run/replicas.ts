@@ -17,7 +17,7 @@ import { PROBE_PREFIX, type ProbeClient } from "./prober.js";
 import type { Run } from "./run-context.js";
 
 /** The nodes whose states are compared in one read-back, the reading that follows a trial. */
-export interface Replicas extends Pick<ReplicaWait, "source" | "skipped" | "addsClaim"> {
+export interface Replicas extends Pick<ReplicaWait, "source" | "skipped" | "expectsConvergence"> {
   readonly readers: readonly StateReader[];
   /** Whether this is the last read-back of the run, which compares the whole state. */
   readonly isLast: boolean;
@@ -38,11 +38,11 @@ const THE_CLUSTER = "the cluster";
 export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replicas | null> {
   const { test, clients, prober, baseline, workload, tracker } = run;
   const { homes, unreadable = [], dump } = clients;
-  const isClaimed = test.claims.includes("converges");
+  const isExpected = test.expectedChecks.includes("converges");
   const canDump =
     dump !== undefined &&
     workload.methods === undefined &&
-    (prober !== null || workload.check !== undefined || isClaimed);
+    (prober !== null || workload.check !== undefined || isExpected);
   const canRead =
     prober !== null &&
     tracker.keys.size > 0 &&
@@ -56,25 +56,25 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
   const answers = await Promise.all(
     others.map(async (node) => prober?.send("read", node, "direct", PROBE_PREFIX)),
   );
-  const addsClaim = answers.some((answer) => answer?.type === "ok");
+  const expectsConvergence = answers.some((answer) => answer?.type === "ok");
 
   const ofClients = clients.serving === "leader" ? [THE_LEADER] : homes;
   let nodes: readonly string[] = ofClients;
   if (canDump) nodes = test.nodes;
   else if (clients.serving === "unaddressed") nodes = [THE_CLUSTER];
-  else if (isClaimed || addsClaim) nodes = readable;
+  else if (isExpected || expectsConvergence) nodes = readable;
 
   const readers = nodes.map((node) => new StateReader(run, node, canDump ? dump : undefined));
   return {
     source: canDump ? "dump" : "reads",
     skipped: test.nodes.filter((node) => !nodes.includes(node)),
-    ...(addsClaim && { addsClaim }),
+    ...(expectsConvergence && { expectsConvergence }),
     readers,
     isLast,
     isRequired:
-      isClaimed ||
-      addsClaim ||
-      test.claims.includes("durable") ||
+      isExpected ||
+      expectsConvergence ||
+      test.expectedChecks.includes("durable") ||
       findConvergenceLimit(test.limits ?? []) !== null,
     remember(read) {
       if (canDump || prober?.isKeyRead(read) !== true) return;

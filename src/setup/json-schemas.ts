@@ -44,9 +44,11 @@ const table = tableSchema.extend({ rows: z.array(tableRowSchema.omit({ trial: tr
 /** kvtest writes more fields than it reads back. The objects within them may have further fields. */
 const writtenVerdict = z.object({
   format: read.format.describe("The version of this format."),
-  status: read.status.describe("The worst result of the checkers in `claims`."),
+  status: read.status.describe("The worst result of the checkers in `expectedChecks`."),
   because: read.because.describe("The reason for the status, for people."),
-  claims: read.claims.describe("The checkers that count. The others are informational."),
+  expectedChecks: read.expectedChecks.describe(
+    "The checkers that count. The others are informational.",
+  ),
   verdicts: read.verdicts.describe("The result of each checker."),
   lostWrites: read.lostWrites.describe("The acknowledged writes that are missing, if counted."),
   history: read.history.describe("The length and the hash of the history that was checked."),

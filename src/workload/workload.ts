@@ -99,10 +99,12 @@ export interface Workload<F extends string = string> {
   readonly requiredIsolation?: string;
   /**
    * Whether `check` takes a stale read for a violation. Most isolation levels allow stale reads, so
-   * the check is then claimed only of a database that promises fresh ones.
+   * the check is then expected only of a database that promises fresh ones.
    */
   readonly needsFreshReads?: boolean;
-  /** Whether it asks for more than any database promises, so that nothing is claimed by default. */
+  /**
+   * Whether it asks for more than any database promises, so that nothing is expected by default.
+   */
   readonly needsExpect?: boolean;
   /** How long a client waits for a reply, unless the test says so. Default: as for any workload. */
   readonly timeoutMs?: number;

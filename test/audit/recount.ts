@@ -133,7 +133,7 @@ export function findLosses(truth: Truth): Losses | null {
  * own way. A loss that a later write may have covered is only possible.
  */
 function findLostValues({ requests, snapshots, test }: Truth, last: Snapshot): Losses {
-  const isOrdered = test.claims.includes("linearizable");
+  const isOrdered = test.expectedChecks.includes("linearizable");
   const certain: Request[] = [];
   const possible: Request[] = [];
   for (const ofKey of splitByKey(requests)) {

@@ -42,7 +42,10 @@ export const drawScenarios = (count: number, seed: number): readonly Scenario[] 
   );
 
 const STORES = [
-  ...MATRIX_ROWS.map(({ settings, claims }) => ({ settings, isCorrect: "linearizable" in claims })),
+  ...MATRIX_ROWS.map(({ settings, promises }) => ({
+    settings,
+    isCorrect: "linearizable" in promises,
+  })),
   ...PLANTED_BUGS.map(({ name, mode }) => ({ settings: { mode, bug: name }, isCorrect: false })),
   { settings: { mode: "leader", isolation: "read-committed" }, isCorrect: false },
 ];

@@ -72,16 +72,16 @@ function partOf(
 const summarize = (tests: Parameters<typeof partOf>[0]): string =>
   formatCampaign(reportCampaign([partOf(tests)])).split("\n")[0] ?? "";
 
-test("known bugs count neither as violations nor as claims that held", () => {
+test("known bugs count neither as violations nor as expectations that held", () => {
   const found = { expected: "invalid", invalid: 4 } as const;
   const missed = { expected: "invalid", invalid: 0 } as const;
   expect(summarize([found, found])).toBe("VALID  2 of 2 known bugs found.");
   expect(summarize([found, missed])).toBe("UNKNOWN  1 of 2 known bugs found, but not t1.");
   expect(summarize([found, { expected: "valid", invalid: 0 }])).toBe(
-    "VALID  Every claim held in 10 runs. At most 27.8 % of such runs show a violation (95 % confidence). 1 of 1 known bug found.",
+    "VALID  Every expectation held in 10 runs. At most 27.8 % of such runs show a violation (95 % confidence). 1 of 1 known bug found.",
   );
   expect(summarize([found, { expected: "valid", invalid: 1 }])).toBe(
-    "INVALID  1 test of 1 violated a claim: t1 in 1 of 10 runs. 1 of 1 known bug found.",
+    "INVALID  1 test of 1 violated an expectation: t1 in 1 of 10 runs. 1 of 1 known bug found.",
   );
 });
 
@@ -95,20 +95,20 @@ test("an inconclusive campaign begins with the reason, and gives no bound", () =
     ).split("\n\n")[0]!;
   const unproved = "t0: 2 of 10 runs proved nothing (the campaign accepts none)";
   expect(format({ valid: 8, unknown: 2 })).toBe(
-    `UNKNOWN  ${unproved}. No claim was violated in 8 runs.`,
+    `UNKNOWN  ${unproved}. No expectation was violated in 8 runs.`,
   );
   expect(format({ valid: 9, failed: 1 })).toBe(
-    "UNKNOWN  1 run ended without a result. No claim was violated in 9 runs.",
+    "UNKNOWN  1 run ended without a result. No expectation was violated in 9 runs.",
   );
   expect(format({ valid: 8, unknown: 2 }, false)).toBe(
-    `UNKNOWN  results-1-of-1.jsonl: the part stopped after 10 runs, before the end of its budget. No claim was violated in 8 runs.\n  ${unproved}`,
+    `UNKNOWN  results-1-of-1.jsonl: the part stopped after 10 runs, before the end of its budget. No expectation was violated in 8 runs.\n  ${unproved}`,
   );
   expect(
     summarize([
       { expected: "valid", invalid: 0 },
       { expected: "invalid", invalid: 0 },
     ]),
-  ).toBe("UNKNOWN  0 of 1 known bug found, but not t1. No claim was violated in 10 runs.");
+  ).toBe("UNKNOWN  0 of 1 known bug found, but not t1. No expectation was violated in 10 runs.");
 });
 
 test("runs that proved nothing are accepted only up to the stated share", () => {

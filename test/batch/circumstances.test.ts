@@ -14,20 +14,23 @@ interface Run {
   readonly load?: Load;
   readonly failing?: number;
   readonly baseline?: Line;
-  readonly claims?: PlannedTest["test"]["claims"];
+  readonly expectedChecks?: PlannedTest["test"]["expectedChecks"];
   readonly database?: Partial<PlannedTest["database"]>;
 }
 
 /** The run has the trials a, b and c, of which c fails. The story begins in b, led by n1. */
 function arrange(story: string, run: Run = {}) {
-  const { load = {}, failing = 2, baseline, claims = ["linearizable"], database } = run;
+  const { load = {}, failing = 2, baseline, expectedChecks = ["linearizable"], database } = run;
   const trials: Trial[] = [
     { name: "a", actions: [] },
     { name: "b", actions: [] },
     { name: "c", actions: [{ load }] },
   ];
   const history = recordStory(`trial, ${story}`, { baseline });
-  const planned = { test: { ...RAFT.test, claims }, database: { ...RAFT.database, ...database } };
+  const planned = {
+    test: { ...RAFT.test, expectedChecks },
+    database: { ...RAFT.database, ...database },
+  };
   return arrangeCircumstances(trials, { history, failing }, planned);
 }
 
@@ -62,7 +65,7 @@ test("conflicts must come about again, unless they are the defect", () => {
   const story = "leader n1, trial, cut n3, delete n3, write n2, back n3";
 
   expect(arrange(story).situations).toEqual(["isolated-write"]);
-  expect(arrange(story, { claims: ["converges"] }).situations).toEqual([
+  expect(arrange(story, { expectedChecks: ["converges"] }).situations).toEqual([
     "conflict",
     "delete-conflict",
     "isolated-write",

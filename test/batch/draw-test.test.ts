@@ -57,7 +57,7 @@ test("forty seeds of a real database vary everything, and their options repeat t
     expect.arrayContaining(["partition", "kill", "pause", "rolling"]),
   );
   for (const { setting, test: drawn, written } of tests) {
-    expect(drawn.claims.filter((claim) => claim !== "converges")).not.toEqual([]);
+    expect(drawn.expectedChecks.filter((checkName) => checkName !== "converges")).not.toEqual([]);
     expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
     expect(resolveTest(source, { ...toOptions(setting), seed: String(drawn.seed) })).toMatchObject({
       test: { ...drawn, nemesis: omit({ ...drawn.nemesis }, ["optional"]) },
@@ -204,12 +204,12 @@ test("a run counts its faults, restarts and changes of the leader", async () => 
 });
 
 test("replicas that nothing repairs are not expected to converge after lost messages", () => {
-  const claimsOf = (repair: string, nemesis: string) =>
+  const listExpectedChecks = (repair: string, nemesis: string) =>
     resolveTest(REFERENCE_SOURCE, { mode: "quorum", set: { "read-repair": repair }, nemesis }).test
-      .claims;
-  expect(claimsOf("off", "partition")).toEqual(["consistency"]);
-  expect(claimsOf("off", "pause")).toContain("converges");
-  expect(claimsOf("on", "partition")).toContain("converges");
+      .expectedChecks;
+  expect(listExpectedChecks("off", "partition")).toEqual(["consistency"]);
+  expect(listExpectedChecks("off", "pause")).toContain("converges");
+  expect(listExpectedChecks("on", "partition")).toContain("converges");
 });
 
 test("only kinds of faults that were drawn may stay without an effect", () => {

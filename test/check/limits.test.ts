@@ -52,7 +52,7 @@ const history = historyOf([
 ]);
 const measure = (text: string) => {
   const { status, details } = judgeHistory(history, {
-    claims: [],
+    expectedChecks: [],
     checkers: [createLimitChecker(text)],
   }).verdicts.at(-1)!;
   return [
@@ -197,17 +197,17 @@ test.each([
   },
 );
 
-test("a missed limit is no proof, and neither is a violation of what was not claimed", () => {
+test("a missed limit is no proof, and neither is a violation of what was not expected", () => {
   const options = { checkers: [createLimitChecker("max < 1ms")], allowUntested: true };
-  const missed = judgeHistory(history, { ...options, claims: [] });
+  const missed = judgeHistory(history, { ...options, expectedChecks: [] });
   expect([missed.status, judgeWithoutLimits(missed)]).toEqual(["invalid", "valid"]);
-  expect(judgeWithoutLimits(judgeHistory(history, { ...options, claims: ["fresh"] }))).toBe(
+  expect(judgeWithoutLimits(judgeHistory(history, { ...options, expectedChecks: ["fresh"] }))).toBe(
     "invalid",
   );
 });
 
-test("a claim is not accepted as a limit", () => {
-  expect(() => createLimitChecker("linearizable")).toThrow("is a claim, not a limit");
+test("a check is not accepted as a limit", () => {
+  expect(() => createLimitChecker("linearizable")).toThrow("is a check, not a limit");
 });
 
 test("a history without times decides no limit, and neither does a period without operations", () => {

@@ -19,8 +19,12 @@ test("a model that is expected gets a longer search than one that is only shown"
   const history = toHistory(serial.flat().sort((a, b) => a.process - b.process));
 
   const options = { consistency: ["sequential"], informational: ["consistency"] };
-  expect(judgeHistory(history, { ...options, claims: ["consistency"] }).status).toBe("valid");
-  expect(judgeHistory(history, { ...options, claims: [] }).verdicts[0]!.status).toBe("unknown");
+  expect(judgeHistory(history, { ...options, expectedChecks: ["consistency"] }).status).toBe(
+    "valid",
+  );
+  expect(judgeHistory(history, { ...options, expectedChecks: [] }).verdicts[0]!.status).toBe(
+    "unknown",
+  );
 });
 
 test("a check of transactions during the run has a budget of its own", () => {
@@ -33,7 +37,7 @@ test("a check of transactions during the run has a budget of its own", () => {
   );
 
   const workload = { name: "rw-register", consistency: ["serializable"], stepsMax: 0 } as const;
-  const options = { claims: ["isolation"], workload } as const;
+  const options = { expectedChecks: ["isolation"], workload } as const;
   expect(judgeHistory(history, options).status).toBe("unknown");
   expect(findEarlyViolation(history, options, true)?.status).toBe("invalid");
 });

@@ -22,7 +22,7 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
     { index: 1, type: "ok", ...write },
   ]);
   const options = {
-    claims: ["linearizable"],
+    expectedChecks: ["linearizable"],
     plannedFaults: [],
     allowUntested: true,
     convergenceTimeoutMs: 0,
@@ -47,13 +47,13 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
   expect(listModelMistakes({ ...judged, status: "invalid" })).toEqual([]);
   expect(findDetails(verdicts, "linearizable")).toBeNull();
 
-  const undecided = judgeHistory(history, { claims: ["bank"] });
+  const undecided = judgeHistory(history, { expectedChecks: ["bank"] });
   expect(listModelMistakes(undecided)).toEqual([]);
   expect(undecided.verdicts.find(({ checker }) => checker === "bank")!.details).toBeNull();
   expect(findDetails(undecided.verdicts, "completed")).toBeNull();
 });
 
-test("a violation names only the claims that are violated", () => {
+test("a violation names only the expectations that are violated", () => {
   const consistency = ["strong-read-committed", "strong-session-serializable"];
   const { verdict } = checkHistory(
     inTurn("txn [[:append 3 1]]", "txn [[:r 3 nil]] -> [[:r 3 []]]"),

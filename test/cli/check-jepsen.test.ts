@@ -89,7 +89,7 @@ const logOf = (command: string, history: string): string => {
   return `${prefix}core: Command line:\nlein run test ${command}\n${prefix}core: Running test:\n{:name "x"\n${settings}}\n${operations}\n`;
 };
 
-test("jepsen.log names the workload and the claim", () => {
+test("jepsen.log names the workload and the expectation", () => {
   const stale = txt("0 txn [[:w 1 1]]", "1 txn [[:r 1 nil]]");
   expect(statusOf(logOf("-w txn-rw-register --bin x", stale))).toBe("invalid");
   expect(
@@ -156,7 +156,7 @@ test.each([
   ["start-node", "stop-node"],
   ["stop", "start"],
   ["wobble", "heal"],
-])("a violation between %s and %s shows the event, and claims no cause", async (first, second) => {
+])("a violation between %s and %s shows the event, and expects no cause", async (first, second) => {
   const log = (f: string): string => `:nemesis\t:info\t:${f}\t"n2"\n`.repeat(2);
   const stale = txt("0 write 1", "0 write 2", "1 read nil -> 1");
   const output = await check(

@@ -34,7 +34,7 @@ test("--expect accepts every name of a model, and only that model decides the ve
         models,
         "--json",
       ]);
-      return [models, exitCode, (JSON.parse(stdout) as RunVerdict).claims];
+      return [models, exitCode, (JSON.parse(stdout) as RunVerdict).expectedChecks];
     }),
   );
   expect(results).toEqual([
@@ -79,7 +79,7 @@ const op = (f: string, value: unknown, result = value) => [
   { process: 0, type: "ok", f, key: "x", value: result },
 ];
 
-test("imported transactions are checked against the claimed isolation level", async () => {
+test("imported transactions are checked against the expected isolation level", async () => {
   const file = join(freshDir(), "skew.jsonl");
   const lines = [
     txn(0, "invoke", [
@@ -237,11 +237,11 @@ test("a stale register read violates strict serializability, but not serializabi
       "--json",
       ...flags,
     );
-    const { verdicts, claims } = JSON.parse(stdout) as RunVerdict;
+    const { verdicts, expectedChecks } = JSON.parse(stdout) as RunVerdict;
     const [isolation] = verdicts as readonly {
       readonly details: { readonly anomalyTypes: readonly string[] };
     }[];
-    expect([flags, exitCode, claims, isolation?.details.anomalyTypes]).toEqual([
+    expect([flags, exitCode, expectedChecks, isolation?.details.anomalyTypes]).toEqual([
       flags,
       code,
       ["isolation", "tested"],

@@ -132,13 +132,13 @@ test("a suite and the command line expect the same things", async () => {
     results: readonly object[];
   };
   expect(results).toMatchObject([{ outcome: "pass" }, { outcome: "fail" }]);
-  const { workload, claims } = JSON.parse(readLatest("config.json")) as RunConfig;
+  const { workload, expectedChecks } = JSON.parse(readLatest("config.json")) as RunConfig;
   const same = planReference({
     workload: "list-append",
     set: { isolation: "read-committed" },
     expect: "serializable,converges",
   });
-  expect(same.test).toMatchObject({ workload, claims });
+  expect(same.test).toMatchObject({ workload, expectedChecks });
   expect((await here("run --workload bank --expect serializable")).stderr).toContain(
     "cannot be checked with --workload bank",
   );

@@ -27,7 +27,7 @@ test("a stale read is explained with clients and values, and drawn", () => {
   expect(
     summarize({
       history,
-      verdict: judgeHistory(history, { ...OPTIONS, claims: ["linearizable"] }),
+      verdict: judgeHistory(history, { ...OPTIONS, expectedChecks: ["linearizable"] }),
     }),
   ).toBe(
     `INVALID  reads returned old values
@@ -52,7 +52,7 @@ it began. It affects 1 read.
 
 test("a stale read does not hide that the replicas have diverged", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-w2-|\n1:               |-r1-|"));
-  const stale = judgeHistory(history, { ...OPTIONS, claims: ["linearizable"] });
+  const stale = judgeHistory(history, { ...OPTIONS, expectedChecks: ["linearizable"] });
   const diverged = {
     checker: "converges",
     status: "unknown",
@@ -62,7 +62,7 @@ test("a stale read does not hide that the replicas have diverged", () => {
   } as const;
   const verdict = {
     ...stale,
-    claims: ["linearizable", "converges"],
+    expectedChecks: ["linearizable", "converges"],
     verdicts: [...stale.verdicts.filter(({ checker }) => checker !== "converges"), diverged],
   };
   expect(summarize({ history, verdict })).toContain(
@@ -92,7 +92,7 @@ test("the summary of a valid run says what held, what was not measured, and coun
   const verdict = judgeHistory(history, {
     ...OPTIONS,
     allowUntested: false,
-    claims: ["linearizable"],
+    expectedChecks: ["linearizable"],
   });
   expect(summarize({ history, verdict })).toBe(`VALID  linearizable
   linearizable  yes   the data behaves like a single copy
@@ -103,14 +103,14 @@ test("the summary of a valid run says what held, what was not measured, and coun
   service    Reads and writes were always available.`);
 });
 
-test("the summary of a valid run lists violations that its claims allow", () => {
+test("the summary of a valid run lists violations that its expectations allow", () => {
   const read = { process: 0, f: "read", key: null, node: "n1" } as const;
   const history = pairEvents([
     { ...read, index: 0, time: 0, type: "invoke", value: null },
     { ...read, index: 1, time: 1, type: "ok", value: { a: 60, b: 30 } },
   ]);
   const workload = { name: "bank", accounts: ["a", "b"], total: 100, negative: false } as const;
-  const verdict = judgeHistory(history, { ...OPTIONS, workload, claims: [] });
+  const verdict = judgeHistory(history, { ...OPTIONS, workload, expectedChecks: [] });
   expect(summarize({ history, verdict: { ...verdict, status: "valid" } })).toContain(
     "  bank  no  allowed: ",
   );
@@ -118,7 +118,7 @@ test("the summary of a valid run lists violations that its claims allow", () => 
 
 test("a history without a successful read gets no good answer", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-w2-|"));
-  const verdict = judgeHistory(history, { claims: ["linearizable"] });
+  const verdict = judgeHistory(history, { expectedChecks: ["linearizable"] });
   expect(summarize({ history, verdict })).toMatch(/^UNKNOWN [^]* linearizable +\? +that needs/);
 });
 
@@ -188,7 +188,7 @@ test("a pass with a weaker model, outages and trials that are left out fits into
 
 test("a pass with many reasons for what was not tested folds them, and fits into 13 lines", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-r1-|"));
-  const judged = judgeHistory(history, { claims: ["linearizable"] });
+  const judged = judgeHistory(history, { expectedChecks: ["linearizable"] });
   const untested = ["a", "b", "c", "d", "e"].map((name) => ({
     what: [name],
     why: `the reason for ${name} is so long that it does not end on the line on which it begins`,

@@ -47,7 +47,7 @@ test("a long cycle is shortened to 30 lines that include the contradiction", () 
   expect(drawn.at(-1)).toContain("a contradiction");
 });
 
-test("no anomaly is drawn if the claim holds", () => {
+test("no anomaly is drawn if the expectation holds", () => {
   expect(formatChecks(toleratedRun().verdict, STYLE)).not.toContain("G2-item");
 });
 

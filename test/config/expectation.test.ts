@@ -7,13 +7,13 @@ const limitOf = (text: string): Limit => {
   return parsed;
 };
 
-test("the name of a claim is parsed as a claim", () => {
+test("the name of a check is parsed as a check", () => {
   expect(parseExpectation(" linearizable ")).toEqual({
-    kind: "claim",
+    kind: "check",
     text: "linearizable",
-    claim: "linearizable",
+    check: "linearizable",
   });
-  expect(parseExpectation("bank")).toMatchObject({ kind: "claim", claim: "bank" });
+  expect(parseExpectation("bank")).toMatchObject({ kind: "check", check: "bank" });
 });
 
 test("limits are parsed with unit, kind of operation and period", () => {
@@ -58,9 +58,9 @@ test("limits are parsed with unit, kind of operation and period", () => {
 
 test("other texts are rejected with the accepted form", () => {
   for (const [text, why] of [
-    ["linearisable", "expected a claim"],
-    ["", "expected a claim"],
-    ["p99", "expected a claim"],
+    ["linearisable", "expected a check"],
+    ["", "expected a check"],
+    ["p99", "expected a check"],
     ["speed < 3 ms", 'unknown metric "speed"'],
     ["p99 < 3", '"3" (expected a time'],
     ["p99 < 3 parsecs", "expected a time"],

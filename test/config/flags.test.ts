@@ -18,7 +18,7 @@ test("the defaults are leader mode with majority writes and no faults", () => {
     seed: 1,
     nodes: ["n1", "n2", "n3", "n4", "n5"],
     nemesis: { faults: [] },
-    claims: ["linearizable", "converges"],
+    expectedChecks: ["linearizable", "converges"],
   });
 });
 
@@ -164,14 +164,14 @@ test("config.json can be read back, and every invalid field is reported", () => 
   expect(parseConfigFile("{").ok).toBe(false);
 });
 
-test("a transactional workload has its own flags, and claims what its isolation level promises", () => {
+test("a transactional workload has its own flags, and expects what its isolation level promises", () => {
   expect(configOf({ workload: "list-append" })).toMatchObject({
     workload: {
       name: "list-append",
       options: { keyDist: "exponential", minTxnLength: 1, maxWritesPerKey: 256 },
       check: { consistency: ["strict-serializable"] },
     },
-    claims: ["isolation", "converges"],
+    expectedChecks: ["isolation", "converges"],
   });
   for (const [isolation, consistency] of [
     ["serializable", "strict-serializable"],
@@ -201,13 +201,15 @@ test("a transactional workload has its own flags, and claims what its isolation 
       name: "bank",
       options: { accounts: 3, total: 100, maxTransfer: 5, negativeBalances: true },
     },
-    claims: ["bank", "converges"],
+    expectedChecks: ["bank", "converges"],
   });
   expect(configOf({ workload: "long-fork" }).workload).toMatchObject({
     name: "long-fork",
     options: { groupSize: 4 },
   });
-  expect(configOf({ workload: "set-full", expect: "set-full" }).claims).toEqual(["set-full"]);
+  expect(configOf({ workload: "set-full", expect: "set-full" }).expectedChecks).toEqual([
+    "set-full",
+  ]);
 });
 
 test("register workloads accept a mix of operations and a consistency model", () => {
@@ -218,7 +220,7 @@ test("register workloads accept a mix of operations and a consistency model", ()
       options: { mix: { read: 50, write: 25, cas: 25 } },
       check: { consistency: ["causal"] },
     },
-    claims: ["consistency", "converges"],
+    expectedChecks: ["consistency", "converges"],
   });
   expect(listProblems({ set: { "workload.mix": "read:50,delete:50" } })).toEqual([
     'invalid value for --set workload.mix: "read:50,delete:50" (expected shares, such as read:10,write:10,cas:10)',
@@ -226,20 +228,19 @@ test("register workloads accept a mix of operations and a consistency model", ()
   expect(listProblems({ workload: "bank", set: { "workload.mix": "read:1" } })).toHaveLength(1);
 });
 
-test("the check of a workload is claimed also at isolation levels that do not promise it", () => {
-  expect(configOf({ workload: "bank", set: { isolation: "read-committed" } }).claims).toEqual([
-    "bank",
-    "converges",
-  ]);
+test("the check of a workload is expected also at isolation levels that do not promise it", () => {
   expect(
-    configOf({ workload: "bank", set: { isolation: "read-committed" }, expect: "bank" }).claims,
+    configOf({ workload: "bank", set: { isolation: "read-committed" } }).expectedChecks,
+  ).toEqual(["bank", "converges"]);
+  expect(
+    configOf({ workload: "bank", set: { isolation: "read-committed" }, expect: "bank" })
+      .expectedChecks,
   ).toEqual(["bank"]);
-  expect(configOf({ workload: "bank", set: { isolation: "snapshot-isolation" } }).claims).toEqual([
-    "bank",
-    "converges",
-  ]);
   expect(
-    configOf({ workload: "list-append", set: { isolation: "read-committed" } }).claims,
+    configOf({ workload: "bank", set: { isolation: "snapshot-isolation" } }).expectedChecks,
+  ).toEqual(["bank", "converges"]);
+  expect(
+    configOf({ workload: "list-append", set: { isolation: "read-committed" } }).expectedChecks,
   ).toEqual(["isolation", "converges"]);
 });
 

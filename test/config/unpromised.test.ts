@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/loaded-test.js";
 import { planTest } from "../../src/config/plan.js";
-import { isPromised } from "../../src/config/claims.js";
+import { isPromised } from "../../src/config/expected-checks.js";
 
 /** The faults after which a violation does not count, for a database with these further fields. */
 async function listUnpromised(
@@ -27,8 +27,11 @@ test("a database must survive damage if its definition says so and a majority is
   expect(await listUnpromised({}, { nodes: "1", expect: "linearizable" })).toBeUndefined();
 });
 
-/** The claims that a campaign would draw a workload with, for a database with transactions and these promises. */
-async function listClaims(workload: string, promises: object, nodes = "3") {
+/**
+ * The expectations that a campaign would draw a workload with, for a database with transactions and
+ * these promises.
+ */
+async function listExpectedChecks(workload: string, promises: object, nodes = "3") {
   const client = () => ({ transact: async () => [], dump: async () => ({}) });
   const source = await loadDatabase(
     { name: "store", start: { command: "store" }, client, promises },
@@ -37,26 +40,26 @@ async function listClaims(workload: string, promises: object, nodes = "3") {
   const planned = source.ok ? planTest(withOptions(source.value, { workload, nodes })) : source;
   if (!planned.ok) throw new Error(planned.problems.join("; "));
   const { test, database } = planned.value;
-  return isPromised(planned.value.workload, database.promises) ? test.claims : [];
+  return isPromised(planned.value.workload, database.promises) ? test.expectedChecks : [];
 }
 
 test.each(["monotonic", "counter", "pn-counter", "set-full", "queue"])(
   "%s fails on a stale read, so it is drawn only for a database that promises fresh reads",
   async (workload) => {
     const mayBeStale = { registers: null, transactions: "serializable" };
-    expect(await listClaims(workload, mayBeStale)).not.toContain(workload);
+    expect(await listExpectedChecks(workload, mayBeStale)).not.toContain(workload);
 
     const withFreshKeys = { ...mayBeStale, registers: "linearizable" };
-    expect(await listClaims(workload, withFreshKeys)).toContain(workload);
+    expect(await listExpectedChecks(workload, withFreshKeys)).toContain(workload);
     const inRealTime = { ...mayBeStale, transactions: "strong-snapshot-isolation" };
-    expect(await listClaims(workload, inRealTime)).toContain(workload);
+    expect(await listExpectedChecks(workload, inRealTime)).toContain(workload);
   },
 );
 
 test.each(["bank", "long-fork", "set"])(
-  "%s is claimed also where reads may be stale",
+  "%s is expected also where reads may be stale",
   async (workload) => {
     const promises = { registers: null, transactions: "snapshot-isolation" };
-    expect(await listClaims(workload, promises)).toContain(workload);
+    expect(await listExpectedChecks(workload, promises)).toContain(workload);
   },
 );

@@ -41,11 +41,14 @@ const run = async (
   return { ...(JSON.parse(stdout) as Result), exitCode: exitCode ?? -1 };
 };
 
-test("a database that implements only transact is claimed to be strictly serializable", async () => {
+test("a database that implements only transact is expected to be strictly serializable", async () => {
   const dir = createProject();
   const attempt = (seed: number) => run(dir, "--workload", "list-append", "--seed", String(seed));
-  const { status, claims, dir: folder } = await repeatUntil(isDecided, attempt, 1);
-  expect([status, claims]).toEqual(["valid", ["isolation", "survived", "completed", "tested"]]);
+  const { status, expectedChecks, dir: folder } = await repeatUntil(isDecided, attempt, 1);
+  expect([status, expectedChecks]).toEqual([
+    "valid",
+    ["isolation", "survived", "completed", "tested"],
+  ]);
   expect(JSON.parse(readFileSync(join(dir, folder, "config.json"), "utf8"))).toMatchObject({
     database: { name: "ledger", settings: { checks: "on" } },
     workload: { check: { consistency: ["strict-serializable"] } },
@@ -207,7 +210,7 @@ test("the client can be a program in any language", async () => {
   );
   expect(JSON.parse(ended.stdout || ended.stderr)).toMatchObject({
     status: "valid",
-    claims: ["linearizable", "converges", "survived", "completed", "tested"],
+    expectedChecks: ["linearizable", "converges", "survived", "completed", "tested"],
   });
   expect(listProcesses(dir)).toEqual([]);
 });

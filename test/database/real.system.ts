@@ -15,12 +15,12 @@ test.skipIf(missingFor("etcd"))(
   "etcd stays linearizable while its network is partitioned and nodes are killed",
   async () => {
     const flags = ["--db", "etcd", "--nemesis", "partition,kill", "--time-limit", "8"];
-    const { dir, claims, status, because, version } = await repeatUntil(
+    const { dir, expectedChecks, status, because, version } = await repeatUntil(
       isDecided,
       (seed) => runDatabaseAsUser(seed, ...flags),
       1,
     );
-    expect([status, claims], because).toEqual([
+    expect([status, expectedChecks], because).toEqual([
       "valid",
       ["linearizable", "converges", "survived", "completed", "tested"],
     ]);
@@ -167,12 +167,12 @@ test.skipIf(missingFor("redis"))(
       "--nemesis",
       "maintenance",
     ];
-    const { status, claims, because } = await repeatUntil(
+    const { status, expectedChecks, because } = await repeatUntil(
       isDecided,
       (seed) => runDatabase(seed, ...flags, "--time-limit", "3"),
       1,
     );
-    expect([status, claims], because).toEqual([
+    expect([status, expectedChecks], because).toEqual([
       "valid",
       ["linearizable", "converges", "survived", "completed", "tested"],
     ]);

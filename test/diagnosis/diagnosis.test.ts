@@ -43,7 +43,8 @@ function isolate(id: string, node: string, ...inside: readonly Events[]): Events
   );
 }
 
-const explain = (...parts: readonly Events[]) => explainAs({ claims: ["linearizable"] }, ...parts);
+const explain = (...parts: readonly Events[]) =>
+  explainAs({ expectedChecks: ["linearizable"] }, ...parts);
 
 function explainAs(options: Parameters<typeof judgeHistory>[1], ...parts: readonly Events[]) {
   const history = pairEvents(
@@ -93,7 +94,7 @@ test("a kill is not in effect for a write that was acknowledged after the restar
 
 test("a partition is not named for an element that was missing before it began", () => {
   const missing = call("read")("n1", "s", []);
-  const options = { claims: ["set-full"], workload: { name: "set-full" } } as const;
+  const options = { expectedChecks: ["set-full"], workload: { name: "set-full" } } as const;
   const { found } = explainAs(
     options,
     call("add")("n1", "s", 1),
@@ -174,7 +175,10 @@ test("a proof that spans several trials blames none of them, and no fault", () =
       }),
   );
   const tell = (...parts: readonly Events[]) => {
-    const [found] = explainAs({ workload: { name: "lock" }, claims: ["lock"] }, ...parts).found;
+    const [found] = explainAs(
+      { workload: { name: "lock" }, expectedChecks: ["lock"] },
+      ...parts,
+    ).found;
     return `${found!.example} ${found!.circumstances}`;
   };
   const overlap = [trial("n1 down"), hit("kill", "f1", "n1"), acquire!(1), acquire!(2)];
@@ -199,7 +203,7 @@ test("a transaction that misses a write from many faults ago names the faults of
   const crashes = ["f1", "f2", "f3"].flatMap((id) => [trial("n1 down"), hit("kill", id, "n1")]);
   const options = {
     workload: { name: "rw-register", consistency: ["strict-serializable"] },
-    claims: ["isolation"],
+    expectedChecks: ["isolation"],
   } as const;
   const { found } = explainAs(
     options,

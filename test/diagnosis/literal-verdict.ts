@@ -20,7 +20,7 @@ export const toVerdict = (
   format: 1,
   status: "valid",
   because: "",
-  claims: [],
+  expectedChecks: [],
   lostWrites: null,
   verdicts,
   ...more,

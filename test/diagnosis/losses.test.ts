@@ -42,6 +42,6 @@ test("the lost elements of several sets add up", () => {
     `read nil :key "${key}" -> [] :key "${key}"`,
   ];
   const { history } = checkHistory(inTurn(...loseOne("a"), ...loseOne("b")));
-  const verdict = judgeHistory(history, { workload: { name: "set" }, claims: ["set"] });
+  const verdict = judgeHistory(history, { workload: { name: "set" }, expectedChecks: ["set"] });
   expect(verdict.lostWrites).toMatchObject({ count: 2, possibly: 0 });
 });

@@ -220,7 +220,7 @@ const TWINS: readonly (readonly [string, string, string, string, object?])[] = [
     '1 invoke write 1; 1 info write 1 :error "?"',
     "malformed-reply",
     "timeout",
-    { claims: ["protocol"] },
+    { expectedChecks: ["protocol"] },
   ],
   [
     "too many failures",
@@ -257,7 +257,7 @@ const replicasHold = (first: number, second: number): Changes => ({
   readN2: call("n2", "dump", { k: [second] }),
   reads: note("replicas", {
     nodes: ["n1", "n2"],
-    addsClaim: true,
+    expectsConvergence: true,
     outcome: first === second ? "agreed" : "stalled",
   }),
 });
@@ -288,7 +288,7 @@ const TWINS_OF_RUNS: readonly (readonly [string, Changes, Changes])[] = [
 test.each(TWINS_OF_RUNS)("%s is found in a run, and not in its twin", (pattern, shown, other) => {
   const listPatterns = (changes: Changes): readonly string[] => {
     const history = toHistory(...Object.values({ ...COMPLETE, ...changes }));
-    const checked = checkHistory(history, { claims: ["linearizable", "durable"] });
+    const checked = checkHistory(history, { expectedChecks: ["linearizable", "durable"] });
     return diagnose(checked).violations.map(({ violation }) => violation.pattern);
   };
   expect(listPatterns(shown)).toEqual([pattern]);

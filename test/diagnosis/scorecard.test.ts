@@ -16,7 +16,9 @@ test("registers have four rows, and what was not measured is a question mark wit
     details: { reads: 9 },
     row: { count: 3, detail: "of 9 reads" },
   });
-  const rows = score([fresh, check("linearizable", "invalid")], { claims: ["linearizable"] });
+  const rows = score([fresh, check("linearizable", "invalid")], {
+    expectedChecks: ["linearizable"],
+  });
 
   expect(rows.map((row) => [row.name, row.answer, row.detail, row.status, row.isExpected])).toEqual(
     [
@@ -35,7 +37,7 @@ test("other workloads have their own row, and those that were measured or expect
   expect(answer([set, compared(0), check("statistics", "valid")])).toEqual(["set: yes"]);
   expect(answer([compared(1), set])).toEqual(["set: yes", "converges: yes"]);
   expect(answer([set], { lostWrites: TWO_LOST })).toEqual(["set: yes", "lost writes: 2"]);
-  expect(answer([set], { claims: ["fresh"] })).toEqual(["set: yes", "stale reads: ?"]);
+  expect(answer([set], { expectedChecks: ["fresh"] })).toEqual(["set: yes", "stale reads: ?"]);
 });
 
 test("an expected check is named by its properties, and evidence has no row", () => {
@@ -44,7 +46,9 @@ test("an expected check is named by its properties, and evidence has no row", ()
     check("survived", "valid", { role: "evidence" }),
   ];
 
-  expect(answer(checks, { claims: ["consistency", "survived"] })).toEqual(["causal, pram: no"]);
+  expect(answer(checks, { expectedChecks: ["consistency", "survived"] })).toEqual([
+    "causal, pram: no",
+  ]);
 });
 
 test("lost writes are a number, unless their check is undecided or the user's own", () => {
@@ -108,7 +112,7 @@ test("of several runs, the worst answer counts", () => {
 });
 
 test("a property that one run did not check is open, and expected if any run expects it", () => {
-  const expecting = score([check("linearizable", "valid")], { claims: ["linearizable"] });
+  const expecting = score([check("linearizable", "valid")], { expectedChecks: ["linearizable"] });
   const open = { status: "unknown", answer: "?", detail: "a run did not check it" };
 
   expect(joinScorecards([scoreSet("valid"), expecting])).toEqual([

@@ -81,12 +81,14 @@ test("an undecided check has a column only if it is required", () => {
   const checks = [fresh("unknown", [0, 9], [0, 9]), check("converges", "unknown")];
 
   expect(read(checks)).toEqual([]);
-  expect(read(checks, { claims: ["fresh", "converges"] })).toEqual([
+  expect(read(checks, { expectedChecks: ["fresh", "converges"] })).toEqual([
     "stale reads: ? ?",
     "replicas agree: ? ?",
   ]);
-  expect(read([check("fresh", "unknown")], { claims: ["fresh"] })).toEqual(["stale reads: ? ?"]);
-  expect(read([check("durable", "unknown")], { claims: ["durable"] })).toEqual([
+  expect(read([check("fresh", "unknown")], { expectedChecks: ["fresh"] })).toEqual([
+    "stale reads: ? ?",
+  ]);
+  expect(read([check("durable", "unknown")], { expectedChecks: ["durable"] })).toEqual([
     "lost writes: ? ?",
   ]);
 });
@@ -95,7 +97,7 @@ const NONE_LOST = { count: 0, possibly: 0, total: 9 };
 
 test("stale reads and lost writes stand for linearizability, unless that is undecided", () => {
   const others = [fresh("valid", [0, 9], [0, 9]), compared("valid")];
-  const run = { claims: ["linearizable"], lostWrites: NONE_LOST };
+  const run = { expectedChecks: ["linearizable"], lostWrites: NONE_LOST };
   const columns = ["stale reads: none none", "lost writes: none none", "replicas agree*: ? ?"];
 
   expect(read([check("linearizable", "valid"), ...others], run)).toEqual(columns);
@@ -141,7 +143,7 @@ test("without a last comparison, only a trial whose own comparison looked for lo
     { at: 3, lost: 0 },
     { at: 5, lost: null },
   ]);
-  const run = { claims: ["durable"], lostWrites: { count: 0, possibly: 0 } };
+  const run = { expectedChecks: ["durable"], lostWrites: { count: 0, possibly: 0 } };
 
   expect(read([converges], run)).toEqual(["lost writes: none ?"]);
 });
@@ -157,13 +159,15 @@ test("replicas agree in a trial if they did in each of its comparisons, and read
     "replicas agree*: yes no ?",
   ]);
   expect(
-    read([check("set", "valid"), compared("invalid", comparisons, "reads")], { claims: ["set"] }),
+    read([check("set", "valid"), compared("invalid", comparisons, "reads")], {
+      expectedChecks: ["set"],
+    }),
   ).toEqual(["set: yes yes", "reads agree*: yes no"]);
 });
 
 test("a violated property holds in another trial only if all of its violations are located", () => {
   const readWith = (...symptoms: PlacedSymptom[]) =>
-    read([check("set", "invalid")], { claims: ["set"], symptoms });
+    read([check("set", "invalid")], { expectedChecks: ["set"], symptoms });
   const complete = symptom("set", [null, "b"], { isComplete: true });
 
   expect(readWith(complete)).toEqual(["set: yes no"]);
@@ -174,7 +178,7 @@ test("a violated property holds in another trial only if all of its violations a
 
 test("a property holds in the trials whose turns all came before it broke", () => {
   const set = check("set", "invalid", { heldForTrials: 2 });
-  const run = { claims: ["set"], trials: "abcbd", symptoms: [symptom("set", ["d"])] };
+  const run = { expectedChecks: ["set"], trials: "abcbd", symptoms: [symptom("set", ["d"])] };
 
   expect(read([set], run)).toEqual(["set: yes ? ? no"]);
 });
@@ -186,9 +190,9 @@ test("limits, evidence and checks of unusual data have no column of their own", 
     check("intact", "invalid"),
     check("robust", "valid"),
   ];
-  const claims = checks.map(({ checker }) => checker);
+  const expectedChecks = checks.map(({ checker }) => checker);
 
-  expect(read(checks, { claims, symptoms: [symptom("intact", ["a"])] })).toEqual([]);
+  expect(read(checks, { expectedChecks, symptoms: [symptom("intact", ["a"])] })).toEqual([]);
 });
 
 test("whatever a trial violated gets a column", () => {
@@ -231,7 +235,7 @@ test("a row says so if none of its faults had an effect", () => {
 });
 
 test("in a joined table, a column that a run lacks is open for its trials", () => {
-  const first = tabulate([check("set", "valid")], { trials: "a", claims: ["set"] });
+  const first = tabulate([check("set", "valid")], { trials: "a", expectedChecks: ["set"] });
   const second = tabulate([fresh("invalid", [2, 9])], { trials: "b" });
 
   expect(listColumns(joinTables([first, null, second]))).toEqual([
@@ -265,7 +269,7 @@ test("availability has a column if it was measured in any trial", () => {
 
 test("only the marks that a table has are explained", () => {
   const explain = (...checks: Check[]) =>
-    explainTable(tabulate([check("set", "valid"), ...checks], { claims: ["set"] })!);
+    explainTable(tabulate([check("set", "valid"), ...checks], { expectedChecks: ["set"] })!);
   const stopped = withAvailability("yes", "writes stop");
 
   expect(explain()).toBe("");

@@ -30,7 +30,7 @@ function tabulate(casts: readonly (object | undefined)[], outagesMs: readonly nu
     index,
     ...line,
   }));
-  const verdict = { verdicts: [{ checker: "statistics" }], claims: [], lostWrites: null };
+  const verdict = { verdicts: [{ checker: "statistics" }], expectedChecks: [], lostWrites: null };
   return tabulateTrials([], { history: pairEvents(events as never), verdict } as never)?.rows[0];
 }
 

@@ -329,7 +329,8 @@ test("a stale read has no age in a file without times", () => {
   expect(summarize(text).rows["stale reads"]).not.toContain("out of date");
   expect(checkHistory(text, { expect: "fresh" }).verdict.because).not.toContain(" ms");
   expect(
-    summarize(text, { claims: [], checkers: [createLimitChecker("staleness < 1s")] }).status,
+    summarize(text, { expectedChecks: [], checkers: [createLimitChecker("staleness < 1s")] })
+      .status,
   ).toBe("unknown");
 });
 

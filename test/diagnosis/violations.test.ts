@@ -66,7 +66,7 @@ const historyOf = (calls: readonly Call[], faults: History["faults"] = []): Hist
 
 const inputOf = (history: History, messages: readonly RecordedMessage[] = []): ReportInput => {
   const options = {
-    claims: ["linearizable"],
+    expectedChecks: ["linearizable"],
     plannedFaults: [],
     allowUntested: true,
     convergenceTimeoutMs: 0,
@@ -296,7 +296,7 @@ function checkTransactions(
   if (!read.ok) throw new Error(JSON.stringify(read.problems));
   const workload = { name: "rw-register", consistency: [level] } as const;
   const verdict = judgeHistory(read.history, {
-    claims: ["isolation"],
+    expectedChecks: ["isolation"],
     workload,
     allowUntested: true,
   });

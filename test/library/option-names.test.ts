@@ -76,7 +76,7 @@ test("kvtest check has the options of checkHistory", () => {
   expectSameNames(checkCommand(), library, ["set", "verbose", "json", "html"]);
 });
 
-test("expect takes claims, consistency models and isolation levels", () => {
+test("expect takes checks, consistency models and isolation levels", () => {
   const judge = (text: string, names: CheckOptions["expect"]) =>
     checkHistory(text, { expect: names }).verdict.status;
   const [write, read] = [

@@ -31,9 +31,9 @@ async function run(file: string, options: string, seed: number, args: readonly s
     exitCode === 0 || exitCode === 1
       ? (JSON.parse(stdout) as RunVerdict & { readonly dir: string })
       : null;
-  const { claims = [], verdicts = [] } = verdict ?? {};
+  const { expectedChecks = [], verdicts = [] } = verdict ?? {};
   const invalid = verdicts
-    .filter(({ status, checker }) => status === "invalid" && claims.includes(checker))
+    .filter(({ status, checker }) => status === "invalid" && expectedChecks.includes(checker))
     .map(({ checker }) => checker);
   return { exitCode, invalid, dir: verdict?.dir, output: stderr + stdout.slice(0, 2000) };
 }

@@ -19,8 +19,8 @@ test("kvtest check returns the same verdict as the test", async () => {
 
   const checked = await kvtestHere(["check", dir, "--json"]);
   expect(checked.exitCode, checked.stderr).toBe(1);
-  const { status, because, claims, verdicts } = JSON.parse(
+  const { status, because, expectedChecks, verdicts } = JSON.parse(
     readFileSync(join(dir, "verdict.json"), "utf8"),
   ) as RunVerdict;
-  expect(JSON.parse(checked.stdout)).toMatchObject({ status, because, claims, verdicts });
+  expect(JSON.parse(checked.stdout)).toMatchObject({ status, because, expectedChecks, verdicts });
 });

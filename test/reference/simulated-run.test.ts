@@ -71,7 +71,7 @@ describe("a simulated run", () => {
     });
   }
 
-  for (const [what, claim, flags] of [
+  for (const [what, checkName, flags] of [
     [
       "nodes leave the ring and join it, and are killed",
       "fresh",
@@ -82,7 +82,7 @@ describe("a simulated run", () => {
   ] as const) {
     test(`is valid while ${what}`, async () => {
       const run = await simulateFlags({ ...flags, trials: "random", seed: "1" });
-      const verdicts = ["converges", "tested", claim].map((checker) => verdictOf(run, checker));
+      const verdicts = ["converges", "tested", checkName].map((checker) => verdictOf(run, checker));
       expect(verdicts, run.verdict.because).toEqual(["valid", "valid", "valid"]);
       expect(run.verdict.lostWrites?.count).toBe(0);
     });

@@ -34,6 +34,6 @@ export function overdrawnRun(): ReportInput {
     config: null,
     title: "account.jsonl",
     history,
-    verdict: judgeHistory(history, { claims: ["linearizable"], model: account }),
+    verdict: judgeHistory(history, { expectedChecks: ["linearizable"], model: account }),
   };
 }

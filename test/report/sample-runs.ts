@@ -218,7 +218,7 @@ export const CONFIG: RunConfig = {
     partitions: ["one", "halves", "bridge"],
     intervalMs: 5000,
   },
-  claims: ["linearizable"],
+  expectedChecks: ["linearizable"],
   command:
     "kvtest run --workload register --mode quorum --read-quorum 1 --write-quorum 1 --nemesis partition,kill,pause --seed 7 --time-limit 30",
 };
@@ -402,8 +402,8 @@ export const runVerdict = (
   status: Verdict["status"],
   because: string,
   verdicts: readonly Verdict[],
-  claims: readonly string[] = ["linearizable"],
-): RunVerdict => ({ format: 1, status, because, claims, verdicts, lostWrites: null });
+  expectedChecks: readonly string[] = ["linearizable"],
+): RunVerdict => ({ format: 1, status, because, expectedChecks, verdicts, lostWrites: null });
 
 /** A run of 30 s with 15,000 operations, five faults and a stale read. */
 export const invalidRun = (operations = 15_000): ReportInput => {
@@ -453,7 +453,7 @@ export const validRun = (): ReportInput => {
       timeLimitMs: 10_000,
       database: describeStore({ mode: "leader", writeQuorum: 2, replicationDelay: "0.1..1000" }),
       nemesis: { faults: ["partition", "kill"], partitions: ["halves"], intervalMs: 4000 },
-      claims: ["linearizable", "converges"],
+      expectedChecks: ["linearizable", "converges"],
     },
     history,
     title: "",

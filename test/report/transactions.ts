@@ -161,7 +161,7 @@ export const ringRun = (n: number): ReportInput => {
   );
 };
 
-/** Write skew in a run that claims only read committed: valid, with an informational anomaly. */
+/** Write skew in a run that expects only read committed: valid, with an informational anomaly. */
 export const toleratedRun = (): ReportInput => {
   const history = parseHistory(ANOMALIES["G2-item"]);
   return toReportInput(

@@ -1,4 +1,4 @@
-/** `checker/answers.md` lists what each answer claims. These tests are generated from that list. */
+/** `checker/answers.md` lists what each answer means. These tests are generated from that list. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -35,10 +35,10 @@ test.each([...WORKLOADS.keys()])("%s passes on a store that never lies", async (
 });
 
 test.each(CHECKED)("%s catches a store that lies only in: %s", async (workload, answer) => {
-  const { verdicts, claims, because } = await judge(workload, answer);
+  const { verdicts, expectedChecks, because } = await judge(workload, answer);
   const refuted = verdicts.filter(
     ({ checker, status, role }) =>
-      status === "invalid" && role !== "evidence" && claims.includes(checker),
+      status === "invalid" && role !== "evidence" && expectedChecks.includes(checker),
   );
   expect(refuted.length, because).toBeGreaterThan(0);
 });

@@ -50,7 +50,13 @@ test("serializable list-append is valid under partition and kill, and kvtest che
     "5",
   ]);
   expect([exitCode, verdict.status, verdict.because]).toEqual([0, "valid", verdict.because]);
-  expect(verdict.claims).toEqual(["isolation", "converges", "survived", "completed", "tested"]);
+  expect(verdict.expectedChecks).toEqual([
+    "isolation",
+    "converges",
+    "survived",
+    "completed",
+    "tested",
+  ]);
   const events = readFileSync(join(verdict.dir, "history.jsonl"), "utf8")
     .trim()
     .split("\n")
@@ -96,8 +102,8 @@ test("snapshot isolation allows write skew, which violates only serializability"
     true,
     [],
   ]);
-  const { verdict: claimed } = await runUntil(isDecided, flags);
-  expect([claimed.status, claimed.because]).toEqual(["valid", claimed.because]);
+  const { verdict: expected } = await runUntil(isDecided, flags);
+  expect([expected.status, expected.because]).toEqual(["valid", expected.because]);
 });
 
 test("the bank total changes under read committed, but not under serializable", async () => {

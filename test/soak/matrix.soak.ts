@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/index.js";
 import { formatOptions } from "../../src/config/options.js";
 import { toOptions } from "../../src/batch/sweep/settings.js";
-import { MATRIX_FAULTS } from "../../src/reference/modes/claims.js";
+import { MATRIX_FAULTS } from "../../src/reference/modes/promises.js";
 import { readHistoryFile } from "../../src/directory/history-file.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import {

@@ -41,7 +41,7 @@ const evidenceOf = (
   ends: Awaited<ReturnType<typeof runValid>>["ends"],
 ): readonly (string | undefined)[] => ends.map(({ value }) => value.evidence);
 
-test("membership changes of the ring take effect while clients write, and the quorum claims hold", async () => {
+test("membership changes of the ring take effect while clients write, and the promises of quorums hold", async () => {
   const { ends } = await runValid(
     "--mode",
     "quorum",

@@ -1,5 +1,6 @@
 /**
- * Protocols on real clusters under faults: their claims hold, and stronger properties are violated.
+ * Protocols on real clusters under faults: their promises hold, and stronger properties are
+ * violated.
  */
 
 import { expect, test } from "vitest";

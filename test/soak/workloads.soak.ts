@@ -28,8 +28,8 @@ async function runOnce(seed: number, flags: readonly string[]): Promise<RunResul
   ]);
   expect(listProcesses(out)).toEqual([]);
   const verdict = JSON.parse(stdout) as RunVerdict;
-  const claimed = verdict.verdicts.find(({ checker }) => checker === verdict.claims[0])!;
-  return [exitCode, `${claimed.checker}: ${claimed.because}`, claimed.witness];
+  const expected = verdict.verdicts.find(({ checker }) => checker === verdict.expectedChecks[0])!;
+  return [exitCode, `${expected.checker}: ${expected.because}`, expected.witness];
 }
 
 /** Repeats the run with other seeds until it is valid or invalid. */
@@ -54,10 +54,10 @@ for (const { workload, check } of TRANSACTIONAL) {
   test(`${workload} is invalid with read-committed, with a witness, and valid with serializable`, async () => {
     const flags = ["--workload", workload, "--time-limit", "1.5"];
     const checker = checkerForWorkload(check.name) ?? "";
-    // By default, a run claims only the guarantees of the selected isolation level.
-    const claim =
+    // By default, a run expects only the guarantees of the selected isolation level.
+    const expectation =
       checker === "isolation" ? ["--expect", "strict-serializable"] : ["--expect", checker];
-    const weak = ["--set", "isolation=read-committed", ...claim];
+    const weak = ["--set", "isolation=read-committed", ...expectation];
     const [bad, good] = await Promise.all([firstInvalid(...flags, ...weak), runDecided(...flags)]);
     expect(bad).toEqual([1, expect.stringContaining(`${checker}: `), bad[2]]);
     expect(bad[2].length).toBeGreaterThan(0);

@@ -152,15 +152,15 @@ test("every workload with transactions is tested with an anomaly", () => {
   expect(new Set(ANOMALIES.map(([name]) => name))).toEqual(new Set(transactional));
 });
 
-test("the default claims are checked, and the run has tested enough", () => {
+test("the default expectations are checked, and the run has tested enough", () => {
   for (const workload of transactional) {
     const { workload: config, test: planned } = planReference({ workload });
     const verdict = judgeHistory(pairEvents(events(config, 1, undefined, 100)), {
       workload: config.check!,
-      claims: planned.claims,
+      expectedChecks: planned.expectedChecks,
       allowUntested: false,
     });
-    const [own] = planned.claims;
+    const [own] = planned.expectedChecks;
     expect([workload, verdict.verdicts.map(({ checker, status }) => [checker, status])]).toEqual([
       workload,
       [
@@ -174,16 +174,16 @@ test("the default claims are checked, and the run has tested enough", () => {
   }
 });
 
-test("a claim without a checker is unknown", () => {
+test("an expectation without a checker is unknown", () => {
   const config = configOf({ workload: "bank" });
   const verdict = judgeHistory(pairEvents(events(config, 1)), {
     workload: config.check!,
-    claims: ["linearizable"],
+    expectedChecks: ["linearizable"],
     allowUntested: true,
   });
   expect(verdict).toMatchObject({
     status: "unknown",
-    because: expect.stringContaining("no checker for bank decides this claim"),
+    because: expect.stringContaining("no checker for bank decides this check"),
   });
 });
 

@@ -132,13 +132,13 @@ function describeCampaign(report: CampaignReport): string {
     sentences.push(problem.endsWith("?") ? problem : `${problem}.`);
   }
 
-  const claiming = tests.filter(({ expected }) => expected === "valid");
-  const violated = claiming.filter(({ invalid }) => invalid > 0);
+  const expectedValid = tests.filter(({ expected }) => expected === "valid");
+  const violated = expectedValid.filter(({ invalid }) => invalid > 0);
   if (violated.length > 0) {
     const headline =
       tests.length === 1
-        ? "A claim was violated"
-        : `${formatCount(violated.length, "test")} of ${formatNumber(claiming.length)} violated a claim`;
+        ? "An expectation was violated"
+        : `${formatCount(violated.length, "test")} of ${formatNumber(expectedValid.length)} violated an expectation`;
     const counts = violated.map(
       (test) =>
         `${test.name} in ${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")}`,
@@ -149,11 +149,11 @@ function describeCampaign(report: CampaignReport): string {
   const recurred = listRepeated(report, "invalid").length;
   if (recurred > 0) sentences.push(`${formatCount(recurred, "known failure")} failed again.`);
 
-  const judged = claiming.reduce((sum, test) => sum + test.judged, 0);
+  const judged = expectedValid.reduce((sum, test) => sum + test.judged, 0);
   if (status === "valid" && judged > 0) {
-    const upperBound = Math.max(0, ...claiming.map(({ interval }) => interval?.[1] ?? 0));
+    const upperBound = Math.max(0, ...expectedValid.map(({ interval }) => interval?.[1] ?? 0));
     sentences.push(
-      `Every claim held in ${formatCount(judged, "run")}.`,
+      `Every expectation held in ${formatCount(judged, "run")}.`,
       `At most ${formatPercent(upperBound)} of such runs show a violation (95 % confidence).`,
     );
   }
@@ -179,7 +179,7 @@ function describeCampaign(report: CampaignReport): string {
     sentences.push(`The runs covered ${describePairs(listed)}.`);
   }
   if (status === "unknown" && judged > 0) {
-    sentences.push(`No claim was violated in ${formatCount(judged, "run")}.`);
+    sentences.push(`No expectation was violated in ${formatCount(judged, "run")}.`);
   }
   return sentences.join(" ");
 }

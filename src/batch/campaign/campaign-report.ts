@@ -61,10 +61,11 @@ export interface TestReport extends RunCounts {
   readonly thrown: readonly string[];
   /** The reason of the first run without a result. */
   readonly error: string | null;
-  /** Runs that refuted a claim or confirmed all of them. */
+  /** Runs that refuted an expectation or confirmed all of them. */
   readonly judged: number;
   /**
-   * 95 % Wilson interval of the share of judged runs that refuted a claim; null: no run was judged.
+   * 95 % Wilson interval of the share of judged runs that refuted an expectation; null: no run was
+   * judged.
    */
   readonly interval: readonly [number, number] | null;
   readonly violations: readonly ViolationReport[];
@@ -73,7 +74,7 @@ export interface TestReport extends RunCounts {
    * there were none.
    */
   readonly stalls: ViolationReport | null;
-  /** For each of `commits`: the runs that refuted a claim, and all judged runs. */
+  /** For each of `commits`: the runs that refuted an expectation, and all judged runs. */
   readonly history: readonly { readonly violated: number; readonly judged: number }[];
 }
 

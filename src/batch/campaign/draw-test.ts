@@ -47,7 +47,7 @@ import { WORKLOADS } from "../../workload/presets.js";
 import { formatArguments, type Setting, toOptions } from "../sweep/settings.js";
 import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
 import { RANDOM_TRIALS } from "../../plan/random-plan.js";
-import { isPromised } from "../../config/claims.js";
+import { isPromised } from "../../config/expected-checks.js";
 
 export interface DrawnTest {
   readonly planned: PlannedTest;
@@ -384,9 +384,10 @@ class Draft {
     );
 
     // Weaker models than linearizability often stay undecided if values repeat.
-    const decisive = tests.filter(({ claims, workload: { name } }) =>
-      claims.some(
-        (claim) => claim !== "converges" && !(claim === "consistency" && name === "register"),
+    const decisive = tests.filter(({ expectedChecks, workload: { name } }) =>
+      expectedChecks.some(
+        (checkName) =>
+          checkName !== "converges" && !(checkName === "consistency" && name === "register"),
       ),
     );
     return decisive.length > 0 ? decisive : tests;
@@ -494,7 +495,10 @@ class Draft {
     this.#drawFaultParams(faults);
   }
 
-  /** Returns the faults that `given` names, or else draws some under which the claims must hold. */
+  /**
+   * Returns the faults that `given` names, or else draws some under which the expectations must
+   * hold.
+   */
   #chooseFaults(planned: PlannedTest, given: string | undefined): readonly ChosenFault[] {
     const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
       listPossibleFaults(planned, replanTest),
@@ -507,7 +511,7 @@ class Draft {
 
     // Half of the tests have every kind, and the others have about half of the kinds.
     const promised = possible.filter(
-      ({ keepsClaims }) => keepsClaims || planned.test.checkers !== undefined,
+      ({ keepsExpectations }) => keepsExpectations || planned.test.checkers !== undefined,
     );
     const hasEveryKind = given === "all" || this.#spread("kinds") > 0.5;
     return drawSome(promised, hasEveryKind ? 1 : 0.5, this.#pick, "kinds");

@@ -1,6 +1,6 @@
 /**
- * What a campaign keeps of a run: whether it refuted a claim, and the violation in words and as a
- * drawing.
+ * What a campaign keeps of a run: whether it refuted an expectation, and the violation in words and
+ * as a drawing.
  */
 
 import * as z from "zod";
@@ -98,15 +98,15 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
  */
 export const NO_RECOVERY = "completed";
 
-/** Whether a finding refutes a claim. */
+/** Whether a finding refutes an expectation. */
 export const isViolation = ({ checker }: { readonly checker: string }): boolean =>
   checker !== NO_RECOVERY;
 
 export interface RunOutcome {
   readonly status: RunVerdict["status"];
   /**
-   * Why the run proves nothing although no claim is refuted: a fault had no effect, or no operation
-   * succeeded.
+   * Why the run proves nothing although no expectation is refuted: a fault had no effect, or no
+   * operation succeeded.
    */
   readonly inconclusive: string | null;
   readonly because: string;
@@ -130,9 +130,11 @@ const PICTURE_COLUMNS = 80;
 export function summarizeOutcome(run: JudgedHistory): RunOutcome {
   const { history, verdict } = run;
   const isUnknown = verdict.status === "unknown";
-  const claimed = verdict.verdicts.filter(({ checker }) => verdict.claims.includes(checker));
-  const missingEvidence = claimed.find((one) => isEvidence(one) && one.status === "unknown");
-  const notRecovered = claimed.find((one) => findDetails([one], NO_RECOVERY)?.recovered === false);
+  const expected = verdict.verdicts.filter(({ checker }) =>
+    verdict.expectedChecks.includes(checker),
+  );
+  const missingEvidence = expected.find((one) => isEvidence(one) && one.status === "unknown");
+  const notRecovered = expected.find((one) => findDetails([one], NO_RECOVERY)?.recovered === false);
   const violations = describeViolations(history, verdict);
 
   return {

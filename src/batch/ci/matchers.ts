@@ -8,7 +8,7 @@ import type { HistoryEvent } from "../../../checker/history/event.js";
 import type { History } from "../../../checker/history/operation.js";
 import { checkHistory, type CheckOptions, loadHistory } from "../../../checker/check-history.js";
 import type { ReadHistory } from "../../../checker/history/reader.js";
-import type { ClaimName, RunVerdict } from "../../../checker/judge.js";
+import type { CheckName, RunVerdict } from "../../../checker/judge.js";
 import { chooseWorkload } from "../../../checker/workload/detect.js";
 import { formatFindings, listUndecided } from "../../diagnosis/diagnosis-text.js";
 import { diagnose, type IllustratedViolation } from "../../diagnosis/violations.js";
@@ -35,8 +35,8 @@ export type MatcherOptions = Pick<
 
 /** Every matcher accepts these options, because they say how the history is read. */
 const OPTIONS_OF_READING = ["initial", "map"];
-/** These options have an effect only on the matcher of one claim. */
-const OPTIONS_OF_CLAIM: { readonly [claim in ClaimName]?: readonly string[] } = {
+/** These options have an effect only on the matcher of one check. */
+const OPTIONS_OF_CHECK: { readonly [checkName in CheckName]?: readonly string[] } = {
   linearizable: ["model", "stepsMax"],
 };
 
@@ -67,20 +67,22 @@ function load(given: unknown, options: MatcherOptions): ReadHistory {
 const isHistory = (given: unknown): given is History =>
   given !== null && typeof given === "object" && "operations" in given && "faults" in given;
 
-/** Checks `claim`. If it is null, checks what `kvtest check` requires of this kind of history. */
-function decideClaim(
+/**
+ * Checks `checkName`. If it is null, checks what `kvtest check` requires of this kind of history.
+ */
+function decideCheck(
   read: ReadHistory,
-  claim: ClaimName | null,
+  checkName: CheckName | null,
   options: MatcherOptions,
 ): RunVerdict {
   // Transactions are linearizable if they are strictly serializable.
   const strict = { workload: { consistency: ["strict-serializable"] } };
   const isOfTransactions =
-    claim === "linearizable" && "consistency" in (chooseWorkload(read, options) ?? {});
+    checkName === "linearizable" && "consistency" in (chooseWorkload(read, options) ?? {});
   let asked: CheckOptions;
-  if (claim === null) asked = {};
+  if (checkName === null) asked = {};
   else if (isOfTransactions) asked = strict;
-  else asked = { workload: { name: "register" }, claims: [claim] };
+  else asked = { workload: { name: "register" }, expectedChecks: [checkName] };
 
   return explain(checkHistory(read, { ...options, ...asked }));
 }
@@ -103,15 +105,15 @@ function illustrate(verdict: RunVerdict, violations: readonly IllustratedViolati
  * An unknown verdict fails the matcher with and without `.not`. So does a history without a
  * successful read and write.
  */
-function matchClaim(
-  claim: ClaimName | null,
+function matchCheck(
+  checkName: CheckName | null,
   [verb, what]: readonly [string, string],
   { isNot = false }: Context,
   [given, options = {}]: readonly [unknown, MatcherOptions | undefined],
 ): MatcherResult {
   const accepted = [
-    ...(OPTIONS_OF_CLAIM[claim ?? "linearizable"] ?? []),
-    ...(claim === null ? ["workload"] : []),
+    ...(OPTIONS_OF_CHECK[checkName ?? "linearizable"] ?? []),
+    ...(checkName === null ? ["workload"] : []),
   ];
   for (const [name, value] of Object.entries(options)) {
     if (value !== undefined && !accepted.includes(name) && !OPTIONS_OF_READING.includes(name)) {
@@ -121,7 +123,7 @@ function matchClaim(
     }
   }
 
-  const verdict = decideClaim(load(given, options), claim, options);
+  const verdict = decideCheck(load(given, options), checkName, options);
   return toResult(verdict, `the history ${verb}`, what, isNot);
 }
 
@@ -169,26 +171,26 @@ export const matchers = {
         this.isNot === true,
       );
     }
-    return matchClaim(null, ["is", "valid"], this, [given, options]);
+    return matchCheck(null, ["is", "valid"], this, [given, options]);
   },
   /**
    * Expects a sequential order of the operations that respects real time and explains all results.
    */
   toBeLinearizable(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("linearizable", ["is", "linearizable"], this, [given, options]);
+    return matchCheck("linearizable", ["is", "linearizable"], this, [given, options]);
   },
   /** Expects that no read returned a value that was provably overwritten before. */
   toHaveFreshReads(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("fresh", ["has", "fresh reads only"], this, [given, options]);
+    return matchCheck("fresh", ["has", "fresh reads only"], this, [given, options]);
   },
   /** Expects that the replicas agree in the end. The history needs `dump` operations. */
   toConverge(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    return matchClaim("converges", ["shows that", "its replicas converge"], this, [given, options]);
+    return matchCheck("converges", ["shows that", "its replicas converge"], this, [given, options]);
   },
   /** Expects a limit, written as in a suite: "p99 < 50ms during partition", "stale reads < 1 %". */
   toMeetLimit(this: Context, given: unknown, limit: string): MatcherResult {
     const checkers = [createLimitChecker(limit)];
-    const verdict = explain(checkHistory(load(given, {}), { claims: [], checkers }));
+    const verdict = explain(checkHistory(load(given, {}), { expectedChecks: [], checkers }));
     return toResult(verdict, "the history is", `within ${limit}`, this.isNot === true);
   },
 };

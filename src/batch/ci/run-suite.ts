@@ -206,8 +206,8 @@ async function runAttempt(
     // A mistake of the user, such as a definition that does not fit its store, ends the suite.
     if (error instanceof UsageError) throw error;
 
-    // Another error, such as a database that did not start, refutes no claim, but no policy accepts
-    // it either. The remaining tests still run.
+    // Another error, such as a database that did not start, refutes no expectation, but no policy
+    // accepts it either. The remaining tests still run.
     const because = `the run failed: ${describeRunError(error)}`;
     return { ...describeFailure(because).attempts[0]!, seed, command, tookMs: took() };
   }

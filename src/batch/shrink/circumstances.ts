@@ -29,7 +29,7 @@ export function arrangeCircumstances(
 ): Pick<RerunsInput, "trials" | "prelude" | "situations"> {
   const optional = [
     ...REFUSABLE,
-    ...(planned.test.claims.includes("linearizable") ? CONFLICTS : []),
+    ...(planned.test.expectedChecks.includes("linearizable") ? CONFLICTS : []),
   ];
 
   // The search may keep earlier trials, so their situations count too.

@@ -126,11 +126,18 @@ function toOptions(choices: readonly Choice[]): { readonly [name: string]: unkno
  */
 function describe(test: TestSpec) {
   const { seed: _s, nemesis: _n, timeLimitMs: _t, limits: _l, ...rest } = test;
-  const { unpromised: _u, convergesIfReadable: _c, database, network, claims, ...same } = rest;
+  const {
+    unpromised: _u,
+    convergesIfReadable: _c,
+    database,
+    network,
+    expectedChecks,
+    ...same
+  } = rest;
   const description = {
     ...same,
     network: network === "namespaces" || network === "hosts" ? undefined : network,
-    claims: claims.toSorted(),
+    expectedChecks: expectedChecks.toSorted(),
     settings: database.settings,
   };
   // A test from config.json has no fields that are undefined.
@@ -139,7 +146,7 @@ function describe(test: TestSpec) {
 
 /** Lists the options that could be needed to reproduce the test, each with its value. */
 function listChoices(test: TestSpec): readonly Choice[] {
-  const { workload, nodes, rate, claims, settings, ...fields } = describe(test);
+  const { workload, nodes, rate, expectedChecks, settings, ...fields } = describe(test);
   const plain = Object.entries(fields).flatMap(([field, value]): Choice[] => {
     const name = field.replace(/Ms$/, "");
     if (!(name in TEST_OPTIONS) || typeof value === "object") return [];
@@ -147,8 +154,8 @@ function listChoices(test: TestSpec): readonly Choice[] {
   });
 
   const models = workload.check?.consistency ?? [];
-  const expect = claims.flatMap((claim) =>
-    claim === "consistency" || claim === "isolation" ? models : claim,
+  const expect = expectedChecks.flatMap((checkName) =>
+    checkName === "consistency" || checkName === "isolation" ? models : checkName,
   );
   const set = [
     ...Object.entries(settings).filter(([, value]) => value !== HIDDEN),

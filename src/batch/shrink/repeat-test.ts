@@ -56,7 +56,7 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
    * a new process.
    */
   readonly rerunsPerCluster?: number;
-  /** What counts as a violation. Default: what refutes a claim. */
+  /** What counts as a violation. Default: what refutes an expectation. */
   readonly listFindings?: (outcome: RunOutcome) => readonly FoundViolation[];
   /** Ends the reruns in progress, which then do not count. */
   readonly stop?: AbortSignal;

@@ -46,7 +46,7 @@ export interface RepetitionOptions {
 export interface Repetition extends RerunsResult {
   /** The title of the violation of the run. */
   readonly title: string;
-  /** The test of that run, without the claims that its definition can no longer decide. */
+  /** The test of that run, without the expectations that its definition can no longer decide. */
   readonly planned: PlannedTest;
   readonly before: MeasuredRate | null;
   /** The first rerun with each kind of result, except for reruns that passed. */
@@ -62,7 +62,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
     throw new UsageError("cannot repeat this run:", ["its history shows no violation any more"]);
   }
 
-  const planned = dropUnreadableClaims(options.planned, run, violation);
+  const planned = dropUnreadableChecks(options.planned, run, violation);
   if (planned !== options.planned) {
     observer.warning(
       "the definition no longer sends clients to every node, so the reruns do not compare the replicas",
@@ -129,16 +129,16 @@ async function readFailedRun(dir: string, { loaded }: PlannedTest): Promise<Judg
   return { config, history, verdict: judgeHistory(history, options) };
 }
 
-/** The claims that are decided by reading every node. */
-const REPLICA_CLAIMS: readonly string[] = ["converges", "durable"];
+/** The expectations that are decided by reading every node. */
+const REPLICA_CHECKS: readonly string[] = ["converges", "durable"];
 
 /**
- * Drops the claims about replicas that can no longer be read. A common fix for stale reads is that
- * followers refuse to read. Their state is then out of reach, and a claim about it would leave
- * every rerun without a verdict. Such claims stay if the violation is about them, because hiding
- * a replica does not repair it.
+ * Drops the expectations about replicas that can no longer be read. A common fix for stale reads is
+ * that followers refuse to read. Their state is then out of reach, and an expectation about it
+ * would leave every rerun without a verdict. Such expectations stay if the violation is about them,
+ * because hiding a replica does not repair it.
  */
-function dropUnreadableClaims(
+function dropUnreadableChecks(
   planned: PlannedTest,
   { history }: JudgedHistory,
   { checker }: FoundViolation,
@@ -147,10 +147,14 @@ function dropUnreadableClaims(
   const { clientNodes, operations } = database.support;
   const wasReadable = readRunRecord(history)?.serving.length === test.nodes.length;
   const isReadable = clientNodes === "all" || operations.includes("dump");
-  if (!wasReadable || isReadable || REPLICA_CLAIMS.includes(checker)) return planned;
+  if (!wasReadable || isReadable || REPLICA_CHECKS.includes(checker)) return planned;
 
-  const claims = test.claims.filter((claim) => !REPLICA_CLAIMS.includes(claim));
-  return claims.length < test.claims.length ? { ...planned, test: { ...test, claims } } : planned;
+  const expectedChecks = test.expectedChecks.filter(
+    (checkName) => !REPLICA_CHECKS.includes(checkName),
+  );
+  return expectedChecks.length < test.expectedChecks.length
+    ? { ...planned, test: { ...test, expectedChecks } }
+    : planned;
 }
 
 /**

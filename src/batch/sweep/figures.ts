@@ -87,7 +87,8 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
 
   // A database that promises nothing is compared like any other.
   const evidence = verdict.verdicts.filter(
-    (one) => isEvidence(one) && verdict.claims.includes(one.checker) && one.checker !== "expected",
+    (one) =>
+      isEvidence(one) && verdict.expectedChecks.includes(one.checker) && one.checker !== "expected",
   );
   const problem =
     evidence.find((one) => one.status === "invalid") ??

@@ -182,11 +182,11 @@ function describeGuarantees(setting: SettingSummary): string {
   const guaranteed = expectedOf(setting).filter(({ state }) => state === "guaranteed");
   const met = expectedOf(setting).filter(({ state }) => state === "met");
   const reasons = [...new Set(guaranteed.map(({ guarantee }) => guarantee))].join(", and ");
-  const claims = [
+  const statements = [
     ...(guaranteed.length === 0 ? [] : [`guarantees ${formatList(guaranteed.map(describeWish))}`]),
     ...(met.length === 0 ? [] : [`met ${formatList(met.map(describeWish))} in every run`]),
   ];
-  return `${nameOf(setting)} ${claims.join(", and ")}${reasons === "" ? "" : `: ${reasons}`}.`;
+  return `${nameOf(setting)} ${statements.join(", and ")}${reasons === "" ? "" : `: ${reasons}`}.`;
 }
 
 /** Describes what the runs showed of a violated property. */

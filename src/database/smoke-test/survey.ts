@@ -95,7 +95,7 @@ export interface SmokeTestOptions {
   readonly edgeCases?: readonly EdgeCaseName[];
   /** If true, one edge case is tried after the other, so that harm can be traced to one of them. */
   readonly isOneByOne?: boolean;
-  /** Whether the test claims that a read returns the latest write. Default: no. */
+  /** Whether the test expects that a read returns the latest write. Default: no. */
   readonly isFresh?: boolean;
 }
 

@@ -4,7 +4,7 @@
 
 import { guaranteeAll } from "../../core/guarantees.js";
 import type { AbdConfig } from "../server/protocol/wire.js";
-import { EVERYTHING } from "./claims.js";
+import { EVERYTHING } from "./promises.js";
 import type { Mode } from "./mode.js";
 
 export const ABD_MODE: Mode<AbdConfig> = {
@@ -12,7 +12,7 @@ export const ABD_MODE: Mode<AbdConfig> = {
   settings: {},
   configure: ({ shared }) => ({ mode: "abd", ...shared }),
   describe: (_, nodes) => [`abd: an atomic register over majorities of ${nodes}`],
-  claims: [{ name: "abd", claims: EVERYTHING }],
+  promises: [{ name: "abd", promises: EVERYTHING }],
   listWeakSettings: () => [],
   guarantees: (_, nodes) => (nodes < 2 ? {} : guaranteeAll("any two majorities share a node")),
   campaign: [{}],

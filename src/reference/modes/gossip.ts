@@ -3,7 +3,7 @@
 import { formatDuration } from "../../../checker/base/text.js";
 import { choice, option } from "../../option.js";
 import type { GossipConfig } from "../server/protocol/wire.js";
-import { MATRIX_FAULTS, EVENTUAL, UNLESS_LOST } from "./claims.js";
+import { MATRIX_FAULTS, EVENTUAL, UNLESS_LOST } from "./promises.js";
 import { type Mode, type ModeInput, INTERVAL, readModeSettings } from "./mode.js";
 
 /**
@@ -44,38 +44,38 @@ export const GOSSIP_MODE: Mode<GossipConfig> = {
       ? "no anti-entropy"
       : `anti-entropy every ${formatDuration(antiEntropyMs)}`,
   ],
-  claims: [
+  promises: [
     {
       name: "gossip, strong, timestamps",
       settings: { propagation: "strong" },
-      claims: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
+      promises: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
     },
     {
       name: "gossip, no versions",
       settings: { versioning: "none" },
       load: SHORT_LIVED_KEYS,
-      claims: {},
+      promises: {},
     },
     {
       name: "gossip, counters",
       settings: { versioning: "counter" },
       load: SHORT_LIVED_KEYS,
-      claims: {},
+      promises: {},
     },
     {
       name: "gossip, timestamps",
       settings: { versioning: "timestamp" },
-      claims: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
+      promises: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
     },
     {
       name: "gossip, timestamps, anti-entropy",
       settings: { versioning: "timestamp", antiEntropy: "200" },
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
     {
       name: "gossip, vector clocks, anti-entropy",
       settings: { versioning: "vector-clock", antiEntropy: "200" },
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
   ],
   expectedModel: () => null,

@@ -5,7 +5,7 @@ import { formatCount } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { choice, integer, option, readOptions, formatValue } from "../../option.js";
 import type { Failover, LeaderConfig } from "../server/protocol/wire.js";
-import { EVENTUAL, EVERYTHING, ONE_KEY } from "./claims.js";
+import { EVENTUAL, EVERYTHING, ONE_KEY } from "./promises.js";
 import {
   type Mode,
   type ModeInput,
@@ -53,39 +53,39 @@ export const LEADER_MODE: Mode<LeaderConfig> = {
   settings: LEADER_SETTINGS,
   configure: configureLeader,
   describe: describeLeader,
-  claims: [
-    { name: "leader, W = majority, reads at the leader", claims: EVERYTHING },
+  promises: [
+    { name: "leader, W = majority, reads at the leader", promises: EVERYTHING },
     {
       name: "leader, asynchronous, reads at the leader",
       settings: { writeQuorum: "0" },
-      claims: EVERYTHING,
+      promises: EVERYTHING,
     },
     {
       name: "leader, asynchronous, reads anywhere",
       settings: { writeQuorum: "0", readFrom: "any" },
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
     {
       name: "leader, all acknowledge, reads anywhere",
       settings: { writeQuorum: "all", readFrom: "any" },
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
     {
       name: "leader, W = majority, reads from a quorum",
       settings: { readFrom: "quorum" },
       load: ONE_KEY,
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
     {
       name: "leader, fenced failover, W = majority",
       settings: { failover: "fenced" },
-      claims: EVERYTHING,
+      promises: EVERYTHING,
     },
     {
       name: "leader, naive failover, asynchronous",
       settings: { failover: "naive", writeQuorum: "0" },
       load: SLOW_REPLICATION,
-      claims: {},
+      promises: {},
     },
   ],
   listWeakSettings,

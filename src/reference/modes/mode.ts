@@ -20,7 +20,7 @@ import {
   readOptions,
 } from "../../option.js";
 import type { NodeName, LeaderConfig, ProtocolConfig } from "../server/protocol/wire.js";
-import type { ModeClaim } from "./claims.js";
+import type { ModePromise } from "./promises.js";
 
 /**
  * Describes one mode. The functions use method syntax, because only then is a `Mode<RaftConfig>`,
@@ -35,10 +35,10 @@ export interface Mode<Config extends ProtocolConfig = ProtocolConfig> {
   /** The settings in words, without the replication delay. */
   describe(protocol: Config, nodes: number): readonly string[];
   /**
-   * Rows of the claims matrix: configurations, what each promises, and the faults under which it
-   * does.
+   * Rows of the matrix of promises: configurations, what each promises, and the faults under which
+   * it does.
    */
-  readonly claims: readonly ModeClaim[];
+  readonly promises: readonly ModePromise[];
   /**
    * The consistency model of registers that a run expects by default, or null for none. Without
    * this method, a run expects linearizability. A setting that weakens the mode does not lower the

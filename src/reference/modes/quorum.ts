@@ -7,7 +7,7 @@ import { formatDuration, toKebabCase, invalidValue } from "../../../checker/base
 import type { Guarantees } from "../../core/guarantees.js";
 import { choice, integer, ON_OFF, orWord, option, formatValue } from "../../option.js";
 import type { QuorumConfig } from "../server/protocol/wire.js";
-import { MATRIX_FAULTS, EVENTUAL, ONE_KEY, UNLESS_LOST } from "./claims.js";
+import { MATRIX_FAULTS, EVENTUAL, ONE_KEY, UNLESS_LOST } from "./promises.js";
 import {
   type Mode,
   type ModeInput,
@@ -95,29 +95,29 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
   settings: QUORUM_SETTINGS,
   configure: configureQuorum,
   describe: describeQuorum,
-  claims: [
-    { name: "quorum, R = W = 2, last write wins", load: ONE_KEY, claims: EVENTUAL },
+  promises: [
+    { name: "quorum, R = W = 2, last write wins", load: ONE_KEY, promises: EVENTUAL },
     {
       name: "quorum, R = W = 1, last write wins",
       settings: { readQuorum: "1", writeQuorum: "1" },
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
     {
       name: "quorum, R = W = 2, no read repair",
       settings: { readRepair: "off" },
       load: ONE_KEY,
-      claims: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
+      promises: { converges: UNLESS_LOST, survives: MATRIX_FAULTS },
     },
     {
       name: "quorum, R = W = 2, vector clocks",
       settings: { versioning: "vector-clock" },
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
     {
       name: "quorum, 2 replicas of 3, sloppy, hinted handoff, anti-entropy",
       settings: { replicas: "2", sloppyQuorum: "on", hintedHandoff: "200", antiEntropy: "200" },
       load: SLOWER_THAN_TIMEOUT,
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
   ],
   // Overlapping quorums return every acknowledged write, but reads may see a write in progress and

@@ -14,7 +14,7 @@ import {
   formatValue,
 } from "../../option.js";
 import type { RaftConfig } from "../server/protocol/wire.js";
-import { EVERYTHING } from "./claims.js";
+import { EVERYTHING } from "./promises.js";
 import { type Mode, type ModeInput, readModeSettings } from "./mode.js";
 
 export const RAFT_SETTINGS = {
@@ -53,7 +53,7 @@ export const RAFT_MODE: Mode<RaftConfig> = {
   settings: RAFT_SETTINGS,
   configure: configureRaft,
   describe: describeRaft,
-  claims: [{ name: "raft", claims: EVERYTHING }],
+  promises: [{ name: "raft", promises: EVERYTHING }],
   listWeakSettings: ({ read, leaseClockBound }) =>
     read === "lease" && leaseClockBound === null
       ? [

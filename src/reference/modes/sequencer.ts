@@ -3,7 +3,7 @@
 import { guaranteeAll } from "../../core/guarantees.js";
 import { choice, option } from "../../option.js";
 import type { SequencerConfig } from "../server/protocol/wire.js";
-import { EVENTUAL, EVERYTHING } from "./claims.js";
+import { EVENTUAL, EVERYTHING } from "./promises.js";
 import { type Mode, type ModeInput, parseReplicaQuorums, readModeSettings } from "./mode.js";
 
 export const SEQUENCER_SETTINGS = {
@@ -30,18 +30,22 @@ export const SEQUENCER_MODE: Mode<SequencerConfig> = {
     }
     return parts;
   },
-  claims: [
-    { name: "sequencer, linearizable reads", claims: EVERYTHING },
+  promises: [
+    { name: "sequencer, linearizable reads", promises: EVERYTHING },
     {
       name: "sequencer, linearizable reads, R = 2",
       settings: { readQuorum: "2" },
-      claims: EVERYTHING,
+      promises: EVERYTHING,
     },
-    { name: "sequencer, eventual reads, R = 1", settings: { reads: "eventual" }, claims: EVENTUAL },
+    {
+      name: "sequencer, eventual reads, R = 1",
+      settings: { reads: "eventual" },
+      promises: EVENTUAL,
+    },
     {
       name: "sequencer, eventual reads, R = 2",
       settings: { reads: "eventual", readQuorum: "2" },
-      claims: EVENTUAL,
+      promises: EVENTUAL,
     },
   ],
   listWeakSettings: ({ consistency }) =>

@@ -55,7 +55,7 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
           seed: 100,
           nodes: ["n1", "n2", "n3"],
           timeLimitMs: 2000,
-          claims: ["linearizable", "converges"],
+          expectedChecks: ["linearizable", "converges"],
           nemesis: { faults: [] },
         },
       },
@@ -68,7 +68,7 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
         test: {
           seed: 7,
           nemesis: { faults: ["partition", "kill"] },
-          claims: ["linearizable"],
+          expectedChecks: ["linearizable"],
           limits: ["p99 < 50ms during partition"],
         },
       },
@@ -111,7 +111,7 @@ tests:
 `;
   expect(await problemsOf("kvtest.config.yaml", values)).toEqual([
     expect.stringMatching(/^line 1: run\.color: unknown option \(expected one of workload, /),
-    expect.stringMatching(/^line 7: tests\[0\]\.expect\[0\]: "linearisable": expected a claim/),
+    expect.stringMatching(/^line 7: tests\[0\]\.expect\[0\]: "linearisable": expected a check/),
     expect.stringMatching(/^line 8: tests\[0\]\.expect\[1\]: "p99 < 3 parsecs"/),
     expect.stringMatching(
       /^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/,

@@ -167,7 +167,7 @@ describe("matchers", () => {
     expect(failureOf(() => expect(7).toBeLinearizable())).toContain("got number");
     expect(failureOf(() => expect(FRESH).toMeetLimit("speed < 3"))).toContain("speed");
     expect(failureOf(() => expect(FRESH).toMeetLimit("linearizable"))).toContain(
-      "is a claim, not a limit",
+      "is a check, not a limit",
     );
   });
 });

@@ -116,23 +116,23 @@ test("the explanation names the strongest valid and the weakest violated models,
   expect(verdict.details.models.map(({ model }) => model)).toEqual(CONSISTENCY_NAMES);
 });
 
-test("the verdict depends on the claimed models", () => {
+test("the verdict depends on the expected models", () => {
   const given = programs("wx1 ry_", "wy1 rx_");
-  expect(checkStrongest(given, { claimed: ["CCv", "PRAM"] })).toMatchObject({
+  expect(checkStrongest(given, { expected: ["CCv", "PRAM"] })).toMatchObject({
     status: "valid",
     witness: [],
   });
-  const broken = checkStrongest(given, { claimed: ["CCv", "sequential"] });
+  const broken = checkStrongest(given, { expected: ["CCv", "sequential"] });
   expect(broken.status).toBe("invalid");
   expect(broken.witness.length).toBeGreaterThan(0);
-  expect(() => checkStrongest(given, { claimed: ["eventual"] })).toThrow(
+  expect(() => checkStrongest(given, { expected: ["eventual"] })).toThrow(
     "unknown consistency model",
   );
 });
 
 test("the witness contains all operations named in the explanation", () => {
   const { because, witness } = checkStrongest(programs("wx1 wy2", "ry2 rx_"), {
-    claimed: ["linearizable"],
+    expected: ["linearizable"],
   });
   const named = [...because.matchAll(/#(\d+)/g)].map(([, index]) => Number(index));
   expect(named.length).toBeGreaterThan(1);
@@ -149,7 +149,7 @@ test("histories of other objects, or without reads, are unknown in every model",
 test("models not decided within the budget are unknown", () => {
   const found = checkStrongest(programs("wx1 ry_", "wy1 rx_"), {
     stepsMax: 1,
-    claimed: ["sequential"],
+    expected: ["sequential"],
   });
   expect(found.status).toBe("unknown");
   expect(found.because).toContain("Not decided");

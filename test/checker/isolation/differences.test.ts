@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import type { TransactionWorkload } from "../../../checker/history/transaction-columns.js";
 import { check, history } from "./txns.js";
 
-/** The difference, the workload and claim, the history, and the verdict of kvtest. */
+/** The difference, the workload and expectation, the history, and the verdict of kvtest. */
 const rows = [
   [
     "Elle looks only for orders of writes that it can infer",
@@ -80,10 +80,10 @@ const workloadOf = (name: string): TransactionWorkload =>
 describe("differences from Elle", () => {
   for (const [title, options, picture, kvtest] of rows) {
     test(title, () => {
-      const [name = "", ...claim] = options.split(", ");
+      const [name = "", ...expectation] = options.split(", ");
       const workload = workloadOf(name);
       const parsed = history(picture.replaceAll(";", "\n"), workload);
-      const consistency = claim.length > 0 ? { consistency: claim } : {};
+      const consistency = expectation.length > 0 ? { consistency: expectation } : {};
       const { status, details } = check(parsed, consistency);
       expect([status, details.anomalyTypes.join(", ")].filter(Boolean).join(": ")).toBe(kvtest);
     });

@@ -1,6 +1,6 @@
 /**
  * Compares the isolation checker with Elle's verdicts on Elle's own tests and on some hundred other
- * histories, each with several claims. Every difference must be of a kind that
+ * histories, each with several expectations. Every difference must be of a kind that
  * `checker/isolation/README.md` lists.
  */
 

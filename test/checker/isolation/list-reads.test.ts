@@ -162,10 +162,10 @@ test("an incompatible order is counted for each key, and reads that agree are va
       "list-append",
     );
   };
-  const claim = { workload: "list-append", consistency: ["read-committed"] } as const;
+  const expectation = { workload: "list-append", consistency: ["read-committed"] } as const;
   const [agreed, disagreed] = [build([1]), build([2, 1])];
-  expect(checkIsolation(disagreed, claim).details.counts["incompatible-order"]).toBe(keys);
-  expect(checkIsolation(agreed, claim).status).toBe("valid");
+  expect(checkIsolation(disagreed, expectation).details.counts["incompatible-order"]).toBe(keys);
+  expect(checkIsolation(agreed, expectation).status).toBe("valid");
 });
 
 test("a transaction that reads its own append twice has a duplicate", () => {

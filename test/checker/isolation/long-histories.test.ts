@@ -69,7 +69,7 @@ test("a level whose own search ran out of budget is decided by another one", () 
   expect(weaker.map((level) => found.get(level)?.kind)).toEqual(["holds", "holds"]);
 });
 
-test("levels that nobody claims share a number of searches", () => {
+test("levels that nobody expects share a number of searches", () => {
   const { committed } = observe(separateWrites(recordSnapshots(2, 30)));
   const findUndecided = (passesMax: number) => {
     const questions = {

@@ -8,7 +8,7 @@ import { Draws } from "./random.js";
 import { fromEvents, type TxnEvent, lists } from "./txns.js";
 import { drawn, forAll } from "../../drawn.js";
 
-test("an acknowledged append that is missing in the last read is counted, even if the claim allows it", () => {
+test("an acknowledged append that is missing in the last read is counted, even if the expectation allows it", () => {
   const { status, because, details } = lists(
     `
     0 invoke append x 1

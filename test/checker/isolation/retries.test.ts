@@ -37,7 +37,7 @@ const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
     [[]],
   );
 
-test("a claim holds exactly if the axioms hold for some choice of the append behind each occurrence", () => {
+test("an expectation holds exactly if the axioms hold for some choice of the append behind each occurrence", () => {
   const counts = { valid: 0, invalid: 0, unknown: 0 };
   const cases = fc.tuple(
     smallEvents("list-append"),

@@ -61,7 +61,7 @@ test("shrinking stops with its budget", () => {
   expect(budget.left).toBe(0);
 });
 
-test("models that nobody claims are left undecided if one pass exceeds the budget", () => {
+test("models that nobody expects are left undecided if one pass exceeds the budget", () => {
   const history = countUp(100, { stale: true });
   const options = { stepsMax: 10_000, linearizable: checkLinearizable(history) };
   expect(strongestConsistency(history, options).violated).toContain("causal");

@@ -157,9 +157,9 @@ test.each<[string, Pieces, number | null, number]>([
   },
 );
 
-test("the claim of durability brings the count of lost writes with it", () => {
+test("the expectation of durability brings the count of lost writes with it", () => {
   const { lostWrites } = judgeHistory(toHistory(WRITES, AGREED), {
-    claims: ["durable"],
+    expectedChecks: ["durable"],
     informational: [],
   });
   expect(lostWrites).toMatchObject({ count: 0, possibly: 0 });
@@ -167,6 +167,8 @@ test("the claim of durability brings the count of lost writes with it", () => {
 
 test("the replicas of Maelstrom's nodes are not compared", () => {
   const history = toHistory(WRITES, call("n1", "read", 2), round(NEW, NEW));
-  expect(judgeHistory(history, { claims: ["converges"] }).status).toBe("valid");
-  expect(judgeHistory(history, { claims: ["converges", "protocol"] }).status).toBe("unknown");
+  expect(judgeHistory(history, { expectedChecks: ["converges"] }).status).toBe("valid");
+  expect(judgeHistory(history, { expectedChecks: ["converges", "protocol"] }).status).toBe(
+    "unknown",
+  );
 });

@@ -60,7 +60,7 @@ export function toHistory(...pieces: readonly (readonly Line[])[]) {
 export function judge(changes: Partial<typeof COMPLETE>, options: Partial<JudgeOptions> = {}) {
   const history = toHistory(...Object.values({ ...COMPLETE, ...changes }));
   const { status, because } = judgeHistory(history, {
-    claims: ["linearizable"],
+    expectedChecks: ["linearizable"],
     informational: [],
     ...options,
   });

@@ -210,7 +210,7 @@ test("a node that got the signal which ended the run is not blamed", () => {
 
 test("if nothing is expected, the verdict is unknown and says what was observed", () => {
   expect(
-    judge({ during: call("n1", "read", null) }, { claims: [], informational: undefined }),
+    judge({ during: call("n1", "read", null) }, { expectedChecks: [], informational: undefined }),
   ).toMatch(
     /^unknown: .*promises nothing.*Observed: not linearizable, stale reads; lost writes: \?/,
   );
@@ -286,7 +286,7 @@ test("allowing inconclusive runs hides neither a violation nor a crash, and pass
   );
 });
 
-test("a checker of the user replaces only the claim of its name, and no evidence", () => {
+test("a checker of the user replaces only the expectation of its name, and no evidence", () => {
   const accept = (name: string) => ({
     checkers: [{ name, check: () => ({ status: "valid", because: "" }) as const }],
   });
@@ -297,9 +297,9 @@ test("a checker of the user replaces only the claim of its name, and no evidence
   expect(judge({ during: [] }, accept("tested"))).toMatch(/^unknown/);
 });
 
-test("a claim is checked even if it is not among the informational checks, and is unknown without a checker", () => {
+test("an expectation is checked even if it is not among the informational checks, and is unknown without a checker", () => {
   expect(judge({ during: STALE }, { informational: [] })).toMatch(/^invalid/);
-  expect(judge({}, { claims: ["linearizable", "bank"] })).toMatch(
+  expect(judge({}, { expectedChecks: ["linearizable", "bank"] })).toMatch(
     /^unknown: .*no checker for registers/,
   );
 });
@@ -362,7 +362,7 @@ test.each<[string, Partial<typeof COMPLETE>]>([
 
 test("availability counts neither unknown outcomes nor the final phase", () => {
   const during = call("n1", "write", 1, "info").map((line) => ({ ...line, process: 1 }));
-  expect(judge({ during }, { claims: ["available"], availability: 0.7 })).toMatch(
+  expect(judge({ during }, { expectedChecks: ["available"], availability: 0.7 })).toMatch(
     /^invalid: available: 2 of 3/,
   );
 });
@@ -377,7 +377,7 @@ test.each<[string, number, Line, string]>([
   const dump = (node: string, value: number) => call(node, "dump", { k: [value] });
   const reads = [...COMPLETE.reads, ...dump("n1", 2), ...dump("n2", second)];
   const end = [
-    ...note("replicas", { nodes: ["n1", "n2"], addsClaim: true, ...wait }),
+    ...note("replicas", { nodes: ["n1", "n2"], expectsConvergence: true, ...wait }),
     ...COMPLETE.end,
   ];
   expect(judge({ reads, end }).split(":")[0]).toBe(status);
@@ -387,7 +387,7 @@ test("replicas that agree at the end do not erase that they had diverged after a
   const compare = (first: number, second: number, outcome: string) => [
     ...call("n1", "dump", { k: [first] }),
     ...call("n2", "dump", { k: [second] }),
-    ...note("replicas", { nodes: ["n1", "n2"], addsClaim: true, outcome }),
+    ...note("replicas", { nodes: ["n1", "n2"], expectsConvergence: true, outcome }),
   ];
   const early = [...COMPLETE.early, ...call("n1", "write", 3), ...call("n1", "write", 1)];
   const judgeAfter = (trial: readonly Line[]) =>

@@ -20,7 +20,7 @@ import {
   UNPROMISED,
 } from "./complete-run.js";
 
-const SET = { claims: ["set"], workload: { name: "set" }, informational: [] } as const;
+const SET = { expectedChecks: ["set"], workload: { name: "set" }, informational: [] } as const;
 const start = (readsBack = true) => note("start", { readsBack });
 
 /** A trial that adds an element to a set, and reads these elements back. */
@@ -87,14 +87,14 @@ test("damage excuses a later crash and a low availability, and does not keep a r
   expect(judge({ during: damage }, UNPROMISED)).toMatch(/^valid/);
   expect(judge({ during: [...damage, ...exit()] }, UNPROMISED)).toMatch(/^unknown/);
   expect(judge({ during: [...exit(), ...damage, ...exit()] }, UNPROMISED)).toMatch(/^invalid/);
-  expect(judge({ during: [...damage, ...exit()] }, { ...UNPROMISED, claims: [] })).toMatch(
+  expect(judge({ during: [...damage, ...exit()] }, { ...UNPROMISED, expectedChecks: [] })).toMatch(
     /^invalid/,
   );
 
   const during = [...call("n1", "read", null, "fail"), ...damage];
-  expect(judge({ during }, { ...UNPROMISED, claims: ["available"], availability: 1 })).toMatch(
-    /^unknown/,
-  );
+  expect(
+    judge({ during }, { ...UNPROMISED, expectedChecks: ["available"], availability: 1 }),
+  ).toMatch(/^unknown/);
 });
 
 test("a wipe excuses later violations although another fault did nothing", () => {
@@ -109,7 +109,7 @@ test("a check during the run finds only what no later event can excuse", () => {
   const findInRegister = (lines: readonly Line[]) =>
     find([...start(), ...COMPLETE.early, ...lines], {
       ...UNPROMISED,
-      claims: ["linearizable", "converges", "available"],
+      expectedChecks: ["linearizable", "converges", "available"],
       availability: 1,
     });
 
@@ -124,10 +124,10 @@ test("a check during the run finds only what no later event can excuse", () => {
   expect(find([...start(false), ...lost], SET, true)).toBeNull();
 });
 
-test("before a damage, only what is claimed counts", () => {
+test("before a damage, only what is expected counts", () => {
   const sequential = {
     ...UNPROMISED,
-    claims: ["consistency"],
+    expectedChecks: ["consistency"],
     consistency: ["sequential"],
     informational: ["linearizable"],
   } as const;
@@ -136,7 +136,7 @@ test("before a damage, only what is claimed counts", () => {
   expect(judge({ during: [...ofOtherClient, ...inject("damage")] }, sequential)).toMatch(/^valid/);
 });
 
-test("a claim that holds of the whole history is not checked again for its trials", () => {
+test("an expectation that holds of the whole history is not checked again for its trials", () => {
   const history = toHistory(start(), addAndRead(1, []), addAndRead(2, [1, 2]));
   expect(judgeHistory(history, SET).verdicts[0]).toMatchObject({ status: "valid" });
 });
@@ -163,7 +163,7 @@ test("a checker that has nothing to say before a damage proves nothing", () => {
 });
 
 test("weaker models rely on the verdict about linearizability", () => {
-  const options = { claims: ["consistency"], ...know("linearizable", "valid") } as const;
+  const options = { expectedChecks: ["consistency"], ...know("linearizable", "valid") } as const;
   expect(judge({ during: STALE }, options)).toMatch(/^valid/);
 });
 
@@ -173,9 +173,9 @@ test("a quick check of transactions keeps their workload", () => {
     call("n1", "txn", [["r", "k", [1]]]),
   );
   const workload = { name: "list-append", consistency: ["serializable"] } as const;
-  expect(findEarlyViolation(history, { claims: ["isolation"], workload }, true)?.status).toBe(
-    "invalid",
-  );
+  expect(
+    findEarlyViolation(history, { expectedChecks: ["isolation"], workload }, true)?.status,
+  ).toBe("invalid");
 });
 
 test("a history from elsewhere can show that no write was lost", () => {
@@ -193,7 +193,7 @@ test("a trial that is undecided is no proof", () => {
 test("the proof of a failed recovery is the last request that failed before it", () => {
   const failed = call("n1", "read", null, "fail");
   const history = toHistory(note("baseline", {}), failed, STALE, note("unrecovered", {}), failed);
-  const { verdicts } = judgeHistory(history, { claims: [], informational: [] });
+  const { verdicts } = judgeHistory(history, { expectedChecks: [], informational: [] });
   expect(verdicts.find(({ checker }) => checker === "recovered")?.witness).toEqual([1]);
 });
 
@@ -212,14 +212,14 @@ test("a refused cas that took effect fails any test", () => {
     { ...completion, error: "mismatch" },
     ...call("n1", "read", 1),
   ];
-  expect(judge({ during }, { claims: ["fresh"] })).toMatch(/^invalid: stale reads/);
+  expect(judge({ during }, { expectedChecks: ["fresh"] })).toMatch(/^invalid: stale reads/);
 
-  const both = { claims: ["linearizable", "fresh"] } as const;
+  const both = { expectedChecks: ["linearizable", "fresh"] } as const;
   expect(judge({ during }, both)).toMatch(/^invalid: not linearizable/);
   expect(judge({ during }, { ...both, ...know("linearizable", "valid") })).toMatch(/^invalid/);
 });
 
-test("a claim without a checker does not keep the replicas from being compared", () => {
-  const options = { ...SET, claims: ["linearizable", "converges"] } as const;
+test("an expectation without a checker does not keep the replicas from being compared", () => {
+  const options = { ...SET, expectedChecks: ["linearizable", "converges"] } as const;
   expect(judgeHistory(toHistory(KEPT), options).because).not.toContain("the checker failed");
 });

@@ -74,29 +74,37 @@ test("one success in twenty operations of the trials is enough", () => {
 });
 
 test("availability may be exactly the required one, but needs operations", () => {
-  const options = { claims: ["available"], availability: 0.75, allowUntested: true } as const;
+  const options = {
+    expectedChecks: ["available"],
+    availability: 0.75,
+    allowUntested: true,
+  } as const;
   expect(decide({}, options)).toBe("valid");
   expect(decide(during(FAILED), options)).toBe("valid");
   expect(decide(during(FAILED, FAILED), options)).toBe("invalid");
-  expect(decide({}, { claims: ["available"] })).toBe("unknown");
+  expect(decide({}, { expectedChecks: ["available"] })).toBe("unknown");
   expect(judge({ early: [], during: [] }, options)).toContain('unknown whether "available"');
 });
 
 test("only a malformed reply breaks the protocol", () => {
-  expect(decide(during(FAILED), { claims: ["protocol"] })).toBe("valid");
+  expect(decide(during(FAILED), { expectedChecks: ["protocol"] })).toBe("valid");
   expect(
-    decide(during(withError(FAILED, "malformed-reply: no type")), { claims: ["protocol"] }),
+    decide(during(withError(FAILED, "malformed-reply: no type")), { expectedChecks: ["protocol"] }),
   ).toBe("invalid");
 });
 
 test("a stale read of another client is sequential, but neither fresh nor linearizable", () => {
   const stale = during(STALE.map((line) => ({ ...line, process: 1 })));
-  expect(decide(stale, { claims: ["consistency"], consistency: ["sequential"] })).toBe("valid");
-  expect(decide(stale, { claims: ["consistency"] })).toBe("invalid");
-  expect(decide(stale, { claims: ["fresh"], workload: { name: "register" } })).toBe("invalid");
-  expect(decide(stale, { claims: [], checkers: [linearizable()] })).toBe("invalid");
-  expect(decide({}, { claims: [], checkers: [linearizable()] })).toBe("valid");
-  expect(decide({}, { claims: [], checkers: [linearizable("lock")] })).not.toBe("valid");
+  expect(decide(stale, { expectedChecks: ["consistency"], consistency: ["sequential"] })).toBe(
+    "valid",
+  );
+  expect(decide(stale, { expectedChecks: ["consistency"] })).toBe("invalid");
+  expect(decide(stale, { expectedChecks: ["fresh"], workload: { name: "register" } })).toBe(
+    "invalid",
+  );
+  expect(decide(stale, { expectedChecks: [], checkers: [linearizable()] })).toBe("invalid");
+  expect(decide({}, { expectedChecks: [], checkers: [linearizable()] })).toBe("valid");
+  expect(decide({}, { expectedChecks: [], checkers: [linearizable("lock")] })).not.toBe("valid");
 });
 
 test.each<[string, unknown]>([
@@ -120,9 +128,9 @@ const endWith = (first: number, second: number, wait: Line = {}): Changes => ({
   ],
 });
 
-test("replicas must agree only if that is claimed, or the run has added the claim", () => {
+test("replicas must agree only if that is expected, or the run has added the expectation", () => {
   const added = {
-    ...endWith(2, 1, { addsClaim: true }),
+    ...endWith(2, 1, { expectsConvergence: true }),
     ...during(note("replicas", { outcome: "agreed" })),
   };
   expect(decide(endWith(2, 1))).toBe("valid");
@@ -135,10 +143,10 @@ test("an older value on all replicas is a lost write unless the database may reo
     write: call("n3", "write", 2).map((line) => ({ ...line, process: 1 })),
     ...endWith(1, 1),
   };
-  expect(decide(endWith(2, 2), { claims: ["durable"] })).toBe("valid");
-  expect(decide(unaware, { claims: ["durable"] })).toBe("valid");
-  expect(decide(unaware, { claims: ["durable"], latestWriteWins: true })).toBe("invalid");
-  expect(decide(unaware, { claims: ["durable", "linearizable"] })).toBe("invalid");
+  expect(decide(endWith(2, 2), { expectedChecks: ["durable"] })).toBe("valid");
+  expect(decide(unaware, { expectedChecks: ["durable"] })).toBe("valid");
+  expect(decide(unaware, { expectedChecks: ["durable"], latestWriteWins: true })).toBe("invalid");
+  expect(decide(unaware, { expectedChecks: ["durable", "linearizable"] })).toBe("invalid");
 });
 
 test.each<[string, readonly Line[], readonly Line[], string]>([
@@ -275,7 +283,8 @@ test("a workload or a model of the user says which operations read and write", (
   const model = defineModel({ name: "anything", init: 0, step: () => 0 });
   const swapped = toHistory(answer("write", 1, 2));
   const decideWith = (given: JudgeOptions["model"]) =>
-    judgeHistory(swapped, { claims: ["linearizable"], informational: [], model: given }).status;
+    judgeHistory(swapped, { expectedChecks: ["linearizable"], informational: [], model: given })
+      .status;
   const checkers = [linearizable(model)];
   expect(decide(during(STALE), { checkers })).toBe("valid");
   expect(decideWith(model)).toBe("valid");
@@ -328,7 +337,7 @@ test("campaigns can tell from the details whether the database worked at the end
   const readDetails = (changes: Changes) => {
     const history = toHistory(...Object.values({ ...COMPLETE, ...changes }));
     return findDetails(
-      judgeHistory(history, { claims: [], informational: [] }).verdicts,
+      judgeHistory(history, { expectedChecks: [], informational: [] }).verdicts,
       "completed",
     );
   };
@@ -344,7 +353,7 @@ test("campaigns can tell from the details whether the database worked at the end
 test("in a pass, every required checker says valid", () => {
   const history = toHistory(...Object.values(COMPLETE), note("logged", { node: "n1", text: "" }));
   const { verdicts } = judgeHistory(history, {
-    claims: ["linearizable", "protocol", "available"],
+    expectedChecks: ["linearizable", "protocol", "available"],
     availability: 1,
     checkers: [linearizable()],
     informational: ["durable"],

@@ -16,7 +16,8 @@ function judge(writes: readonly string[], answers: readonly (string | null)[], a
       `{${common} :type :${type} :value ${answer ?? argument}}`,
     ];
   });
-  return checkHistory([inTurn(...writes), ...reads].join("\n"), { claims: ["converges"] }).verdict;
+  return checkHistory([inTurn(...writes), ...reads].join("\n"), { expectedChecks: ["converges"] })
+    .verdict;
 }
 
 test("replicas whose final reads differ have not converged", () => {
@@ -51,7 +52,8 @@ const timeOut = (operation: string): string =>
 const readAt = (node: number, read: string): string =>
   inTurn(read).replaceAll(":process 0", `:process ${node} :final? true :node "n${node}"`);
 
-const check = (...parts: string[]) => checkHistory(parts.join("\n"), { claims: ["converges"] });
+const check = (...parts: string[]) =>
+  checkHistory(parts.join("\n"), { expectedChecks: ["converges"] });
 
 test.each([
   ["write 1", "write 8", "1", "8", "unknown"],

@@ -1,10 +1,10 @@
 /**
  * Properties that each protocol mode has under faults, and properties that it lacks. All modes run
- * the same simulated clients and faults. The claims from `src/config` come first, and then settings
- * that need a separate simulation.
+ * the same simulated clients and faults. The promises from `src/config` come first, and then
+ * settings that need a separate simulation.
  */
 
-import type { MatrixRowSpec } from "../../../src/reference/modes/claims.js";
+import type { MatrixRowSpec } from "../../../src/reference/modes/promises.js";
 import { modeOf } from "../../../src/reference/modes/modes.js";
 import { configureStore } from "../../../src/reference/settings.js";
 import type { QuorumConfig, ProtocolConfig } from "../../../src/reference/server/protocol/wire.js";
@@ -29,7 +29,7 @@ import {
   sequencerConfig,
 } from "./protocol/single-node.js";
 
-export interface Claim {
+export interface PromisedMode {
   readonly mode: string;
   readonly simulated: Simulated;
   readonly properties: { readonly [name: string]: Property };
@@ -57,10 +57,11 @@ const strong = {
 const agreement = { "replicas agree": agree };
 
 /**
- * The claims of a mode's record. Without linearizability, there is no cas: it would not be atomic.
+ * The promises of a mode's record. Without linearizability, there is no cas: it would not be
+ * atomic.
  */
-function toClaim(row: MatrixRowSpec): Claim {
-  const { linearizable: isStrong = [], converges: isEventual = [] } = row.claims;
+function toPromisedMode(row: MatrixRowSpec): PromisedMode {
+  const { linearizable: isStrong = [], converges: isEventual = [] } = row.promises;
   const problems: string[] = [];
   const { protocol } = configureStore(
     { ...row.settings, quorumTimeout: 120 },
@@ -90,8 +91,8 @@ function toClaim(row: MatrixRowSpec): Claim {
 const replicasOf = (protocol: ProtocolConfig): number | undefined =>
   "replicas" in protocol ? protocol.replicas : undefined;
 
-export const PROMISES: readonly Claim[] = [
-  ...MATRIX_ROWS.filter(({ claims }) => Object.keys(claims).length > 0).map(toClaim),
+export const PROMISES: readonly PromisedMode[] = [
+  ...MATRIX_ROWS.filter(({ promises }) => Object.keys(promises).length > 0).map(toPromisedMode),
   {
     mode: "leader, 5 nodes",
     simulated: { protocol: { ...majority, writeQuorum: 2 }, nodes: 5 },
@@ -160,7 +161,7 @@ export const PROMISES: readonly Claim[] = [
     properties: strong,
   })),
   { mode: "abd, 5 nodes", simulated: { protocol: abdConfig(quick), nodes: 5 }, properties: strong },
-  ...(["lww", "vector-clock"] as const).flatMap((versioning): readonly Claim[] => [
+  ...(["lww", "vector-clock"] as const).flatMap((versioning): readonly PromisedMode[] => [
     {
       mode: `quorum, ${versioning}, 3 replicas on 5 nodes`,
       simulated: { ...fiveNodesWithFaults, protocol: ring({ versioning }) },
@@ -177,7 +178,7 @@ export const PROMISES: readonly Claim[] = [
 const notLinearizable = { "is linearizable": linearizable };
 
 /** Modes that lack a property. Some seed violates it. */
-export const NO_PROMISES: readonly Claim[] = [
+export const NO_PROMISES: readonly PromisedMode[] = [
   {
     mode: "leader, asynchronous, reads anywhere",
     simulated: { protocol: leaderConfig({ writeQuorum: 0, readFrom: "any", ...quick }) },
@@ -201,7 +202,7 @@ export const NO_PROMISES: readonly Claim[] = [
     simulated: { protocol: sequencerConfig({ consistency: "eventual", ...quick }) },
     properties: notLinearizable,
   },
-  ...(["lww", "vector-clock"] as const).flatMap((versioning): readonly Claim[] => [
+  ...(["lww", "vector-clock"] as const).flatMap((versioning): readonly PromisedMode[] => [
     {
       mode: `quorum, ${versioning}, R = W = 1`,
       simulated: {

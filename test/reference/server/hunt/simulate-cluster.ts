@@ -108,7 +108,7 @@ export async function simulateCluster(
     rate: options.rate ?? 400,
     timeoutMs: options.timeoutMs ?? 300,
     nemesis: { faults: [], partitions: [] },
-    claims: [],
+    expectedChecks: [],
   };
   let simulation: Simulation | null = null;
   const prepare = (cluster: SimulatedCluster, history: HistoryWriter): void => {

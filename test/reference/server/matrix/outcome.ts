@@ -13,7 +13,7 @@ import {
 } from "../../../../checker/index.js";
 import { worstValidity } from "../../../../checker/verdict.js";
 import type { SweepTask } from "../../../../src/batch/sweep/sweep-plan.js";
-import { type MatrixProperty, PROPERTIES } from "../../../../src/reference/modes/claims.js";
+import { type MatrixProperty, PROPERTIES } from "../../../../src/reference/modes/promises.js";
 import type { JudgedHistory } from "../../../../src/run/result.js";
 
 type PropertyFinding = Pick<Verdict, "status" | "because">;

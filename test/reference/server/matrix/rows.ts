@@ -1,5 +1,5 @@
 /**
- * The claims of the reference store, with one row per configuration. The records of the modes
+ * The promises of the reference store, with one row per configuration. The records of the modes
  * contain the rows.
  */
 
@@ -10,12 +10,12 @@ import type {
   MatrixFault,
   MatrixProperty,
   MatrixRowSpec,
-} from "../../../../src/reference/modes/claims.js";
+} from "../../../../src/reference/modes/promises.js";
 import { MODES } from "../../../../src/reference/modes/modes.js";
 
 export const MATRIX_ROWS: readonly MatrixRowSpec[] = Object.entries(MODES).flatMap(
-  ([mode, { claims }]) =>
-    claims.map((claim) => ({ ...claim, settings: { mode, ...claim.settings } })),
+  ([mode, { promises }]) =>
+    promises.map((row) => ({ ...row, settings: { mode, ...row.settings } })),
 );
 
 /**
@@ -30,11 +30,11 @@ export const COMMON_FLAGS: { readonly [flag: string]: string } = {
   replicationDelay: "0..20",
 };
 
-export const isClaimed = (
-  { claims }: MatrixRowSpec,
+export const isPromised = (
+  { promises }: MatrixRowSpec,
   property: MatrixProperty,
   fault: MatrixFault,
-): boolean => claims[property]?.includes(fault) ?? false;
+): boolean => promises[property]?.includes(fault) ?? false;
 
 /** Options and settings in camel case, as the fields of a sweep's setting. */
 export const toFields = (given: { readonly [name: string]: string }): Setting =>

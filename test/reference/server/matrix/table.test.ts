@@ -5,7 +5,7 @@ import {
   MATRIX_FAULTS,
   PROPERTIES,
   type MatrixRowSpec,
-} from "../../../../src/reference/modes/claims.js";
+} from "../../../../src/reference/modes/promises.js";
 import { listProblems } from "../../../config/plan-test.js";
 import type { MatrixOutcome } from "./outcome.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
@@ -14,7 +14,7 @@ import { formatMatrixMarkdown, buildMatrix } from "./table.js";
 const ROW: MatrixRowSpec = {
   name: "a store",
   settings: { mode: "abd" },
-  claims: { linearizable: MATRIX_FAULTS, survives: ["none"] },
+  promises: { linearizable: MATRIX_FAULTS, survives: ["none"] },
 };
 const ROWS_UNDER_FAULT = MATRIX_FAULTS.map((fault) => ({ row: ROW, fault }));
 
@@ -37,7 +37,7 @@ const outcome = (
   ) as MatrixOutcome["findings"],
 });
 
-test("the table marks claims that hold, lists violated ones, and counts violations of unclaimed properties", () => {
+test("the table marks promises that hold, lists violated ones, and counts violations of unpromised properties", () => {
   const outcomes = MATRIX_FAULTS.flatMap((_, setting) => [
     outcome(setting, 0, setting === 1 ? { linearizable: "invalid" } : {}),
     outcome(setting, 1, setting > 2 ? { converges: "invalid" } : {}),
@@ -81,7 +81,7 @@ test("missing runs are reported", () => {
   expect(formatMatrixMarkdown(matrix)).toContain("Incomplete: 14 runs are missing.");
 });
 
-test("every row is a valid and distinct configuration, and every claim names known faults", () => {
+test("every row is a valid and distinct configuration, and every promise names known faults", () => {
   const texts = new Set<string>();
   for (const row of MATRIX_ROWS) {
     for (const fault of MATRIX_FAULTS) {

@@ -1,5 +1,5 @@
 /**
- * Combines the outcomes of all runs into a matrix of claims and violations, as data and as a
+ * Combines the outcomes of all runs into a matrix of promises and violations, as data and as a
  * Markdown table. Pure.
  */
 
@@ -11,13 +11,13 @@ import {
   PROPERTY_LABELS,
   type MatrixProperty,
   type MatrixRowSpec,
-} from "../../../../src/reference/modes/claims.js";
+} from "../../../../src/reference/modes/promises.js";
 import type { MatrixOutcome } from "./outcome.js";
-import { isClaimed, MATRIX_ROWS, toFields } from "./rows.js";
+import { isPromised, MATRIX_ROWS, toFields } from "./rows.js";
 
 interface MatrixCell {
   readonly fault: MatrixFault;
-  readonly claimed: boolean;
+  readonly promised: boolean;
   /** Runs with a valid or invalid finding, without inconclusive ones. */
   readonly judged: number;
   readonly violated: number;
@@ -44,9 +44,9 @@ export interface Matrix {
   /** Whether the clusters were simulated. */
   readonly simulated: boolean;
   readonly rows: readonly MatrixRow[];
-  /** Violated claims. */
+  /** Violated promises. */
   readonly broken: readonly string[];
-  /** Properties that were never violated under the faults for which they are not claimed. */
+  /** Properties that were never violated under the faults for which they are not promised. */
   readonly neverViolated: readonly string[];
   /** Number of runs without an outcome. */
   readonly missing: number;
@@ -84,7 +84,7 @@ export function buildMatrix(
         const setting = settings.findIndex((at) => at?.row === row && at.fault === fault);
         const of = outcomes.filter((outcome) => outcome.setting === setting);
         return buildCell(
-          { fault, claimed: isClaimed(row, property, fault) },
+          { fault, promised: isPromised(row, property, fault) },
           property,
           of,
           firstSeed,
@@ -105,7 +105,7 @@ export function buildMatrix(
     seeds,
     simulated,
     rows,
-    broken: rows.flatMap(violatedClaims),
+    broken: rows.flatMap(violatedPromises),
     neverViolated: rows.flatMap(neverViolatedProperties),
     missing:
       known.length * seeds -
@@ -114,7 +114,7 @@ export function buildMatrix(
 }
 
 function buildCell(
-  of: Pick<MatrixCell, "fault" | "claimed">,
+  of: Pick<MatrixCell, "fault" | "promised">,
   property: MatrixProperty,
   outcomes: readonly MatrixOutcome[],
   firstSeed: number,
@@ -143,10 +143,10 @@ function buildCell(
   };
 }
 
-function violatedClaims({ name, cells }: MatrixRow): readonly string[] {
+function violatedPromises({ name, cells }: MatrixRow): readonly string[] {
   return PROPERTIES.flatMap((property) =>
     cells[property]
-      .filter((cell) => cell.claimed && cell.violated > 0)
+      .filter((cell) => cell.promised && cell.violated > 0)
       .map(({ fault, violated, first }) => {
         const where = first === null ? "" : ` (${first.dir ?? `seed ${first.seed}`})`;
         return `${name}: ${PROPERTY_LABELS[property]}, ${faultLabel(fault)}, in ${violated}: ${first?.because ?? ""}${where}`;
@@ -156,10 +156,10 @@ function violatedClaims({ name, cells }: MatrixRow): readonly string[] {
 
 function neverViolatedProperties({ name, cells }: MatrixRow): readonly string[] {
   return PROPERTIES.flatMap((property) => {
-    const unclaimed = cells[property].filter((cell) => !cell.claimed && cell.judged > 0);
-    return unclaimed.length > 0 && unclaimed.every(({ violated }) => violated === 0)
+    const unpromised = cells[property].filter((cell) => !cell.promised && cell.judged > 0);
+    return unpromised.length > 0 && unpromised.every(({ violated }) => violated === 0)
       ? [
-          `${name}: ${PROPERTY_LABELS[property]} (${unclaimed.map(({ fault }) => faultLabel(fault)).join(", ")})`,
+          `${name}: ${PROPERTY_LABELS[property]} (${unpromised.map(({ fault }) => faultLabel(fault)).join(", ")})`,
         ]
       : [];
   });
@@ -194,13 +194,13 @@ export function formatMatrixMarkdown({
     `| ${widths.map((width) => "-".repeat(width)).join(" | ")} |`,
     ...body.map(line),
     "",
-    `Each cell has one result per fault: ${MATRIX_FAULTS.map(faultLabel).join(", ")}; ${seeds} ${simulated ? "simulated " : ""}run${seeds === 1 ? "" : "s"} each. ✓: claimed and never violated. Number: not claimed, violated in this number of runs. **✗**: claimed and violated. ?: unknown.`,
+    `Each cell has one result per fault: ${MATRIX_FAULTS.map(faultLabel).join(", ")}; ${seeds} ${simulated ? "simulated " : ""}run${seeds === 1 ? "" : "s"} each. ✓: promised and never violated. Number: not promised, violated in this number of runs. **✗**: promised and violated. ?: unknown.`,
     ...paragraph(
-      "Rows with a different load, under which violations of unclaimed properties are more likely:",
+      "Rows with a different load, under which violations of unpromised properties are more likely:",
       withOwnLoad,
     ),
-    ...paragraph("Violated claims:", broken),
-    ...paragraph("Not claimed and never violated:", neverViolated),
+    ...paragraph("Violated promises:", broken),
+    ...paragraph("Not promised and never violated:", neverViolated),
     ...(missing === 0 ? [] : ["", `Incomplete: ${missing} runs are missing.`]),
   ].join("\n");
 }
@@ -212,8 +212,8 @@ const formatFlags = (flags: { readonly [flag: string]: string }): string =>
 const paragraph = (title: string, items: readonly string[]): readonly string[] =>
   items.length === 0 ? [] : ["", title, "", ...items.map((item) => `- ${item}`)];
 
-function formatCell({ claimed: isClaimed, judged, violated }: MatrixCell): string {
+function formatCell({ promised: isPromised, judged, violated }: MatrixCell): string {
   if (judged === 0) return "?";
-  if (!isClaimed) return String(violated);
+  if (!isPromised) return String(violated);
   return violated === 0 ? "✓" : `**✗${violated}**`;
 }

@@ -1,9 +1,9 @@
-/** Names of isolation levels, and claims that cannot be checked. */
+/** Names of isolation levels, and expects that cannot be checked. */
 
 import { describe, expect, test } from "vitest";
 import { check, history, lists, untimedHistory } from "./txns.js";
 
-describe("claims", () => {
+describe("expectedChecks", () => {
   const valid = `
       0 invoke append x 1
       0 ok     append x 1
@@ -23,7 +23,7 @@ describe("claims", () => {
     }
   });
 
-  test("without invocations and times, a claim of real time is checked and named as one of program order", () => {
+  test("without invocations and times, an expectation of real time is checked and named as one of program order", () => {
     const { status, details } = check(
       untimedHistory("0 ok r x [1 2]\n1 ok append x 1\n1 ok append x 2", "list-append"),
     );

@@ -6,10 +6,10 @@ import {
   PROPERTIES,
   type MatrixProperty,
   type MatrixRowSpec,
-} from "../../../../src/reference/modes/claims.js";
+} from "../../../../src/reference/modes/promises.js";
 import { planReference } from "../../../config/plan-test.js";
 import { evaluateProperties } from "./outcome.js";
-import { isClaimed, COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
+import { isPromised, COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
 
 const SEEDS_MAX = 30;
 
@@ -25,8 +25,8 @@ async function findViolations(
   return PROPERTIES.filter((property) => findings[property].status === "invalid");
 }
 
-/** Properties that are not claimed, and the fault under which their violation is most likely. */
-const UNCLAIMED: { readonly [row: string]: readonly [MatrixFault, readonly MatrixProperty[]] } = {
+/** Properties that are not promised, and the fault under which their violation is most likely. */
+const UNPROMISED: { readonly [row: string]: readonly [MatrixFault, readonly MatrixProperty[]] } = {
   "quorum, R = W = 2, last write wins": ["none", ["session"]],
   "quorum, 2 replicas of 3, sloppy, hinted handoff, anti-entropy": ["partition", ["session"]],
   "gossip, no versions": ["partition", ["survives"]],
@@ -34,18 +34,18 @@ const UNCLAIMED: { readonly [row: string]: readonly [MatrixFault, readonly Matri
   "leader, naive failover, asynchronous": ["kill", PROPERTIES],
 };
 
-test.each(Object.entries(UNCLAIMED))(
-  "%s: simulated runs violate the unclaimed properties, but no claimed one",
-  async (name, [fault, unclaimed]) => {
+test.each(Object.entries(UNPROMISED))(
+  "%s: simulated runs violate the unpromised properties, but no promised one",
+  async (name, [fault, unpromised]) => {
     const row = MATRIX_ROWS.find((one) => one.name === name)!;
     const violated = new Set<MatrixProperty>();
     let seed = 1;
-    for (; seed <= SEEDS_MAX && !unclaimed.every((property) => violated.has(property)); seed++) {
+    for (; seed <= SEEDS_MAX && !unpromised.every((property) => violated.has(property)); seed++) {
       for (const property of await findViolations(row, fault, seed)) violated.add(property);
     }
     expect([...violated], `in ${seed - 1} seeds under ${fault}`).toEqual(
-      expect.arrayContaining([...unclaimed]),
+      expect.arrayContaining([...unpromised]),
     );
-    expect([...violated].filter((property) => isClaimed(row, property, fault))).toEqual([]);
+    expect([...violated].filter((property) => isPromised(row, property, fault))).toEqual([]);
   },
 );

@@ -1,15 +1,18 @@
-/** Decides what a test claims: what the user expects, or else what the database promises. */
+/** Decides what a test expects: what the user asks for, or else what the database promises. */
 
 import { parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelNamed, implies, levelProblems } from "../../checker/isolation/levels.js";
-import type { ClaimName } from "../../checker/judge.js";
+import type { CheckName } from "../../checker/judge.js";
 import { checkerForWorkload } from "../../checker/workload/workload.js";
 import type { ConfiguredDatabase, Promised } from "../core/database.js";
 import { readExpected } from "../core/expectation.js";
 import type { TestSpec, WorkloadInfo } from "../core/test-spec.js";
 import type { Workload } from "../workload/workload.js";
 
-type Claimed = Pick<TestSpec, "claims" | "limits" | "convergesIfReadable" | "unpromised"> &
+type ChosenChecks = Pick<
+  TestSpec,
+  "expectedChecks" | "limits" | "convergesIfReadable" | "unpromised"
+> &
   Pick<WorkloadInfo, "check">;
 
 interface Subject {
@@ -20,62 +23,64 @@ interface Subject {
 }
 
 /**
- * Chooses the claims, which are the checks that decide the verdict. `expect` is undefined if the
+ * Chooses the expected checks, which decide the verdict. `expect` is undefined if the
  * user states nothing. What is wrong is added to `problems`.
  */
-export function chooseClaims(
+export function chooseExpectedChecks(
   subject: Subject,
   expect: readonly string[] | undefined,
   problems: string[],
-): Claimed {
+): ChosenChecks {
   const { database, workload } = subject;
   const { promises } = database;
   const checker = workload.check === undefined ? null : checkerForWorkload(workload.check.name);
   const isRanked = checker === "isolation" && promises.transactions !== null;
-  const check: Claimed["check"] =
+  const check: ChosenChecks["check"] =
     workload.check === undefined
       ? null
       : { ...workload.check, ...(isRanked && { consistency: [promises.transactions] }) };
 
-  const { claims, models, limits } =
+  const { expectedChecks, models, limits } =
     expect === undefined
-      ? { claims: [], models: [], limits: [] }
+      ? { expectedChecks: [], models: [], limits: [] }
       : readExpected(expect.join(), checker === "isolation", problems);
   const limited = limits.length > 0 && { limits };
 
   if (promises.always !== undefined) {
-    if (claims.length > 0) {
+    if (expectedChecks.length > 0) {
       problems.push(
         `--expect ${expect?.join()}: the workload decides what these nodes must provide (expected only limits)`,
       );
     }
-    return { check, claims: [checker ?? "linearizable", ...promises.always], ...limited };
+    return { check, expectedChecks: [checker ?? "linearizable", ...promises.always], ...limited };
   }
 
-  if (expect === undefined) return claimPromises(subject, check);
-  problems.push(...findExpectProblems(subject, claims, models));
+  if (expect === undefined) return expectPromises(subject, check);
+  problems.push(...findExpectProblems(subject, expectedChecks, models));
   return {
     check: check && models.length > 0 ? { ...check, consistency: models } : check,
-    claims,
+    expectedChecks,
     ...limited,
   };
 }
 
-/** The claims of a test whose user states none: what the database promises for this workload. */
-function claimPromises(
+/**
+ * The expectations of a test whose user states none: what the database promises for this workload.
+ */
+function expectPromises(
   { database: { promises, support }, workload, faults }: Subject,
-  check: Claimed["check"],
-): Claimed {
+  check: ChosenChecks["check"],
+): ChosenChecks {
   const isExcepted = check !== null && promises.except?.includes(check.name) === true;
   const promisesNothing =
     isExcepted || workload.needsExpect === true || (faults.length > 0 && !promises.underFaults);
-  if (check === null || promisesNothing) return { check, claims: [] };
+  if (check === null || promisesNothing) return { check, expectedChecks: [] };
 
   const { registers, convergesUnder = faults } = promises;
   const checker = checkerForWorkload(check.name);
   const isWeak = checker === null && registers !== null && registers !== "linearizable";
   // Choosing a workload asks for its check. The check of registers is the model that is promised.
-  let main: readonly ClaimName[] = [];
+  let main: readonly CheckName[] = [];
   if (checker !== null) main = [checker];
   else if (registers !== null) main = [isWeak ? "consistency" : "linearizable"];
 
@@ -87,17 +92,17 @@ function claimPromises(
     workload.methods === undefined &&
     faults.every((kind) => convergesUnder.includes(kind));
 
-  const claims = [...main];
-  if (converges) claims.push("converges");
+  const expectedChecks = [...main];
+  if (converges) expectedChecks.push("converges");
   // Linearizability includes that no write is lost.
-  if (converges && checker === null && registers !== "linearizable") claims.push("durable");
+  if (converges && checker === null && registers !== "linearizable") expectedChecks.push("durable");
 
   const convergesIfReadable =
     checker === null && support.clientNodes === "some" && main.length > 0 && !converges;
   const unpromised = promises.unpromised?.filter((kind) => faults.includes(kind)) ?? [];
   return {
     check: isWeak ? { ...check, consistency: [registers] } : check,
-    claims,
+    expectedChecks,
     ...(convergesIfReadable && { convergesIfReadable }),
     ...(unpromised.length > 0 && { unpromised }),
   };
@@ -123,20 +128,20 @@ export function isPromised(
   return implies(promised.level, required.level) && (hasFreshReads || !needsFreshReads);
 }
 
-const MEANINGS: { readonly [claim in ClaimName]?: string } = {
+const MEANINGS: { readonly [checkName in CheckName]?: string } = {
   consistency: "a model such as causal",
   isolation: "an isolation level such as serializable",
 };
 
-/** Why the expected claims and models cannot be checked with this workload and database. */
+/** Why the expected checks and models cannot be checked with this workload and database. */
 function findExpectProblems(
   { database: { info, support }, workload }: Subject,
-  claims: readonly ClaimName[],
+  expectedChecks: readonly CheckName[],
   models: readonly string[],
 ): readonly string[] {
   const { name, check, methods } = workload;
   const checker = check === undefined ? undefined : checkerForWorkload(check.name);
-  let own: readonly ClaimName[];
+  let own: readonly CheckName[];
   if (checker === undefined) own = [];
   else if (checker === null) own = ["linearizable", "consistency", "fresh", "durable"];
   else own = [checker];
@@ -144,13 +149,15 @@ function findExpectProblems(
   // The state of a replica is read as keys and values, so convergence cannot be checked for a
   // workload with methods of its own.
   const decidable = methods === undefined ? [...own, "converges" as const] : own;
-  const undecided = claims
-    .filter((claim) => !decidable.includes(claim))
-    .flatMap((claim) => (claim === "consistency" && models.length > 0 ? models : claim));
+  const undecided = expectedChecks
+    .filter((checkName) => !decidable.includes(checkName))
+    .flatMap((checkName) =>
+      checkName === "consistency" && models.length > 0 ? models : checkName,
+    );
   const expected =
     check === undefined
       ? "converges or limits; add a checker for more"
-      : `some of ${decidable.map((claim) => MEANINGS[claim] ?? claim).join(", ")}`;
+      : `some of ${decidable.map((checkName) => MEANINGS[checkName] ?? checkName).join(", ")}`;
 
   let wrongModels: readonly string[] = [];
   if (checker === "isolation") wrongModels = levelProblems(models);
@@ -166,7 +173,11 @@ function findExpectProblems(
       `--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`,
     );
   }
-  if (claims.includes("converges") && !support.operations.includes("dump") && checker !== null) {
+  if (
+    expectedChecks.includes("converges") &&
+    !support.operations.includes("dump") &&
+    checker !== null
+  ) {
     problems.push(
       `converges requires the state of each node, but the client of ${info.name} has no dump`,
     );

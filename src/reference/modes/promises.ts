@@ -1,5 +1,5 @@
 /**
- * The claims matrix says what the reference store promises. It has a row for each configuration of
+ * This matrix says what the reference store promises. It has a row for each configuration of
  * a mode and a column for each property, and a cell lists the faults under which the property
  * holds. The conformance tests check the matrix.
  */
@@ -21,34 +21,34 @@ export const MATRIX_FAULTS = ["none", "partition", "kill", "pause", "delay"] as 
 export type MatrixFault = (typeof MATRIX_FAULTS)[number];
 
 /** What one configuration of a mode promises. */
-export interface ModeClaim {
+export interface ModePromise {
   readonly name: string;
   /** Options and settings besides --mode, in camel case. By default there are none. */
   readonly settings?: { readonly [name: string]: string };
   /**
-   * Options and settings that override those of all rows, if violations of unclaimed properties
+   * Options and settings that override those of all rows, if violations of unpromised properties
    * would otherwise be too rare.
    */
   readonly load?: { readonly [flag: string]: string };
-  /** Claimed properties, and the faults under which each is claimed. */
-  readonly claims: { readonly [property in MatrixProperty]?: readonly MatrixFault[] };
+  /** Promised properties, and the faults under which each is promised. */
+  readonly promises: { readonly [property in MatrixProperty]?: readonly MatrixFault[] };
 }
 
-export interface MatrixRowSpec extends ModeClaim {
+export interface MatrixRowSpec extends ModePromise {
   readonly settings: { readonly mode: string; readonly [name: string]: string };
 }
 
 /** The faults that lose no message, for configurations that never resend a lost message. */
 export const UNLESS_LOST: readonly MatrixFault[] = ["none", "pause", "delay"];
 
-/** The claims of a configuration that has every property under every fault. */
+/** The promises of a configuration that has every property under every fault. */
 export const EVERYTHING = {
   linearizable: MATRIX_FAULTS,
   session: MATRIX_FAULTS,
   converges: MATRIX_FAULTS,
   survives: MATRIX_FAULTS,
 } as const;
-/** The claims of an eventually consistent configuration that repairs its replicas. */
+/** The promises of an eventually consistent configuration that repairs its replicas. */
 export const EVENTUAL = { converges: MATRIX_FAULTS, survives: MATRIX_FAULTS } as const;
 
 /**
