@@ -368,7 +368,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
   const failAbsent = record.baseline?.failAbsent ?? [];
   if (failAbsent.length > 0) {
     ineffective.push({
-      what: "the read-back of absent keys",
+      what: "final reads of absent keys",
       why: `${failAbsent.join(", ") || "the database"} fails to read them even without faults`,
     });
   }

@@ -146,7 +146,7 @@ const needsEarlyAnswers: Obstacle = ({ outages }) => {
 const SITUATIONS = {
   "all-served": {
     label: "service without a node",
-    name: "the other nodes served every probe key while a node was away",
+    name: "the other nodes served every key that kvtest tried while a node was away",
     obstacles: [needsPeers, needsFailover, needsServedKeys],
     occursIn: ({ keys }) => findFailoverMs(keys) !== null,
   },

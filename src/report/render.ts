@@ -59,7 +59,7 @@ ${renderHeader(
 <div id="lead">${config === null ? null : renderSubject(describeSubject(config))}
 <section id="verdict" aria-label="Verdict">${renderVerdict(payload, 0)}</section></div>
 <div id="side">
-<section id="scorecard" aria-label="Scorecard">${renderScorecard(verdict)}
+<section id="scorecard" aria-label="Summary">${renderScorecard(verdict)}
 ${notes.length === 0 ? null : html`<h2>How the file was read</h2>${notes.map((note) => html`<p class="note">${note}</p>`)}`}</section>
 <aside id="panel" aria-label="Details"><div role="tablist" id="tabs" aria-label="Details"></div><div id="details" role="tabpanel" tabindex="0" aria-label="Details">${renderWhy(payload, 0)}${renderCoverage(payload)}</div></aside>
 </div>

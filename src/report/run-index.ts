@@ -49,7 +49,7 @@ const FILTERS: { readonly [name: string]: (entry: IndexEntry) => readonly string
   fault: ({ faults }) => faults,
 };
 
-const COLUMNS = ["Result", "Scorecard", "Tested", "Faults", "Kind", "Started"].map((title) => ({
+const COLUMNS = ["Result", "Summary", "Tested", "Faults", "Kind", "Started"].map((title) => ({
   title,
 }));
 

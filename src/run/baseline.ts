@@ -135,7 +135,7 @@ async function measureServices(
   };
 
   await waitFor(run, {
-    what: "the nodes to serve the first probes",
+    what: "the nodes to serve kvtest's first requests",
     describe: () => ({
       done: servedHomes.write.size + servedHomes.read.size,
       of: 2 * clients.homes.length,
@@ -194,7 +194,7 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
     };
     if (best.hasFailures) {
       await waitFor(run, {
-        what: "the database to work off the probes that timed out",
+        what: "the database to work off kvtest's own requests that timed out",
         describe: () => countMissing(1, [`an answer in time from ${clients.homes[0]}`]),
         patienceMs: () => JOIN_MS,
         look: hasCaughtUp,

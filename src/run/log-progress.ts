@@ -43,7 +43,7 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   logged: "a node logged a failure",
   unsent: null,
   trial: "a trial begins",
-  keys: "probed the keys while nodes were away",
+  keys: "tried to write keys while nodes were away",
   measured: "measured the failover",
   away: "a fault has taken nodes away",
   back: null,

@@ -77,7 +77,7 @@ export async function probeKeys(
     return pending.size === 0;
   };
   await waitFor(run, {
-    what: `${nodes.join(", ")} to serve every probe key`,
+    what: `${nodes.join(", ")} to serve every key that kvtest tries`,
     describe: () => countMissing(PROBE_KEYS.length, [...pending]),
     patienceMs: limitMs,
     look,

@@ -146,7 +146,7 @@ async function runReads(
     }
   };
   const stopAnnouncing = announceWait(run, () =>
-    failing.size === 0 ? "" : `the read-back fails ("${[...failing.values()][0]!.error}")`,
+    failing.size === 0 ? "" : `the final reads fail ("${[...failing.values()][0]!.error}")`,
   );
 
   try {
@@ -312,7 +312,7 @@ async function runWhileProgressing(
         ? chooseRecoveryPatience(run, true)
         : chooseProgressPatience(run);
     return await waitFor(run, {
-      what: "the reads of a read-back",
+      what: "the final reads",
       describe: () => ({ done, missing: [...failuresByNode.values()] }),
       patienceMs: choosePatience,
       look,

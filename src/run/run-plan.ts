@@ -182,6 +182,8 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
 
 function describeBlocked({ keys: { blocked }, nodes, how, fromMs, toMs }: Outage): string {
   const what =
-    blocked.length === 0 ? "writes" : `${blocked.length} of ${PROBE_KEYS.length} probe keys`;
+    blocked.length === 0
+      ? "writes"
+      : `${blocked.length} of ${PROBE_KEYS.length} keys that kvtest tried`;
   return `${what} were still blocked after ${formatList(nodes)} had been ${how} for ${formatDuration(toMs - fromMs)}`;
 }

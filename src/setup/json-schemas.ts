@@ -53,7 +53,7 @@ const writtenVerdict = z.object({
   lostWrites: read.lostWrites.describe("The acknowledged writes that are missing, if counted."),
   history: read.history.describe("The length and the hash of the history that was checked."),
   subject: subjectSchema.describe("What was tested."),
-  scorecard: z.array(scoreSchema).describe("The rows of the scorecard."),
+  scorecard: z.array(scoreSchema).describe("The rows of the summary."),
   violations: z.array(violationSchema).describe("The distinct defects, the most harmful first."),
   table: table.nullable().describe("The result of each trial, with a cell for each property."),
 } satisfies Record<keyof StoredVerdict, z.ZodType>);

@@ -112,8 +112,12 @@ test("SIGKILL leaves no process of any cluster", async () => {
 });
 
 test.each([
-  ["failover: 100ms", 2, /16 of 16 probe keys were still blocked after n1/],
-  ["run: { recovery-timeout: 5s }", 2, /16 of 16 probe keys were still blocked after n1/],
+  ["failover: 100ms", 2, /16 of 16 keys that kvtest tried were still blocked after n1/],
+  [
+    "run: { recovery-timeout: 5s }",
+    2,
+    /16 of 16 keys that kvtest tried were still blocked after n1/,
+  ],
   ["failover: never", 0, /the database states that it has\s+no\s+failover/],
 ])(
   "a leader that is never replaced, with %s: the suite exits with %i",

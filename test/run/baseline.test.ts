@@ -127,7 +127,7 @@ test("a node that answers with an error for absent keys is not asked for them, a
     return node === "n3" && op.f === "read" && answer.value === null ? refuse(op, node) : answer;
   });
   expect(verdict).toMatch(
-    /^valid: .*Reads at all 3 nodes agree.*Not tested: the read-back of absent keys \(n3 fails/,
+    /^valid: .*Reads at all 3 nodes agree.*Not tested: final reads of absent keys \(n3 fails/,
   );
 });
 

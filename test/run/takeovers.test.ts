@@ -129,7 +129,7 @@ test("keys that stay blocked twice are no pass, unless the definition says that 
   const never = { takeoverMs: () => Infinity, redirects: true };
   const { history, verdict } = await runShards(never);
   expect(verdict).toMatch(
-    /^unknown: .*[56] of 16 probe keys were still blocked after n1 had been cut off for 1[89]/,
+    /^unknown: .*[56] of 16 keys that kvtest tried were still blocked after n1 had been cut off for 1[89]/,
   );
   expect(listTrials(history).map(({ name }) => name)).toEqual([
     "leader isolated",

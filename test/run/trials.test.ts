@@ -330,7 +330,7 @@ test("a leader that comes back before anybody has replaced it is no failover", a
   });
   expect(seen.find(({ f }) => f === "measured")!.value).toMatchObject({ ms: null });
   expect(verdict).toMatch(
-    /^unknown: .*16 of 16 probe keys were still blocked after n1 had been paused/,
+    /^unknown: .*16 of 16 keys that kvtest tried were still blocked after n1 had been paused/,
   );
 });
 

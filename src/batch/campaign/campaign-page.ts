@@ -108,7 +108,7 @@ const RATE_NOTE = "Rate: violations among the runs that proved something, with t
 const INCONCLUSIVE_NOTE =
   "Inconclusive runs tested too little, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
-  "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and not every outage is probed. Minutes are added up over the parts of the campaign, not over parallel runs.";
+  "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and kvtest does not look for a takeover in every outage. Minutes are added up over the parts of the campaign, not over parallel runs.";
 const TEST_MATRIX_NOTE =
   "A pair is covered once its faults have taken effect in a valid run of the test matrix. Runs with random faults do not count.";
 const HISTORY_NOTE = "Runs with a violation, of those that proved something.";

@@ -64,7 +64,7 @@ const STATUSES = { fail: "invalid", unknown: "unknown", pass: "valid" } as const
 const COLUMNS = [
   { title: "Test" },
   { title: "Result" },
-  { title: "Scorecard" },
+  { title: "Summary" },
   { title: "Time", isNumber: true },
   { title: "Report" },
 ];

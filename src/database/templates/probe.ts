@@ -38,7 +38,7 @@ async function readProbe(
   const number = parseNumber(answer);
   if (Number.isFinite(number)) return number;
 
-  const source = typeof probe === "function" ? "the probe function" : probe.http;
+  const source = typeof probe === "function" ? "the function" : probe.http;
   throw new Error(
     `${source} returned ${JSON.stringify(answer).slice(0, 80)} (expected a number or a date)`,
   );

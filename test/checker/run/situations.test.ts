@@ -278,7 +278,7 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
 
   expect(listSituationLines(sumReached([one, null, one])).slice(0, 4)).toEqual([
     "2 situations seen, with 2 takeovers:",
-    "   2  the other nodes served every probe key while a node was away",
+    "   2  the other nodes served every key that kvtest tried while a node was away",
     "   2  other nodes took over the keys of a node that was away",
     "not tested, because no trial of this test waits for it; try --trials all:",
   ]);
