@@ -96,9 +96,9 @@ export function campaignCommand(): Command {
     .addHelpText(
       "after",
       `
-A campaign first tests each workload in the trials of kvtest ci. Then each
-seed draws a cluster, a workload and random trials. Options of kvtest run are
-held fixed. Without any, the tests of a suite run as they are written.
+A campaign is a long series of runs: each workload in each trial of kvtest ci,
+then random clusters, workloads and trials. Options of kvtest run are held
+fixed. Without any, the tests of a suite run as they are written.
 
 Examples:
   kvtest campaign --db etcd --for 10m

@@ -61,9 +61,10 @@ Examples:
   kvtest doctor --db ./db.yaml
   kvtest doctor --hosts db-1,db-2,db-3
 
-With a definition, also that of a kvtest.config file in this folder, it starts
-the cluster and runs the smoke test. Otherwise, or with --db reference, it tries
-out every feature of this machine. It installs nothing.
+A definition is a file that says how to start your store and talk to it. With
+one, also in a kvtest.config file in this folder, doctor starts the cluster and
+runs a smoke test. Otherwise, or with --db reference (kvtest's own store), it
+tries out every feature of this machine. It installs nothing.
 Exit codes: 0 kvtest run works, 254 something is missing or wrong`,
     )
     .action(diagnose);

@@ -118,6 +118,9 @@ Examples:
   kvtest run --workload register --nemesis partition
   kvtest demo eventual
 
+A run is a series of trials. Each injects faults and waits for recovery.
+The reference store is kvtest's own database, for learning and comparing.
+
 Exit codes: 0 valid, 1 invalid, 2 unknown, 254 invalid input, 255 kvtest failed`;
 
 /**

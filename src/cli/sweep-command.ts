@@ -136,7 +136,7 @@ export function sweepCommand(): Command {
     .addHelpText(
       "after",
       `
-The options of kvtest run are accepted too, with one or more values:
+A sweep tests every combination of values for the options of kvtest run:
   --nodes 3,5                two settings
   --write-quorum 1..5        five settings; 100..500/100 counts in steps
   --nemesis none,kill+pause  + joins what kvtest run separates by commas

@@ -143,7 +143,7 @@ export const NEMESIS_OPTIONS = {
     group: "Faults:",
   }),
   trials: option(
-    "run the trials with these names, however long they take: all, a part of a name, or 'not NAME'; random: the trials of a campaign, until the time limit",
+    "a trial injects faults and waits for recovery; run those with these names, however long they take: all, a part of a name, or 'not NAME'; random: the trials of a campaign, until the time limit",
     list(),
     {
       placeholder: "<names>",

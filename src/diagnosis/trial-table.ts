@@ -15,6 +15,7 @@ import {
   toValidity,
   type LostWrites,
 } from "../../checker/verdict.js";
+import { CHURN } from "../core/trial.js";
 import { LOST, STALE, isIdle } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 import { findDetails } from "../../checker/details.js";
@@ -267,5 +268,6 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
   if (showsAvailable && rows.some(({ available }) => /after|stop/.test(available))) {
     notes.push('available: a time is the longest outage, and "stop" means until the fault ended');
   }
+  if (rows.some(({ trial }) => trial === CHURN)) notes.push("churn: many short outages in a row");
   return notes.join("; ");
 }

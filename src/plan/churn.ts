@@ -34,9 +34,7 @@ import {
   wait,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
-import type { Action, Load, Trial } from "../core/trial.js";
-
-export const CHURN = "churn";
+import { type Action, CHURN, type Load, type Trial } from "../core/trial.js";
 
 /** A way to take a node away. */
 interface Outage {

@@ -9,6 +9,7 @@ import { invalidValue } from "../../checker/base/text.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, shuffle } from "../../nemesis/schedule/draw.js";
 import {
+  CHURN,
   findNeeds,
   listSharedTrials,
   type Measured,
@@ -34,7 +35,7 @@ import {
   USUAL_LOAD,
   wait,
 } from "./cast.js";
-import { CHURN, drawChurn } from "./churn.js";
+import { drawChurn } from "./churn.js";
 import { findDrawnNeeds, hasSettings, drawSingleFault } from "./drawn-faults.js";
 import {
   CLIENT_SCRIPTS,

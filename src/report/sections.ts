@@ -159,7 +159,7 @@ export const renderSituations = (groups: Payload["situations"]): readonly Html[]
     // The first group has the situations that were reached. Each later group has situations that
     // were not, folded under the reason why.
     return i === 0
-      ? html`<p>${title}</p>${list}`
+      ? html`<p>${title}. A situation is a sequence of events in which bugs tend to show.</p>${list}`
       : html`<details class="zeros"><summary>${situations.length} ${title}</summary>${list}</details>`;
   });
 
