@@ -9,7 +9,7 @@ import { names } from "./tidy/names.js";
 import { places } from "./tidy/places.js";
 import { explained, links } from "./tidy/prose.js";
 import type { Rule, Source } from "./tidy/source.js";
-import { words } from "./tidy/words.js";
+import { jargon, words } from "./tidy/words.js";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as {
@@ -64,6 +64,7 @@ const rules: { readonly [name: string]: Rule } = {
   "npm test skips nothing": unconditional,
   "no file contains paths or addresses of a machine": places,
   "no outdated name is used": words,
+  "sentences for users have no jargon": jargon,
   "links are not broken": links((path) => existsSync(join(root, path))),
   "every package is explained in the README": explained(everyPackage),
 };
@@ -318,6 +319,15 @@ describe("the rules", () => {
     ]);
     expect(violations("src/x/README.md", "The clerk moves a range.")).toHaveLength(1);
     expect(violations("src/run/x.ts", "gripping();")).toEqual([]);
+  });
+
+  test("reject jargon in output and in pages for users, but not in names and comments", () => {
+    expect(violations("src/run/x.ts", "log(`${count} probes failed`);")).toEqual([
+      `src/run/x.ts:1: "probe": write kvtest's own request`,
+    ]);
+    expect(violations("src/docs/x.md", "Read the scorecard.")).toHaveLength(1);
+    expect(violations("src/docs/x.md", "Read the key `scorecard`.")).toEqual([]);
+    expect(violations("src/run/x.ts", 'record("probe", probe); // a probe')).toEqual([]);
   });
 
   test("reject packages that the README does not explain", () => {
