@@ -411,12 +411,12 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
     : `it did not come about in ${quoteTrials(trials)}; try a higher --rate or another --seed`;
 }
 
-/** Such as `12 error-prone situations seen, with 26 takeovers`. */
+/** Such as `12 tricky situations seen, with 26 takeovers`. */
 export function describeReached({ situations }: Reached): string {
   const seen = situations.filter(({ count }) => count > 0);
   const takeovers = seen.find(({ id }) => id === "failover");
   const rest = takeovers ? `, with ${formatCount(takeovers.count, "takeover")}` : "";
-  return `${formatCount(seen.length, "error-prone situation")} seen${rest}`;
+  return `${formatCount(seen.length, "tricky situation")} seen${rest}`;
 }
 
 /** The situations that happened, or those that did not for the same reason. */

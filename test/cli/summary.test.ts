@@ -157,7 +157,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   );
   expect(lines.length).toBeLessThanOrEqual(15);
   expect(brief).toMatch(/not tested one follower isolated and \d+ more \(no time/);
-  expect(brief).toMatch(/^ {2}faults +1 took effect; \d error-prone situations? seen$/m);
+  expect(brief).toMatch(/^ {2}faults +1 took effect; \d tricky situations? seen$/m);
   const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
     /\s+/g,
     " ",

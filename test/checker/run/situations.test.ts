@@ -277,7 +277,7 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
   const one = tell("leader n1, kill n1, write n2, back n1");
 
   expect(listSituationLines(sumReached([one, null, one])).slice(0, 4)).toEqual([
-    "2 error-prone situations seen, with 2 takeovers:",
+    "2 tricky situations seen, with 2 takeovers:",
     "   2  the other nodes served every key that kvtest tried while a node was away",
     "   2  other nodes took over the keys of a node that was away",
     "not tested, because no trial of this test waits for it; try --trials all:",
@@ -285,7 +285,7 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
 });
 
 test("the summary begins with the total even if nothing happened", () => {
-  expect(listSituationLines(tell(STALLED))[0]).toBe("0 error-prone situations seen:");
+  expect(listSituationLines(tell(STALLED))[0]).toBe("0 tricky situations seen:");
 });
 
 test("a trial that missed its situation on several clusters is named once", () => {
