@@ -20,7 +20,8 @@ import {
   readRunRecord,
 } from "./run-record.js";
 import { describeFailure, listSilentNodes, listServiceKinds } from "./services.js";
-import { countSituations, type Reached, describeMissed, listMissed } from "./situations.js";
+import type { Reached } from "./situation-count.js";
+import { countSituations, describeMissed, listMissed } from "./situations.js";
 import {
   effectsOf,
   effectsOfRow,

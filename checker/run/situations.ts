@@ -7,7 +7,7 @@
  * An *obstacle* is a reason why a situation was not tested.
  */
 
-import * as z from "zod/mini";
+import type { Reached, SituationCount } from "./situation-count.js";
 import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatNumber, formatList } from "../base/text.js";
@@ -287,26 +287,6 @@ export type SituationId = keyof typeof SITUATIONS;
 
 // The object above has no other keys.
 export const SITUATION_IDS = Object.keys(SITUATIONS) as readonly SituationId[];
-
-const situationCount = z.object({
-  id: z.string(),
-  name: z.string(),
-  count: z.int().check(z.nonnegative()),
-  /** What stood in the way of the situation; null if nothing is known to. */
-  obstacle: z.nullable(z.string()),
-  /** Set if the definition or the test rules the situation out. */
-  isRuledOut: z.optional(z.literal(true)),
-  /** The names of the trials that ran in order to bring the situation about. */
-  trials: z.readonly(z.array(z.string())),
-});
-
-/** How often a situation happened in one or more runs. */
-export type SituationCount = Readonly<z.output<typeof situationCount>>;
-
-export const reachedSchema = z.object({ situations: z.readonly(z.array(situationCount)) });
-
-/** What the database went through. */
-export type Reached = Readonly<z.output<typeof reachedSchema>>;
 
 /**
  * Counts how often each situation happened. Returns null if kvtest did not record the history, or

@@ -10,7 +10,8 @@ import {
   type RunVerdict,
 } from "../../checker/judge.js";
 import type { Untested } from "../../checker/run/completion.js";
-import { type Reached, sumReached } from "../../checker/run/situations.js";
+import type { Reached } from "../../checker/run/situation-count.js";
+import { sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes } from "../../checker/run/tested.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { capitalize } from "./format.js";

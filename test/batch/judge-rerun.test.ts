@@ -1,7 +1,7 @@
 /** What a rerun counts as, given the outcome of its run. */
 
 import { expect, test } from "vitest";
-import type { SituationCount } from "../../checker/run/situations.js";
+import type { SituationCount } from "../../checker/run/situation-count.js";
 import type { FoundViolation, RunOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { judgeRerun } from "../../src/batch/shrink/repeat-test.js";
 

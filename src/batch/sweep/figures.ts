@@ -16,7 +16,7 @@ import { findReached } from "../../diagnosis/outline.js";
 import { scoreVerdict } from "../../diagnosis/scorecard.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { scoreSchema } from "../../diagnosis/result-schemas.js";
-import { reachedSchema } from "../../../checker/run/situations.js";
+import { reachedSchema } from "../../../checker/run/situation-count.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
 const latencyValue = z.object({

@@ -1,6 +1,7 @@
 /** Each situation is counted in a history that has it, and not in one that just misses it. */
 
 import { expect, test } from "vitest";
+import { reachedSchema } from "../../../checker/run/situation-count.js";
 import {
   countSituations,
   explainZero,
@@ -11,7 +12,6 @@ import {
   listUnreached,
   listSituationsByTrial,
   listSplits,
-  reachedSchema,
 } from "../../../checker/run/situations.js";
 import { fault, note, toHistory } from "./complete-run.js";
 import { NODES, recordStory } from "./story.js";
