@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { SituationCount } from "../../checker/run/situation-count.js";
 import type { FoundViolation, RunOutcome } from "../../src/batch/campaign/run-outcome.js";
-import { judgeRerun } from "../../src/batch/shrink/repeat-test.js";
+import { judgeRerun, listSeen } from "../../src/batch/shrink/repeat-test.js";
 
 const found = (...symptoms: string[]) => ({ title: symptoms[0], symptoms }) as FoundViolation;
 const violation = found("lost write", "stale read");
@@ -69,4 +69,15 @@ test.each<[string, Partial<SituationCount>, string]>([
   };
 
   expect(judge({}, { reached: { situations: [{ ...aim, ...change }] } })).toBe(expected);
+});
+
+test("a rerun went through only the situations that were counted in it", () => {
+  const listOf = (reached: object | null) => listSeen({ exercised: { reached } } as RunOutcome);
+  const situations = [
+    { id: "failover", count: 1 },
+    { id: "conflict", count: 0 },
+  ];
+
+  expect(listOf({ situations })).toEqual(["failover"]);
+  expect([listOf(null), listSeen(null)]).toEqual([undefined, undefined]);
 });

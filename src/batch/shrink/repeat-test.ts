@@ -106,14 +106,17 @@ export async function repeatTest(
       dir = (await runner.evaluate({ ...request, kept }, "outcome"))?.dir ?? null;
     }
 
-    const seen = ended.result?.exercised.reached?.situations.filter(({ count }) => count > 0);
-    reruns.push({ ...judged, situations: seen?.map(({ id }) => id), seed, dir });
+    reruns.push({ ...judged, situations: listSeen(ended.result), seed, dir });
     options.onRerun?.(reruns.at(-1)!);
   };
 
   await scheduler.run(() => (isEnough(countResults(reruns)) ? undefined : begun++), rerun);
   return reruns;
 }
+
+/** The situations that a rerun went through, or undefined if they were not counted. */
+export const listSeen = (outcome: RunOutcome | null): readonly string[] | undefined =>
+  outcome?.exercised.reached?.situations.filter(({ count }) => count > 0).map(({ id }) => id);
 
 type Judgement = Pick<Rerun, "result" | "text">;
 
