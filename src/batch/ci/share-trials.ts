@@ -52,8 +52,11 @@ export async function shareTrials(
     counted.push(...(await shared.repeatMissed(counted)));
   }
 
+  // A cluster that was interrupted while it started must not hide what the others have recorded.
+  const isExplained =
+    isInterrupted() && counted.some((one) => one.result !== null && !isValid(one));
   const failed = counted.find(({ result }) => result === null);
-  if (failed !== undefined && !counted.some(isInvalid)) throw failed.error;
+  if (failed !== undefined && !isExplained && !counted.some(isInvalid)) throw failed.error;
   return counted.flatMap(({ result }) => result ?? []);
 }
 
