@@ -429,7 +429,7 @@ function confirmViolation(asRead: Judged, { history, assumptions, judge }: Readi
         ...judge(current),
         notes: [
           ...judged.notes,
-          `${reading.because}; the violation above remains under the more lenient reading, which its proof assumes`,
+          `${reading.because}; there is a violation either way, and the proof assumes the more lenient reading`,
         ],
       };
     }

@@ -222,7 +222,7 @@ const compareStates = (
   const time = formatDuration(comparison.agreement.afterMs ?? 0);
   const agreed = hasDumps
     ? `replicas agreed within ${time} of the last fault and write`
-    : `within ${time} of the last fault and write; the replicas were not read`;
+    : `within ${time} of the last fault and write; there is no dump request`;
   const differed =
     settled && differing.length > 0
       ? `the nodes still differed in ${formatCount(differing.length, "key")} after ${formatDuration(waitedMs)}`
@@ -476,7 +476,7 @@ const describeUnknown = (comparison: Comparison): string => {
   if (differ !== "" && excuse !== null) return `${differ}${excuse}.`;
   if (wait?.outcome === "changing") return `The replicas were still changing. ${waited}`;
   if (differ !== "" && wait?.outcome === "abandoned") {
-    return `${differ}kvtest did not wait, because the verdict does not depend on it.`;
+    return `${differ}kvtest stopped waiting after ${formatSeconds(wait.waitedMs)}, because the verdict did not depend on it.`;
   }
   if (differ !== "" && wait?.outcome === "not-replicating") {
     return `${differ}no new write succeeded. ${waited}`;

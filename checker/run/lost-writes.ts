@@ -24,7 +24,7 @@ export function countLostWrites(
 
 /** The row of the scorecard. An overwritten write cannot be read back, so it is not counted. */
 export function scoreLostWrites(lost: LostWrites | null): Row & Pick<Result, "status"> {
-  if (lost === null) return { status: "unknown", detail: "the final state was not read" };
+  if (lost === null) return { status: "unknown", detail: "the final state is not known" };
 
   const { count, possibly, total, invoked } = lost;
   const open = `the last reads lack ${formatCount(possibly, count === 0 ? "write" : "more write")}, but may have been stale`;

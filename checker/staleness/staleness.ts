@@ -156,9 +156,7 @@ function scoreStaleReads({ found, reads, compares, readBacks }: Tally): Row {
   const ageMs = found[0]?.stale.staleForMs;
   const age = ageMs ? `, up to ${formatDuration(ageMs)} out of date` : "";
   detail =
-    readBacks > 0
-      ? `in all${age}; during the trials, ${formatNumber(among)} ${detail}`
-      : detail + age;
+    readBacks > 0 ? `in all${age}; under load, ${formatNumber(among)} ${detail}` : detail + age;
   return { detail, count: found.length, among, total: reads };
 }
 
@@ -217,7 +215,7 @@ const detailsOf = (tally: Tally): StalenessDetails => {
 const describeNoStaleRead = ({ reads, ambiguous, unwritten }: Tally): string => {
   if (unwritten !== null) {
     const { count, first } = unwritten;
-    return `No read is proven stale, but ${formatCount(count, "read")} returned a value that was never written: ${describeRead(first)}.`;
+    return `No read is proven stale, but ${formatCount(count, "read")} returned a value that no write can have stored: ${describeRead(first)}.`;
   }
   if (reads === 0) {
     return ambiguous === 0

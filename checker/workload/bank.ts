@@ -60,7 +60,9 @@ export const checkBank = (history: History, options: BankOptions): Verdict<BankD
 
   const wrongReads = new Set(errors.flatMap(({ proof }) => proof));
   const worst = errors.reduce((a, b) => (b.deviation > a.deviation ? b : a));
-  const kinds = Object.entries(details.counts).map(([kind, count]) => `${kind} ${count} times`);
+  const kinds = Object.entries(details.counts).map(
+    ([kind, count]) => `${kind} ${formatCount(count, "time")}`,
+  );
   return {
     status: "invalid",
     checker,

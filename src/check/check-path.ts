@@ -210,7 +210,7 @@ function describeBank({ accounts, total, negative }: BankOptions): string {
   const overdraft = negative
     ? "may be overdrawn"
     : "may not be overdrawn (override with --set workload.negative-balances=on)";
-  return `${accounts.length} accounts with ${total} in total, which ${overdraft}`;
+  return `${accounts.length} accounts ${overdraft}; their total is taken to be ${total} (override with --set workload.total=N)`;
 }
 
 /** Determines the workload and the model from the flags, the run, or the file. */

@@ -210,7 +210,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
           if (!quiet) {
             const retry = attempt > 1 ? `, attempt ${attempt}` : "";
             process.stderr.write(
-              `\n${test.name} (${index + 1} of ${suite.tests.length}${retry})\n`,
+              `\n${test.name} (test ${index + 1} of ${suite.tests.length}${retry})\n`,
             );
           }
         },

@@ -146,7 +146,7 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       ];
       if (flags.workflow && !usesNpm) {
         commands.push(
-          `for the workflow: upload the archive of \`npm pack\`, and put its URL into the variable ${SOURCE_VARIABLE} of your GitHub repository`,
+          `for the workflow: edit the lines marked CHANGE, upload the archive that \`npm pack\` made of kvtest, and put its URL into the variable ${SOURCE_VARIABLE} of your GitHub repository`,
         );
       }
       const nextSteps = [...next, ...commands].map((step) => `  ${step}\n`);

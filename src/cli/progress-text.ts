@@ -37,7 +37,7 @@ export function describeTrials(
     leftMs === null || done === all
       ? ""
       : `, about ${formatRoughly(leftMs / Math.min(clusters, all - done))} left`;
-  const names = running.length === 0 ? "" : `; running: ${running.join(", ")}`;
+  const names = running.length === 0 ? "" : `; running: ${[...new Set(running)].join(", ")}`;
   return `${done} of ${formatCount(all, "trial")} done${left}${names}`;
 }
 

@@ -26,7 +26,7 @@ export const ADVICE = {
   "a-check-could-not-decide":
     "Add the option that the reason names, if it names one. If a search was too long, use fewer clients or more keys, or raise --steps-max of kvtest check. If there was too little to check, raise --time-limit.",
   "a-history-from-elsewhere-is-undecided":
-    "Add the option that the reason names, if it names one. If a search was too long, raise --steps-max. If the history lacks something, record one that has it.",
+    "If the history lacks something, record one that has it. If the reason names an option, add it. If a search was too long, raise --steps-max.",
   "a-checker-failed":
     "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
   "a-campaign-is-incomplete":

@@ -33,7 +33,7 @@ test("a stale read is explained with clients and values, and drawn", () => {
     `INVALID  reads returned old values
   linearizable  no  a read misses a write that had completed before it began
   stale reads   1   of 1 read (100 %), up to 2.0 ms out of date
-  lost writes   ?   the final state was not read
+  lost writes   ?   the final state is not known
   converges     ?   The state of no replica could be read
 
 Client 1 read 1 after client 0's write of 2 had completed.
@@ -97,7 +97,7 @@ test("the summary of a valid run says what held, what was not measured, and coun
   expect(summarize({ history, verdict })).toBe(`VALID  linearizable
   linearizable  yes   the data behaves like a single copy
   stale reads   none  of 1 read
-  lost writes   ?     the final state was not read
+  lost writes   ?     the final state is not known
   converges     ?     The state of no replica could be read
   load       2 operations succeeded, 0 failed, 0 unknown
   service    Reads and writes were always available.`);

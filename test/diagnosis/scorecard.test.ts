@@ -24,7 +24,7 @@ test("registers have four rows, and what was not measured is a question mark wit
     [
       ["linearizable", "no", "It took 1.5 s", "invalid", true],
       ["stale reads", "3", "of 9 reads", "invalid", false],
-      ["lost writes", "?", "the final state was not read", "unknown", false],
+      ["lost writes", "?", "the final state is not known", "unknown", false],
       ["converges", "?", "it was not checked", "unknown", false],
     ],
   );

@@ -25,7 +25,7 @@ test("without the final reads, the workload can prove a loss, but not that there
 });
 
 test.each<[string, string, LostWrites | null]>([
-  ["? the final state was not read", "unknown", null],
+  ["? the final state is not known", "unknown", null],
   ["? no acknowledged write was read back", "unknown", { count: 0, possibly: 0, total: 0 }],
   ["? the last reads lack 2 writes, but may have been stale", "unknown", { count: 0, possibly: 2 }],
   ["none of 9 writes that nothing overwrote", "valid", { count: 0, possibly: 0, total: 9 }],
