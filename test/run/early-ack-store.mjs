@@ -11,7 +11,7 @@ const log = `${data}/log`;
 const lines = existsSync(log) ? readFileSync(log, "utf8").split("\n").slice(0, -1) : [];
 const values = new Map(lines.map((line) => JSON.parse(line)));
 if (order === "rewrites" || order === "syncs") {
-  // A slow disk takes a moment to find a new process. 
+  // A slow disk takes a moment to find a new process.
   const isSlow = () => !/TracerPid:\s0/.test(readFileSync("/proc/self/status", "utf8"));
   while (lines.length > 0 && !isSlow()) await sleep(50);
   fsyncSync(openSync(log, order === "rewrites" ? "w" : "a"));
