@@ -48,12 +48,14 @@ export function describeCauses(scene: Scene, recording: Recording): Sentence {
     return last ? ["This was after the end of ", ...describeCause(last), "."] : [];
   }
 
-  const others = causes.length - LISTED_MAX;
+  // The faults of a repeated trial have the same name.
+  const listed = causes
+    .filter((fault, i) => causes.findIndex(({ name }) => name === fault.name) === i)
+    .slice(0, LISTED_MAX);
+  const others = causes.length - listed.length;
   return [
     "This was during ",
-    ...causes
-      .slice(0, LISTED_MAX)
-      .flatMap((fault, i) => [i === 0 ? "" : ", ", ...describeCause(fault)]),
+    ...listed.flatMap((fault, i) => [i === 0 ? "" : ", ", ...describeCause(fault)]),
     others > 0 ? ` and ${formatCount(others, "other fault")}.` : ".",
   ];
 }

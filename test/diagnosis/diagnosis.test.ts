@@ -72,7 +72,7 @@ test("the faults between a write and the read that missed it are named, and no e
   ];
   const { found } = explain(...earlier, hit("kill", "f2", "n1,n2,n3"), gone("n1", "x"));
   expect(found[0]!.example).toMatch(
-    /time: the partition at 0\.002 s \(n1 cut off\), the kill at 0\.008 s \(n1, n2 and n3 down\)\.$/,
+    /during the partition at 0\.002 s \(n1 cut off\), the kill at 0\.008 s \(n1, n2 and n3 down\)\.$/,
   );
 });
 
@@ -82,7 +82,7 @@ test("of many faults none is blamed, but the outages are listed", () => {
   const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
 
   expect(found[0]!.example).toMatch(
-    /time: the kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s .* and 1 other fault\.$/,
+    /during the kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s .* and 1 other fault\.$/,
   );
 });
 
@@ -215,7 +215,9 @@ test("a transaction that misses a write from many faults ago names the faults of
     missed,
   );
   expect(found).toHaveLength(1);
-  expect(found[0]!.example).toMatch(/\(n1 down\) and 1 other fault\.$/);
+  expect(found[0]!.example).toMatch(
+    /during the kill "n1 down", the pause "n1 paused" and 2 other faults\.$/,
+  );
 });
 
 test("a loss comes before stale reads, and counts for the trial that acknowledged the write", () => {
