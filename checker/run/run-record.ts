@@ -581,3 +581,6 @@ export const markLoad = memoize((history: History): Uint8Array => {
   }
   return isLoad;
 });
+
+/** The name of the trial in which short outages follow each other. */
+export const CHURN = "churn";

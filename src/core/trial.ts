@@ -164,9 +164,6 @@ const describeLoad = (names: readonly string[]) =>
 
 export const NO_FAULT = "no fault";
 
-/** The name of the trial in which short outages follow each other. */
-export const CHURN = "churn";
-
 /**
  * The roles in a cluster of this size, one for each node. A smaller cluster has some of the roles
  * of a larger one.

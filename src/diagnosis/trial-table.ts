@@ -5,7 +5,12 @@ import { nameProperty } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
-import { readRunRecord, type RecordedTrial, listTrials } from "../../checker/run/run-record.js";
+import {
+  readRunRecord,
+  type RecordedTrial,
+  listTrials,
+  CHURN,
+} from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/tested.js";
 import {
   type Validity,
@@ -15,7 +20,6 @@ import {
   toValidity,
   type LostWrites,
 } from "../../checker/verdict.js";
-import { CHURN } from "../core/trial.js";
 import { LOST, STALE, isIdle } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
 import { findDetails } from "../../checker/details.js";

@@ -34,7 +34,8 @@ import {
   wait,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
-import { type Action, CHURN, type Load, type Trial } from "../core/trial.js";
+import { type Action, type Load, type Trial } from "../core/trial.js";
+import { CHURN } from "../../checker/run/run-record.js";
 
 /** A way to take a node away. */
 interface Outage {

@@ -11,7 +11,7 @@ import { LONG_MS, type SituationId } from "../../checker/run/situations.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { completeGrudge, isolate } from "../../nemesis/schedule/grudge.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
-import { type Action, CHURN, type Trial } from "../core/trial.js";
+import { type Action, type Trial } from "../core/trial.js";
 import {
   type Cast,
   cut,
@@ -35,6 +35,7 @@ import {
   USUAL_LOAD,
   wait,
 } from "./cast.js";
+import { CHURN } from "../../checker/run/run-record.js";
 
 /** A node that is restarted is down for no longer than a supervisor would take. */
 const RESTART_MS = 500;

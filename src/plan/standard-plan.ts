@@ -9,7 +9,6 @@ import { invalidValue } from "../../checker/base/text.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, shuffle } from "../../nemesis/schedule/draw.js";
 import {
-  CHURN,
   findNeeds,
   listSharedTrials,
   type Measured,
@@ -49,6 +48,7 @@ import { createNumbering } from "./written-plan.js";
 import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { nameFault } from "../../nemesis/fault.js";
+import { CHURN } from "../../checker/run/run-record.js";
 
 /** The calm time around the faults of a trial. About half of it comes before them. */
 const MARGIN_MS = 500;
