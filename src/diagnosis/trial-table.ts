@@ -272,6 +272,6 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
   if (showsAvailable && rows.some(({ available }) => /after|stop/.test(available))) {
     notes.push('available: a time is the longest outage, and "stop" means until the fault ended');
   }
-  if (rows.some(({ trial }) => trial === CHURN)) notes.push("churn: many short outages in a row");
+  if (rows.some(({ name }) => name === CHURN)) notes.push("churn: many short outages in a row");
   return notes.join("; ");
 }
