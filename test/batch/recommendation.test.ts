@@ -152,7 +152,7 @@ test("quorums that do not overlap are not recommended, although no stale read wa
     "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads and durable writes: " +
       "every read asks a replica that has the latest write, and each write is stored on 2 nodes. " +
       "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. " +
-      "2 settings are equally safe. This one is the fastest among those that survive the most failures.",
+      "2 settings meet the goal equally well. This one is the fastest among those that survive the most failures.",
   );
   expect(table.split("\n\n")[0]).toBe(`         stale   lost
 setting  reads   writes  guarantees      write   read    survives

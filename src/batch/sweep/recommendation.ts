@@ -57,7 +57,7 @@ export function recommendSetting(summary: SweepSummary): Recommendation {
   if (candidates.length > 1) {
     const among = chosen.trials.length === 0 ? "" : " among those that survive the most failures";
     sentences.push(
-      `${candidates.length} settings are equally safe. This one is the fastest${among}.`,
+      `${candidates.length} settings meet the goal equally well. This one is the fastest${among}.`,
     );
   }
   for (const property of chosen.properties) {
