@@ -99,3 +99,14 @@ test("the map for contributors has every part of the code", () => {
   );
   expect(parts.filter((name) => !map.includes(`\`${name}\``))).toEqual(["docs"]);
 });
+
+test("each of the README's four uses stands in a block that a test runs, perhaps with more options", () => {
+  const uses = [...readPage("README.md").matchAll(/^\|.*`(npx kvtest .*)` \|$/gm)];
+  const tested = PAGES.flatMap((page) => listBlocks(readPage(page))).flatMap(({ text }) =>
+    text.split("\n"),
+  );
+  const isTested = (command: string): boolean =>
+    tested.some((line) => command.split(" ").every((word) => line.includes(word)));
+
+  expect(uses.map(([, command]) => isTested(command!))).toEqual([true, true, true, true]);
+});
