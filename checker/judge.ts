@@ -677,12 +677,12 @@ const joinSentences = (texts: readonly string[]): string =>
 const SUMMARIES: {
   readonly [checker: string]: { readonly invalid: string; readonly unknown?: string };
 } = {
-  linearizable: { invalid: "not linearizable", unknown: "unknown whether linearizable" },
+  linearizable: { invalid: "not linearizable", unknown: "undecided whether linearizable" },
   intact: { invalid: "changed data" },
   robust: { invalid: "a key or value broke a node" },
-  fresh: { invalid: "stale reads", unknown: "unknown whether reads are fresh" },
-  converges: { invalid: "replicas diverged", unknown: "unknown whether the replicas converge" },
-  durable: { invalid: "lost writes", unknown: "unknown whether writes were lost" },
+  fresh: { invalid: "stale reads", unknown: "undecided whether reads are fresh" },
+  converges: { invalid: "replicas diverged", unknown: "undecided whether the replicas converge" },
+  durable: { invalid: "lost writes", unknown: "undecided whether writes were lost" },
 };
 
 /** What a verdict is about. Expected models are more specific than "consistency" or "isolation". */
@@ -705,7 +705,7 @@ export function describeVerdict(verdict: Result): string {
 
   const summary = SUMMARIES[checker];
   if (status === "invalid") return summary?.invalid ?? checker;
-  return summary?.unknown ?? `unknown whether "${nameProperty(verdict)}" holds`;
+  return summary?.unknown ?? `undecided whether "${nameProperty(verdict)}" holds`;
 }
 
 /**

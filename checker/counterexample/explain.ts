@@ -23,6 +23,7 @@ import {
 import { exploreOrders, findBlockedOperation } from "./orders.js";
 import type { ShrinkResult } from "./shrink.js";
 import { Sources } from "../linearizability/sources.js";
+import { isErrorOf } from "../history/outcome.js";
 
 /** Maximum number of operations named in a sentence; further ones are counted. */
 const NAMED_MAX = 6;
@@ -82,9 +83,12 @@ function impossibleValue({ history, sources }: RegisterPart, i: number): Reason 
   if (first === undefined) {
     const failed = history.failed.find((other) => sameJson(valueWritten(other), valueRead(op)));
     if (failed !== undefined) {
+      const hint = isErrorOf(["timeout"], failed.error ?? "")
+        ? " with a timeout, which a history should record as info"
+        : "";
       return {
         pattern: "read of a failed write",
-        because: `${observation}, but ${phraseOf(failed)} had failed`,
+        because: `${observation}, but ${phraseOf(failed)} had failed${hint}`,
       };
     }
     if (valueRead(op) === null) {

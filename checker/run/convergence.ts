@@ -489,7 +489,7 @@ const describeUnknown = (comparison: Comparison): string => {
     return `The final state of ${final.missing.join(", ")} is unknown; the other replicas agree.`;
   }
   if (wait === null) return "The run ended while kvtest waited for the replicas.";
-  return `The state of ${wait.skipped.join(", ")} was not read, because clients do not address them and there is no dump request.`;
+  return `The state of ${wait.skipped.join(", ")} was not read, because the definition has no dump request and does not let clients read at every node.`;
 };
 
 const ALLOW_MORE = 'to wait longer, expect "converges within 2m"';

@@ -17,7 +17,11 @@ const NOUNS = ["partition", "kill", "shutdown", "pause", "delay"];
 const findKind = ({ f, value }: FaultEvent): string =>
   f === "kill" && isObject(value) && value["signal"] === "SIGTERM" ? "shutdown" : f;
 
-const nameKind = (kind: string): string => `the ${kind}${NOUNS.includes(kind) ? "" : " fault"}`;
+function nameKind(kind: string): string {
+  // Jepsen's oldest nemeses only say "start" and "stop".
+  if (kind === "start") return "the fault";
+  return `the ${kind}${NOUNS.includes(kind) ? "" : " fault"}`;
+}
 
 /** Such as `the partition at 3.204 s`. */
 export const nameFaultByTime = (kind: string, ms: number): string =>

@@ -54,7 +54,7 @@ export function describeCauses(scene: Scene, recording: Recording): Sentence {
     .slice(0, LISTED_MAX);
   const others = causes.length - listed.length;
   return [
-    "This overlapped ",
+    "Faults in that time: ",
     ...listed.flatMap((fault, i) => [i === 0 ? "" : ", ", ...describeCause(fault)]),
     others > 0 ? ` and ${formatCount(others, "other fault")}.` : ".",
   ];

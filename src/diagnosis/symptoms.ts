@@ -283,7 +283,7 @@ function locateLoss(miss: Miss): Occurrence {
     count: 1,
     show: () => ({
       ...occurrence.show(),
-      why: ["When all nodes were read, none had that write or a later one."],
+      why: ["The reads after the trial found neither that write nor a later one."],
     }),
   };
 }

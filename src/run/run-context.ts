@@ -252,7 +252,7 @@ function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): numbe
   const rate = Math.min(test.rate, Math.max(1, Math.floor(LOAD_SHARE * baseline.rate)));
   if (rate < test.rate) {
     observer.warning(
-      `without faults the database served ${baseline.rate} operations per second, so the clients send ${rate} instead of ${test.rate}`,
+      `without faults a cluster served ${baseline.rate} operations per second, so the clients send ${rate} instead of ${test.rate}`,
     );
   }
   return rate;

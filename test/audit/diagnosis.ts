@@ -145,7 +145,7 @@ function* auditFaults(
     yield state("diagnosis: time of a fault", isInTime, { text, span, seenMs });
 
     // A run ends with the trial from which the database does not recover.
-    if (checker === "recovered" && text.includes("This overlapped")) {
+    if (checker === "recovered" && text.includes("Faults in that time")) {
       yield state("diagnosis: fault of a recovery", overlap(span, truth.trials.at(-1)!), { text });
     }
 

@@ -148,7 +148,7 @@ test("an empty history.edn does not hide history.txt, and a fault is named only 
   const later = await report(`${stale}\n${fault}`);
   expect(later).toMatch(/^INVALID/);
   expect(later.replaceAll("\n", " ")).toContain("It was first seen before any fault.");
-  expect(await report(fault + stale)).toContain("This overlapped the start fault");
+  expect(await report(fault + stale)).toContain("Faults in that time: the fault at");
 });
 
 test.each([

@@ -72,7 +72,7 @@ test("the faults between a write and the read that missed it are named, and no e
   ];
   const { found } = explain(...earlier, hit("kill", "f2", "n1,n2,n3"), gone("n1", "x"));
   expect(found[0]!.example).toMatch(
-    /overlapped the partition at 0\.002 s \(n1 cut off\), the kill at 0\.008 s \(n1, n2 and n3 down\)\.$/,
+    /time: the partition at 0\.002 s \(n1 cut off\), the kill at 0\.008 s \(n1, n2 and n3 down\)\.$/,
   );
 });
 
@@ -82,7 +82,7 @@ test("of many faults none is blamed, but the outages are listed", () => {
   const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
 
   expect(found[0]!.example).toMatch(
-    /overlapped the kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s .* and 1 other fault\.$/,
+    /time: the kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s .* and 1 other fault\.$/,
   );
 });
 
@@ -162,7 +162,7 @@ test("a race is said to come before any fault only if it did, since a fault may 
     write("n1", "y", 1),
     read("n2", "y", 1),
   ).found;
-  expect(alone!.example).toContain('This overlapped the partition "n2 isolated"');
+  expect(alone!.example).toContain('Faults in that time: the partition "n2 isolated"');
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
 
@@ -216,7 +216,7 @@ test("a transaction that misses a write from many faults ago names the faults of
   );
   expect(found).toHaveLength(1);
   expect(found[0]!.example).toMatch(
-    /overlapped the kill "n1 down", the pause "n1 paused" and 2 other faults\.$/,
+    /time: the kill "n1 down", the pause "n1 paused" and 2 other faults\.$/,
   );
 });
 

@@ -165,7 +165,7 @@ test("a stale read names the reader, the writer, and the partition that held the
 test("without that message, the report only names the fault", () => {
   for (const messages of [[], [REQUEST], [held("n3")], [REQUEST, held("n2")]]) {
     const [[, , why] = []] = describe(inputOf(historyOf(STALE, CUT), messages));
-    expect(why).toBe("This overlapped the partition at 0.005 s.");
+    expect(why).toBe("Faults in that time: the partition at 0.005 s.");
   }
 });
 
@@ -192,11 +192,11 @@ test("a kill that made the node miss writes is named, and a partition without ef
   const killed = [kill("begin", 1.6, { nodes: ["n3"] }), kill("end", 3.5, { effective: true })];
   expect(describe(inputOf(historyOf(calls, idle)))[0]?.[2]).toBe("");
   expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toBe(
-    "This overlapped the kill at 0.000 s (n3 down).",
+    "Faults in that time: the kill at 0.000 s (n3 down).",
   );
   const both = killed.with(0, kill("begin", 1.6, { nodes: ["n2", "n3"] }));
   expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toBe(
-    "This overlapped the kill at event 1.6 (n2 and n3 down).",
+    "Faults in that time: the kill at event 1.6 (n2 and n3 down).",
   );
 });
 

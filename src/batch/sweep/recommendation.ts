@@ -231,7 +231,7 @@ function describeAllowed(settings: readonly SettingSummary[]): readonly string[]
       .map(({ name }) => name);
     return names.length === 0
       ? []
-      : `"${property}" failed with ${formatList(names)} too, but was not expected there. --expect sets the same goal for all settings.`;
+      : `"${property}" failed with ${formatList(names)} too, where a run only has to keep a weaker promise. --expect sets the same goal for all settings.`;
   });
 }
 

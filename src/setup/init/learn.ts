@@ -61,7 +61,7 @@ export async function learnReplies(
     }
 
     if (role !== undefined) {
-      reasons.push(`${problem}, so the definition has ${role}`);
+      reasons.push(`${problem}, so the definition has the field ${role}`);
     } else if (advice !== undefined) {
       // The user may know better, and must see what the correction rests on.
       const details = [...evidence, advice].map((line) => `  ${line}`);

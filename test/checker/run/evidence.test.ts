@@ -425,7 +425,7 @@ test("a checker that throws gives unknown", () => {
     throw new Error("oops");
   };
   expect(judge({}, { checkers: [{ name: "mine", check }] })).toBe(
-    'unknown: unknown whether "mine" holds: the checker failed: oops',
+    'unknown: undecided whether "mine" holds: the checker failed: oops',
   );
 });
 

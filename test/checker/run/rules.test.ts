@@ -83,7 +83,7 @@ test("availability may be exactly the required one, but needs operations", () =>
   expect(decide(during(FAILED), options)).toBe("valid");
   expect(decide(during(FAILED, FAILED), options)).toBe("invalid");
   expect(decide({}, { expectedChecks: ["available"] })).toBe("unknown");
-  expect(judge({ early: [], during: [] }, options)).toContain('unknown whether "available"');
+  expect(judge({ early: [], during: [] }, options)).toContain('undecided whether "available"');
 });
 
 test("only a malformed reply breaks the protocol", () => {
