@@ -84,7 +84,14 @@ export function scoreVerdict({
 /** Every property holds where nothing was read or written, which only a test can allow. */
 export function isIdle({ status, verdicts }: Pick<RunVerdict, "status" | "verdicts">): boolean {
   const load = findDetails(verdicts, "tested");
-  return status !== "valid" && (load?.okReads === 0 || load?.okWrites === 0);
+  // A checker has no details if it did not know some operation, which then counts as neither.
+  const isUnread = verdicts.some(
+    (one) =>
+      WORKLOAD_CHECKERS.some((name) => name === one.checker) &&
+      one.status === "unknown" &&
+      one.details === null,
+  );
+  return status !== "valid" && (isUnread || load?.okReads === 0 || load?.okWrites === 0);
 }
 
 type Decided = Row & Pick<Score, "status">;

@@ -243,3 +243,17 @@ test("replicas that differ do not show that no element is lost", async () => {
     ],
   });
 });
+
+test("operations of an unknown kind do not show that no write is lost", async () => {
+  await expectTruth("twin", {
+    options: {
+      mode: "raft",
+      workload: "causal-reverse",
+      seed: 288555962,
+      rate: 5,
+      replicationDelay: "0..20",
+    },
+    routing: "forward",
+    schedules: ["at 281ms wipe n1,n2 for 1089ms; at 626ms delay all latency=40ms for 1571ms"],
+  });
+});

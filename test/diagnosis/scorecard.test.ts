@@ -141,3 +141,16 @@ test("a sum has a total only if that includes everything that was counted", () =
     expect([joined.answer, joined.detail]).toEqual(["5", "in 2 runs"]);
   }
 });
+
+test("nothing is called good if the checker of the workload could not read the history", () => {
+  const lostWrites = { count: 0, possibly: 0 };
+  const answerWith = (...args: Parameters<typeof check>) =>
+    answer([check("statistics", "valid"), check(...args)], { status: "unknown", lostWrites }).at(
+      -1,
+    );
+
+  expect(answerWith("set", "unknown", { details: null })).toBe("lost writes: ?");
+  expect(answerWith("set", "unknown", { details: {} })).toBe("lost writes: none");
+  expect(answerWith("set", "valid", { details: null })).toBe("lost writes: none");
+  expect(answerWith("mine", "unknown", { details: null })).toBe("lost writes: none");
+});
