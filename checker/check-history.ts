@@ -54,8 +54,6 @@ export interface CheckOptions
   readonly workload?: WorkloadChoice;
   /** What the keys held before the first operation. Default: nothing. */
   readonly initial?: Initial;
-  /** Check only the operations on these keys. */
-  readonly keys?: readonly string[];
 }
 
 /** The result of `checkHistory`. */
@@ -128,18 +126,12 @@ const refuseInput = (): HistoryError =>
     { line: 0, message: "expected text, bytes, a list of events, or the result of pairEvents" },
   ]);
 
-/** Keeps the operations on the keys that the options name, and adds their initial values. */
-export function selectOperations(history: History, options: CheckOptions): History {
-  const { keys } = options;
+/** Gives the keys their initial values, from the options or from an operation `init`. */
+export function applyInitial(history: History, options: CheckOptions): History {
   const init = separateInit(history, options);
   const rest = init?.rest ?? history;
-  const selected =
-    keys === undefined
-      ? rest
-      : withChanges(rest, ({ key }) => (key !== null && keys.includes(key) ? {} : null));
-
   const initial = options.initial ?? init?.initial;
-  return initial === undefined ? selected : withInitial(selected, initial);
+  return initial === undefined ? rest : withInitial(rest, initial);
 }
 
 /**
@@ -194,7 +186,7 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     options.checkers?.some(({ name }) => name === checkName) !== true &&
     (checkName !== "converges" || read.history.dumps === undefined);
   if (options.isRun !== true && expectedChecks.some(usesWorkload)) {
-    requireKnownOperations(selectOperations(read.history, options), workload, options.model);
+    requireKnownOperations(applyInitial(read.history, options), workload, options.model);
   }
 
   const judge = createJudge(read, { ...options, expectedChecks, availability }, workload);
@@ -289,7 +281,7 @@ function createJudge(
   options: CheckOptions & Pick<JudgeOptions, "expectedChecks">,
   workload: CheckableWorkload | null,
 ): Readings["judge"] {
-  // Whether a run was tested to its end does not depend on the keys that are checked.
+  // Whether a run was tested to its end does not depend on its initial values.
   const record = readRunRecord(read.history);
   const fromRunRecord: JudgeOptions["knownVerdicts"] =
     record === null ? {} : { completed: checkCompletion(read.history, record) };
@@ -311,7 +303,7 @@ function createJudge(
   const hasOwnCheckers = (options.checkers ?? []).length > 0;
 
   return (reading, onlyExpected = false) => {
-    const history = selectOperations(
+    const history = applyInitial(
       workload?.name === "kafka" ? withoutClientCrashes(reading) : reading,
       options,
     );

@@ -6,7 +6,7 @@ import {
   type CheckOptions,
   HistoryError,
   requireKnownOperations,
-  selectOperations,
+  applyInitial,
 } from "../../checker/check-history.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
 import type { History } from "../../checker/history/operation.js";
@@ -132,7 +132,7 @@ async function checkRead(
     initial: options.initial ?? undefined,
     model: search.model,
   };
-  const selected = selectOperations(read.history, selection);
+  const selected = applyInitial(read.history, selection);
   if (run === null || choosesModel) requireKnownOperations(selected, workload, search.model);
 
   const expectedChecks =

@@ -65,7 +65,6 @@ test("kvtest check has the options of checkHistory", () => {
     expect: true,
     workload: true,
     model: true,
-    keys: false,
     initial: true,
     map: true,
     stepsMax: true,
