@@ -20,7 +20,7 @@ import { PAUSE } from "./faults/pause.js";
 import { PROMOTE } from "./faults/promote.js";
 import { CRASH_LOOP, ROLLING } from "./faults/restarts.js";
 import { STARVE } from "./faults/starve.js";
-import type { Param, Values } from "./schedule/fault-params.js";
+import { type Param, type Values, MILLISECONDS, oneOf } from "./schedule/fault-params.js";
 import { listCutLinks } from "./schedule/grudge.js";
 import { isClient, type LinkName } from "./system.js";
 
@@ -80,22 +80,25 @@ export function listClients(fault: Fault): readonly string[] {
 /** Events that a fault can wait for: a change of leader, or the acknowledgement of a write. */
 export const TRIGGERS = ["election", "write"] as const;
 
-/** A fault in a schedule. */
-export interface TimedFault {
-  /** f1, f2, ... in order of `atMs`. */
-  readonly id: string;
+export const timingFields = {
   /** Milliseconds after the first operation. */
-  readonly atMs: number;
-  readonly forMs: number;
+  atMs: MILLISECONDS,
+  forMs: MILLISECONDS,
   /**
    * The fault waits from `atMs` on until the leader has changed, or a write has been acknowledged;
    * `forMs` counts from then.
    */
-  readonly after?: (typeof TRIGGERS)[number];
+  after: oneOf(TRIGGERS).exactOptional(),
   /**
    * The fault begins after this wait even without the event. The wait then counts as part of
    * `forMs`, so the fault ends on time.
    */
-  readonly withinMs?: number;
+  withinMs: MILLISECONDS.exactOptional(),
+};
+
+/** A fault in a schedule. */
+export interface TimedFault extends Values<typeof timingFields> {
+  /** f1, f2, ... in order of `atMs`. */
+  readonly id: string;
   readonly fault: Fault;
 }

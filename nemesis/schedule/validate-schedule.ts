@@ -5,8 +5,7 @@ import * as z from "zod";
 // into every command.
 import { toDotPath } from "zod/v4/core";
 import { isObject } from "../../checker/base/json.js";
-import { definitionOf, type Fault, FAULT_KINDS, type TimedFault, TRIGGERS } from "../fault.js";
-import { MILLISECONDS, oneOf } from "./fault-params.js";
+import { definitionOf, type Fault, FAULT_KINDS, type TimedFault, timingFields } from "../fault.js";
 import { areClients } from "./target-fields.js";
 
 export type Schedule =
@@ -86,10 +85,7 @@ export const describeTimedFault = (nodes?: readonly string[]): z.ZodType<Unnumbe
   z.strictObject(
     {
       id: z.string("a name").min(1, "a name").exactOptional(),
-      atMs: MILLISECONDS,
-      forMs: MILLISECONDS,
-      after: oneOf(TRIGGERS).exactOptional(),
-      withinMs: MILLISECONDS.exactOptional(),
+      ...timingFields,
       fault: describeFault(nodes),
     },
     "an object",
