@@ -2,13 +2,14 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../nemesis/host/files.js";
-import type {
-  ClusterDefinition,
-  LaunchCommand,
-  NodeSpec,
-  LaunchTemplate,
-  NodeRole,
-  NodeDefinition,
+import {
+  type ClusterDefinition,
+  type LaunchCommand,
+  type NodeSpec,
+  type LaunchTemplate,
+  type NodeRole,
+  type NodeDefinition,
+  explainDaemonClient,
 } from "./launch.js";
 
 /** The names of the nodes with these roles. Empty if the definition does not name its nodes. */
@@ -71,25 +72,6 @@ export function findNodeAt(
       : [name, ...hostNames].some((known) => known.toLowerCase() === hostName),
   );
   return entry?.[0] ?? null;
-}
-
-const DAEMON_CLIENT =
-  /(?:^|[\s/;&|(])((?:docker(?:-compose)?|nerdctl|kubectl|systemctl|service)\s(?:[^;&|]*\s)?(?:run|start|restart|up|exec|apply))\b/;
-
-/**
- * Explains why a launch command cannot be used because it only asks a daemon to start the database;
- * null if it does not. The processes would then belong to the daemon.
- */
-export function explainDaemonClient({
-  command = "",
-  args = [],
-}: Partial<LaunchCommand>): string | null {
-  const client = DAEMON_CLIENT.exec([command, ...args].join(" "))?.[1];
-  if (client === undefined) return null;
-  return (
-    `"${client}" asks a daemon to start the database, so kvtest could not kill, pause or stop it ` +
-    "(expected the database program itself, for example redis-server --port {port}; `compose` takes it from a Compose file, `image` from a container image)"
-  );
 }
 
 /**

@@ -5,6 +5,7 @@
 import { basename, extname, resolve, dirname } from "node:path";
 import * as z from "zod";
 import { parseExpectation } from "../core/expectation.js";
+import type { Parsed } from "../core/fields.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
@@ -23,9 +24,41 @@ type UnknownPolicy = (typeof UNKNOWN_POLICIES)[number];
 /** Options of a test. A suite in YAML may also spell them as on the command line (time-limit). */
 export type SuiteOptions = Omit<Test, "database" | "expect" | "checkers">;
 
+/**
+ * The fields that a suite and each of its tests may have. A second step validates `database`, `run`
+ * and the `expect` of a test, so the interfaces below give them narrower types.
+ */
+export const SHARED_FIELDS = {
+  database: z.unknown().optional(),
+  /** How to treat an unknown verdict. Default: fail. */
+  unknown: z.enum(UNKNOWN_POLICIES).optional(),
+  /**
+   * How often a test is repeated after an unknown verdict (with `unknown: retry`) or a missed
+   * limit. Default: 2.
+   */
+  retries: z.int().min(0).max(100).optional(),
+  run: z.record(z.string(), z.unknown()).optional(),
+};
+
+const testFields = {
+  name: z.string().min(1),
+  database: SHARED_FIELDS.database,
+  /** Replaces `unknown` of the suite. */
+  unknown: SHARED_FIELDS.unknown,
+  /** Replaces `retries` of the suite. */
+  retries: SHARED_FIELDS.retries,
+  run: SHARED_FIELDS.run,
+  expect: z
+    .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
+    .optional(),
+  /** "invalid": the test passes when a check fails or a limit is missed. Default: valid. */
+  expected: z.enum(["valid", "invalid"]).optional(),
+  /** How often `kvtest ci` runs it, for a defect that does not show every time. Default: 1. */
+  runs: z.int().min(1).max(1000).optional(),
+};
+
 /** One test of a suite. */
-export interface TestDefinition {
-  readonly name: string;
+export interface TestDefinition extends Omit<Parsed<typeof testFields>, "run" | "expect"> {
   /** These options override those of the suite. */
   readonly run?: SuiteOptions;
   /**
@@ -33,34 +66,26 @@ export interface TestDefinition {
    * partition"). Default: what the database promises.
    */
   readonly expect?: readonly Expect[] | Expect;
-  /** "invalid": the test passes when a check fails or a limit is missed. Default: valid. */
-  readonly expected?: "valid" | "invalid";
-  /** How often `kvtest ci` runs it, for a defect that does not show every time. Default: 1. */
-  readonly runs?: number;
   /** Replaces the database of the suite. */
   readonly database?: SuiteDefinition["database"];
-  /** Replaces `unknown` of the suite. */
-  readonly unknown?: UnknownPolicy;
-  /** Replaces `retries` of the suite. */
-  readonly retries?: number;
 }
 
+const suiteFields = {
+  ...SHARED_FIELDS,
+  /** If true, a test that needs Linux may run in a container on macOS and Windows. Default: ask. */
+  container: z.boolean().optional(),
+  tests: z.array(z.strictObject(testFields)).min(1, "expected at least one test").optional(),
+};
+
+export const suiteSchema = z.strictObject(suiteFields);
+
 /** The default export of a `kvtest.config.ts`, or the content of a `kvtest.config.yaml`. */
-export interface SuiteDefinition {
+export interface SuiteDefinition extends Omit<Parsed<typeof suiteFields>, "run" | "tests"> {
   /**
    * What `database` of a test takes, or a whole test, whose options those of the suite override.
    * Default: the reference store.
    */
   readonly database?: Test<never>["database"] | Test<never>;
-  /** How to treat an unknown verdict. Default: fail. */
-  readonly unknown?: UnknownPolicy;
-  /**
-   * How often a test is repeated after an unknown verdict (with `unknown: retry`) or a missed
-   * limit. Default: 2.
-   */
-  readonly retries?: number;
-  /** If true, a test that needs Linux may run in a container on macOS and Windows. Default: ask. */
-  readonly container?: boolean;
   /** Options of all tests. */
   readonly run?: SuiteOptions;
   /** Default: one test with all trials, or with `run.trials`. */
@@ -98,32 +123,6 @@ export interface Suite {
 
 type Path = readonly PropertyKey[];
 type Report = (path: Path, message: string) => void;
-
-/** The fields that a suite and each of its tests may have. */
-export const SHARED_FIELDS = {
-  database: z.unknown().optional(),
-  unknown: z.enum(UNKNOWN_POLICIES).optional(),
-  retries: z.int().min(0).max(100).optional(),
-  run: z.record(z.string(), z.unknown()).optional(),
-};
-export const suiteSchema = z.strictObject({
-  ...SHARED_FIELDS,
-  container: z.boolean().optional(),
-  tests: z
-    .array(
-      z.strictObject({
-        name: z.string().min(1),
-        ...SHARED_FIELDS,
-        expect: z
-          .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
-          .optional(),
-        expected: z.enum(["valid", "invalid"]).optional(),
-        runs: z.int().min(1).max(1000).optional(),
-      }),
-    )
-    .min(1, "expected at least one test")
-    .optional(),
-});
 
 /**
  * Distance between the seeds of two tests, so that retries of one test do not reuse seeds of the

@@ -3,13 +3,16 @@
  * implement this.
  */
 
+import * as z from "zod";
 import type { Checker, CheckName } from "../../checker/judge.js";
 import type { DataCoverage, NodeExit, Failover } from "../../checker/run/run-record.js";
+import { FAULT_KINDS } from "../../nemesis/fault.js";
 import type { CustomFault, FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
 import type { Given } from "../option.js";
 import type { Workload, TxnMapping } from "../workload/workload.js";
 import type { Client, Completion, Exchange } from "./client.js";
 import type { DatacenterConfig } from "./datacenters.js";
+import type { Parsed } from "./fields.js";
 import type { Guarantees } from "./guarantees.js";
 import type { NetworkKind } from "./network.js";
 import type { Log } from "./log.js";
@@ -199,24 +202,28 @@ export function findStatedFailover({
   return tolerance.failoverMs === undefined ? undefined : { ms: tolerance.failoverMs };
 }
 
+/** The part of `Tolerance` that a definition states as it is. */
+export const toleranceFields = {
+  /**
+   * Further faults that the database must survive: power-failure, file-damage, disk-errors, wipe,
+   * clock. A power failure loses what was not synced, on any number of nodes.
+   */
+  survives: z.array(z.enum(HAZARDS)).exactOptional(),
+  /**
+   * Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once.
+   */
+  withoutFaults: z.array(z.enum<string[]>([...FAULT_KINDS, "kill-all"])).exactOptional(),
+  /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
+  writesUntilSnapshot: z.int().min(1).max(100_000).exactOptional(),
+};
+
 /** Which faults a cluster must survive, and how quickly it reacts. */
-export interface Tolerance {
+export interface Tolerance extends Parsed<typeof toleranceFields> {
   /**
    * How long the other nodes take to serve every key of a lost node, ms. Null: its keys stay blocked.
    * Default: runs measure it.
    */
   readonly failoverMs?: number | null;
-  /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
-  readonly writesUntilSnapshot?: number;
-  /**
-   * Further faults that the database must survive: power-failure, file-damage, disk-errors, wipe,
-   * clock. A power failure loses what was not synced, on any number of nodes.
-   */
-  readonly survives?: readonly Hazard[];
-  /**
-   * Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once.
-   */
-  readonly withoutFaults?: readonly string[];
 }
 
 /**

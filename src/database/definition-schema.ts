@@ -1,309 +1,119 @@
-/**
- * Validates definitions of databases that come from a file. The compiler checks that the schema
- * matches `DatabaseDefinition`.
- */
+/** The fields of the definition of a database: what they mean, their types and their validation. */
 
-import { split } from "shlex";
 import * as z from "zod";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
-import { FAULT_KINDS } from "../../nemesis/fault.js";
-import { NODE_NAME } from "../../nemesis/system.js";
 import {
+  type ClusterDefinition,
+  clusterFields,
+  commonToNodes,
+  hardware,
   NODE_ACTIONS,
-  type LaunchTemplate,
-  NODE_ROLES,
-  type NodeDefinition,
-  type Container,
+  programSource,
+  settingValue,
 } from "../cluster/launch.js";
-import { HAZARDS } from "../core/database.js";
+import { toleranceFields } from "../core/database.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
+import { code, explainUnknownField, type Parsed } from "../core/fields.js";
 import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
-import type { FieldsOf } from "../core/fields-of.js";
-import type {
-  AttachConfig,
-  ClientProgram,
-  DatabaseDefinition,
-  HardwareFaultConfig,
-  Membership,
-  Promises,
-  TlsSettings,
-} from "./definition.js";
-import { explainDaemonClient } from "../cluster/node-definition.js";
-import { CLIENT_OPERATIONS } from "./program-client.js";
 import { type DurationText, toMilliseconds } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
-import { PROTOCOL_NAMES } from "./templates/protocols.js";
-import { isJsonTemplate } from "./templates/template.js";
-import { RESERVED } from "./node-definitions.js";
-
-/**
- * The signature of a function cannot be checked when it is loaded, so this schema fits a function
- * of any type.
- */
-const code = z.custom<never>((value) => typeof value === "function", "expected a function");
-
-// Requests as data, and the rules for their replies.
-const status = z.int().min(100).max(599);
-const replies = z
-  .array(
-    z.union(
-      [
-        status,
-        z.string().min(1),
-        z
-          .record(
-            z.string().regex(/^(?:status$|text$|reply$|\/)/),
-            z.union([z.string(), z.number(), z.boolean(), z.null()]),
-          )
-          .refine(
-            (fields) =>
-              Object.keys(fields).length > 0 &&
-              status.or(z.string().regex(/^\D/)).optional().safeParse(fields["status"]).success,
-          ),
-      ],
-      "expected a status, a text, or an object with status, text and JSON pointers, such as { /found: false }",
-    ),
-    "expected a list of replies, such as [404] or [{ /found: false }]",
-  )
-  .exactOptional();
-
-const headers = z
-  .record(
-    z.string().regex(/^[\w-]+$/),
-    z.union([z.string().regex(/^[ -~]*$/), z.number()]).transform(String),
-  )
-  .exactOptional();
-
-const replyRules = {
-  value: z
-    .string()
-    .regex(
-      /^\/|\{value\}/,
-      'expected a JSON pointer such as "/value", or a text such as "OK {value}"',
-    )
-    .exactOptional(),
-  base64: z
-    .array(z.enum(["key", "value"]), "expected [key], [value] or [key, value]")
-    .exactOptional(),
-  ok: replies,
-  absent: replies,
-  absentOrFailed: replies,
-  mismatch: replies,
-  notDone: replies,
-  redirect: z
-    .string()
-    .regex(
-      /^\/|\{leader\}/,
-      'expected a JSON pointer such as "/leader", or a text such as "NOT_LEADER {leader}"',
-    )
-    .exactOptional(),
-};
-
-/** The requests of one protocol. Only `read` and `write` are required. */
-const requestsOf = <Request extends z.ZodType>(template: Request) => ({
-  read: template,
-  write: template,
-  delete: template.exactOptional(),
-  cas: template.exactOptional(),
-  dump: template.exactOptional(),
-});
-
-const line = z.string('expected a text in quotes, such as "GET {key}"').min(1);
-const hasWords = (text: string): boolean => {
-  try {
-    return split(text).length > 0;
-  } catch {
-    return false;
-  }
-};
-
-const grpcRequest = z.strictObject({
-  method: z.string().regex(/^[\w.]+\/\w+$/, "expected a method such as kv.Store/Get"),
-  body: z
-    .string()
-    .refine(isJsonTemplate, `expected JSON, such as '{"key":"{key}"}'`)
-    .exactOptional(),
-  headers,
-  ...replyRules,
-});
-
-const request = z.strictObject({
-  method: z
-    .string()
-    .regex(/^[A-Za-z]+$/, "expected a method such as PUT")
-    .exactOptional(),
-  path: z
-    .string()
-    .regex(
-      /^\/[!-~]*$/,
-      'expected a path that begins with "/" and has no spaces, such as "/kv/{key}"',
-    ),
-  headers,
-  body: z.string(`expected a text in quotes, such as '{"value":"{value}"}'`).exactOptional(),
-  ...replyRules,
-});
-
-const someNodes = z
-  .union([z.array(z.string()).min(1), z.literal("leader")], 'expected names of nodes, or "leader"')
-  .exactOptional();
-
-const reading = z.union(
-  [
-    z.strictObject({
-      http: z.string().startsWith("/"),
-      value: z.string().startsWith("/").exactOptional(),
-    }),
-    code,
-  ],
-  { error: 'expected { http: "/path", value: "/pointer" } or a function' },
-);
-const hardware = z.strictObject({
-  clock: z.literal("libfaketime").exactOptional(),
-  readClock: reading.exactOptional(),
-} satisfies FieldsOf<HardwareFaultConfig>);
-
-// How nodes and client programs start.
-const word = z
-  .union(
-    [z.string(), z.number(), z.boolean()],
-    'expected text (a placeholder needs quotes: "{port}")',
-  )
-  .transform(String)
-  .refine((text) => !text.includes("\0"), "expected text without a null byte");
-const variables = z.record(z.string().regex(/^[^=\0]+$/), word);
-
-export const launchTemplate = z
-  .strictObject({
-    command: z
-      .string()
-      .regex(/^[^\0]+$/, "expected a program")
-      .exactOptional(),
-    args: z.array(word).exactOptional(),
-    env: variables.exactOptional(),
-    firstArgs: z.array(word).exactOptional(),
-    firstEnv: variables.exactOptional(),
-    files: z
-      .record(z.string().regex(/^\w[\w.-]*$/, "expected the name of a file"), z.string())
-      .exactOptional(),
-    cwd: word.exactOptional(),
-    peer: z.union([z.string(), z.array(word)]).exactOptional(),
-    separator: z.string().exactOptional(),
-  } satisfies FieldsOf<LaunchTemplate>)
-  .superRefine((launch, context) => {
-    const message = explainDaemonClient(launch);
-    if (message !== null) context.addIssue({ code: "custom", message });
-  });
-
-const clientProgram = z.strictObject({
-  command: z.string().min(1),
-  args: z.array(z.union([z.string(), z.number()]).transform(String)).exactOptional(),
-  env: z.record(z.string(), z.union([z.string(), z.number()]).transform(String)).exactOptional(),
-  cwd: z.string().exactOptional(),
-  operations: z.array(z.enum(CLIENT_OPERATIONS)).min(1).exactOptional(),
-} satisfies FieldsOf<ClientProgram>);
-
-const pemFile = z
-  .string()
-  .regex(/^(?!\s*-----).+$/, "expected the path of a PEM file")
-  .exactOptional();
-const tls = z
-  .strictObject({
-    ca: pemFile,
-    insecure: z.boolean().exactOptional(),
-    cert: pemFile,
-    key: pemFile,
-    serverName: z
-      .string()
-      .regex(/^(?![\d.]+$)[\w.-]+$/, "expected a host name")
-      .exactOptional(),
-  } satisfies FieldsOf<TlsSettings>)
-  .refine(({ cert, key }) => key === undefined || cert !== undefined, "expected cert with key");
-
-const port = z.int().min(1).max(65_535);
-const nodeName = z
-  .string()
-  .regex(NODE_NAME, "expected letters, digits and . - _")
-  .refine((name) => name !== "clients", "reserved name");
-
-const { command, args, env, cwd, peer, separator } = launchTemplate.shape;
-const afterStart = z.union(
-  [
-    z.strictObject({ command: command.unwrap(), args, env, cwd, peer, separator }),
-    z.strictObject({
-      method: z
-        .string()
-        .regex(/^[A-Z]+$/)
-        .exactOptional(),
-      path: z.string().regex(/^\/[!-~]*$/),
-      headers: z.record(z.string().regex(/^[\w-]+$/), word).exactOptional(),
-      body: z.string().exactOptional(),
-      to: z.string().exactOptional(),
-      peer,
-      separator,
-    }),
-  ],
-  'expected { command, args, env, cwd }, or a request such as { method: PUT, path: /view, body: "{nodes}" } with headers and to',
-);
-
-const commonToNodes = {
-  afterStart: afterStart.exactOptional(),
-  // This is not a union, because the error of a union would not say which field is wrong.
-  start: z
-    .unknown()
-    .transform((start, context) => {
-      const schema = typeof start === "function" ? code : launchTemplate;
-      const { data, error } = schema.safeParse(start, { error: explainUnknownField });
-      for (const { path, message } of error?.issues ?? []) {
-        context.addIssue({ code: "custom", path, message });
-      }
-      return data ?? z.NEVER;
-    })
-    .exactOptional(),
-  port: port.exactOptional(),
-  ready: z
-    .union([z.literal("tcp"), z.strictObject({ http: z.string().regex(/^\/[!-~]*$/) }), code], {
-      error: 'expected "tcp", { http: "/path" } or a function',
-    })
-    .exactOptional(),
-  restart: z.boolean().exactOptional(),
-};
-
-const programs = z.enum(["image", "machine"]).exactOptional();
-const imageName = z.string().regex(/^\w[!-~]*$/, "expected the name of an image");
-const build = z
-  .strictObject({
-    context: z.string(),
-    dockerfile: z.string().exactOptional(),
-    target: word.exactOptional(),
-    args: variables.exactOptional(),
-  })
-  .exactOptional();
-
-const container = z.strictObject({
-  image: imageName.exactOptional(),
-  build,
-  fallback: build,
-  volumes: z.record(z.string().regex(/^\/[^\0]*$/), word.nullable()).exactOptional(),
-  programs,
-} satisfies FieldsOf<Container>);
-
-const node = z.preprocess(
-  // In YAML, a node that is listed without any fields is null.
-  (fields) => fields ?? {},
-  z.strictObject({
-    ...commonToNodes,
-    role: z.enum(NODE_ROLES).exactOptional(),
-    after: z.array(z.string()).exactOptional(),
-    soonAfter: z.array(z.string()).exactOptional(),
-    hostNames: z.array(nodeName).exactOptional(),
-    published: z.array(port).exactOptional(),
-    container: container.exactOptional(),
-  } satisfies FieldsOf<NodeDefinition>),
-);
+import type { ClientWith } from "./database-client.js";
+import { type ClientProgram, clientProgram } from "./program-client.js";
+import { PROTOCOL_NAMES, templateFields, type TemplateFields } from "./templates/protocols.js";
+import { tlsSettings } from "./tls.js";
 
 const model = z
   .string({ error: "expected a model such as linearizable or serializable, or null" })
   .nullable()
+  .exactOptional();
+
+const promiseFields = {
+  /**
+   * Consistency model of reads, writes and compare-and-set of single keys, such as "linearizable"
+   * or "sequential".
+   */
+  registers: model,
+  /** Isolation level of transactions, such as "strict-serializable" or "snapshot-isolation". */
+  transactions: model,
+  /** If false, subscribers may miss changes, or receive them twice or out of order. */
+  watch: z.boolean().exactOptional(),
+  /** If false, a lock may get a second holder within a lease, or fencing tokens out of order. */
+  lock: z.boolean().exactOptional(),
+  /** If false, a job may be lost, or get a second worker within a lease. */
+  jobs: z.boolean().exactOptional(),
+  /** If false, a log may lose, duplicate or reorder messages. */
+  log: z.boolean().exactOptional(),
+  /** If false, a fault may lose acknowledged writes, so a run with faults expects nothing. */
+  underFaults: z.boolean().exactOptional(),
+};
+
+/**
+ * What the documentation of a database promises. A run expects this by default. A model of null
+ * promises nothing. Default: registers are linearizable, transactions strictly serializable, and no
+ * acknowledged write is lost.
+ */
+export interface Promises extends Parsed<typeof promiseFields> {}
+const promises: z.ZodType<Promises> = z.strictObject(promiseFields);
+
+const campaignFields = {
+  /**
+   * Numbers of nodes with which the promises hold, such as [3, 1, 3, 5]. Default: only that of
+   * `kvtest run`.
+   */
+  nodes: z.array(z.int().min(1).max(NODES_MAX)).min(1).exactOptional(),
+  /**
+   * Values of settings that make rare paths common, such as fast timers or
+   * { "snapshot-count": [10, 100000] }.
+   */
+  set: z.record(z.string(), z.array(settingValue).min(1)).exactOptional(),
+};
+
+/**
+ * What `kvtest campaign` may vary. Its test matrix runs with the first value of each list, and a
+ * random run with any. Repeat a value to make it more frequent.
+ */
+interface CampaignOffer extends Parsed<typeof campaignFields> {}
+const campaign: z.ZodType<CampaignOffer> = z.strictObject(campaignFields);
+
+const attachFields = {
+  /** `host:port` of each node: n1, n2, ... */
+  endpoints: z
+    .array(z.string().regex(/^[^\s/]+:\d{1,5}$/, "expected host:port"))
+    .min(1)
+    .max(NODES_MAX),
+  /**
+   * Shell commands for faults, such as { kill: "ssh {host} systemctl kill -s KILL etcd", start:
+   * "ssh {host} systemctl start etcd" }. They may contain {name}, {host} and {port}. Pauses need a
+   * `ready` that sends a request, because a paused node still accepts connections.
+   */
+  commands: z.partialRecord(z.enum(NODE_ACTIONS), z.string().min(1)).exactOptional(),
+};
+
+/** A cluster that is already running. */
+export interface AttachConfig extends Parsed<typeof attachFields> {}
+const attachConfig: z.ZodType<AttachConfig> = z.strictObject(attachFields);
+
+export type NamedAddress = Address & { readonly name: string };
+
+const membershipFields = {
+  /** The names of the members, as any of the nodes reports them. */
+  list: code<(nodes: readonly NamedAddress[]) => Promise<readonly string[]>>(),
+  /** Removes the node from the cluster. kvtest stops it afterwards. */
+  remove: code<(node: NamedAddress, members: readonly NamedAddress[]) => Promise<void>>(),
+  /** Adds the node to the cluster. kvtest starts it afterwards, without any data. */
+  add: code<(node: NamedAddress, members: readonly NamedAddress[]) => Promise<void>>(),
+};
+
+/**
+ * Changes the members of the cluster through the database's own interface. `remove` and `add` get
+ * the current members.
+ */
+export interface Membership extends Parsed<typeof membershipFields> {}
+const membership: z.ZodType<Membership> = z.strictObject(membershipFields);
+
+const someNodes = z
+  .union([z.array(z.string()).min(1), z.literal("leader")], 'expected names of nodes, or "leader"')
   .exactOptional();
 
 /** A duration stays text, because a definition is validated again when its settings are filled in. */
@@ -318,186 +128,218 @@ const timeUpTo = (max: DurationText) =>
       `expected a time from 10ms to ${max}`,
     );
 
+type CreateClient<F extends string> = (at: Endpoint, nodes: readonly Endpoint[]) => ClientWith<F>;
+
+// Messages list the fields in this order, which is why those of the cluster are named one by one.
+const definitionFields = {
+  name: clusterFields.name,
+  ...commonToNodes,
+  /**
+   * A Compose file, relative to the definition. Its services become `nodes`. `programs` says
+   * whether their programs come from their images or from this machine.
+   */
+  compose: z
+    .union(
+      [z.string().min(1), z.strictObject({ file: z.string().min(1), programs: programSource })],
+      "expected a file, or { file, programs }",
+    )
+    .exactOptional(),
+  nodes: clusterFields.nodes,
+  ports: clusterFields.ports,
+  settings: clusterFields.settings,
+  /** Test this running cluster instead of starting one. */
+  attach: attachConfig.exactOptional(),
+  /** How long a node may take to become ready, such as 2m. Default: 15s, with Compose 45s. */
+  readyWithin: timeUpTo("24h").exactOptional(),
+  /**
+   * namespaces: the nodes need their own addresses, for example because all use the same ports;
+   * requires Linux. proxies: they run in the network of this machine, for example because they need
+   * a service there. direct: the same without network faults. Default: namespaces where they are
+   * possible, otherwise proxies.
+   */
+  network: z.enum(NETWORKS).exactOptional(),
+  closed: clusterFields.closed,
+  client: z
+    .union(
+      [clientProgram, code<CreateClient<never>>()],
+      "expected { command, args, env, cwd, operations } or a function",
+    )
+    .exactOptional(),
+  /**
+   * Encrypts the requests of `http`, `grpc`, `redis` and `tcp`, such as { ca: certs/ca.pem }. It
+   * also applies to `ready` and `afterStart` of the routers, or without routers of the replicas.
+   */
+  tls: tlsSettings.exactOptional(),
+  ...templateFields,
+  /**
+   * Returns the name of the current leader, so that faults can target it. If the leader is fixed,
+   * give its name instead of a function.
+   */
+  leader: z
+    .union(
+      [z.string(), code<(nodes: readonly NamedAddress[]) => Promise<string | null>>()],
+      "expected the name of a node, or a function",
+    )
+    .exactOptional(),
+  /** Changes the members, for the fault `remove`. A change is retried until `list` shows it. */
+  membership: membership.exactOptional(),
+  /**
+   * The nodes that clients connect to, for example a fixed primary. Each of them must serve clients
+   * at the end of a run. "leader": clients read and write only at the current leader, also if
+   * followers answer reads. Default: all.
+   */
+  clientNodes: someNodes,
+  /**
+   * Whether the client picks a node itself, as one that is given all addresses does. Results then
+   * name no node, and the replicas are not compared. Default: true for a command without {host} and
+   * {port}.
+   */
+  clientChoosesNode: z.boolean().exactOptional(),
+  /**
+   * The nodes that get the writes of all clients. "leader": those that accept writes at the time.
+   * Default: "leader" if `clientNodes` is, else as the smoke test finds, or else each client's own
+   * node.
+   */
+  writeNodes: someNodes,
+  /**
+   * The number of nodes that hold each key, if not all do. It requires a dump. Nodes that hold a key
+   * must agree on it, and fewer copies are a violation. Default: "all", but the smoke test asks for
+   * the number if the dumps show that keys are spread over the nodes.
+   */
+  copies: z
+    .union([z.int().min(1), z.literal("all")], 'expected a number of nodes, or "all"')
+    .exactOptional(),
+  /**
+   * The unusual keys and values that register workloads send, such as ["large values"] or
+   * { except: ["very long keys"] }. Default: all that the store accepts in the smoke test; none for
+   * a `client` in code, or without a smoke test.
+   */
+  edgeCases: z
+    .union(
+      [
+        z.array(z.enum(EDGE_CASE_NAMES)),
+        z.strictObject({ except: z.array(z.enum(EDGE_CASE_NAMES)) }),
+      ],
+      `expected a list, or { except: [...] }, with some of ${EDGE_CASE_NAMES.join(", ")}`,
+    )
+    .exactOptional(),
+  /** If false, the requests or the client are not tried out before a run. */
+  smokeTest: z.boolean().exactOptional(),
+  mayExit: clusterFields.mayExit,
+  /**
+   * Regular expressions, such as ["panic:"]. A line in the log of a node that matches one fails the
+   * run. Default: panics and failed assertions are reported, but do not change the verdict.
+   */
+  failOnLog: z.array(z.string().min(1).superRefine(checkPattern)).exactOptional(),
+  /**
+   * Whether the nodes have formed a cluster, for example whether all replicas follow a primary.
+   * Clients and faults begin when it returns true; after the faults kvtest waits for it again.
+   * Default: as soon as every node is ready.
+   */
+  formed: code<(nodes: readonly NamedAddress[]) => Promise<boolean>>().exactOptional(),
+  /**
+   * Called once, when the cluster has formed and before the first client, for example to create a
+   * table.
+   */
+  prepare: code<(nodes: readonly NamedAddress[]) => Promise<void>>().exactOptional(),
+  /**
+   * Gives each endpoint of a `client` its `url`, so that a definition which replaces the client can
+   * log in.
+   */
+  url: code<(at: Address) => string>().exactOptional(),
+  /**
+   * Removes the keys that begin with `prefix` from a running cluster, after a valid run, and what
+   * `prepare` created if no other run uses it. Called for one node after the other until it does
+   * not throw. Default: the keys stay.
+   */
+  cleanUp: code<(node: NamedAddress, prefix: string) => Promise<void>>().exactOptional(),
+  /**
+   * Runs the database's own maintenance on a node, for the fault `maintenance`. Resolves to what
+   * the node reports, or to null if it had nothing to do.
+   */
+  maintain: code<(node: NamedAddress) => Promise<string | null>>().exactOptional(),
+  /**
+   * Whether `transact` has the steps `scan` and `delete`, for the workload `scan`. Default: false.
+   */
+  scans: z.boolean().exactOptional(),
+  /** The workloads that `transact` supports, such as ["total-queue"]. Default: all. */
+  workloads: z
+    .array(z.enum([...WORKLOADS.keys()]))
+    .min(1)
+    .exactOptional(),
+  promises: promises.exactOptional(),
+  programs: clusterFields.programs,
+  /**
+   * How long the other nodes take to serve every key of a lost node, such as 2s. "never": its keys
+   * stay blocked. `kvtest init` writes it down. Default: runs measure it.
+   */
+  failover: z
+    .union(
+      [z.literal("never"), timeUpTo("10m")],
+      `expected a time with a unit, such as 2s, or "never"`,
+    )
+    .exactOptional(),
+  ...toleranceFields,
+  /** What `kvtest campaign` draws from, such as { nodes: [3, 5], set: { cache: [0, 100] } }. */
+  campaign: campaign.exactOptional(),
+  /** Take the programs from this container image, such as "postgres:17". */
+  image: z.string().min(1).exactOptional(),
+  /**
+   * Files and folders that the start command needs, relative to its working directory. They are
+   * copied to remote hosts.
+   */
+  files: z
+    .array(
+      z
+        .string()
+        .regex(/^(?!\/|.*(?:^|\/)\.\.(?:\/|$))/, "expected a path inside of the working directory"),
+    )
+    .exactOptional(),
+  /**
+   * Names of settings and variables whose values are hidden in results, besides those such as
+   * PASSWORD and TOKEN.
+   */
+  secrets: z
+    .array(z.string().regex(/^[\w-]+$/, "expected the name of a setting or variable"))
+    .exactOptional(),
+  writable: clusterFields.writable,
+  shared: clusterFields.shared,
+  hide: clusterFields.hide,
+  packages: clusterFields.packages,
+  /** Command that prints the version for the report. */
+  version: z.array(z.string()).min(1).exactOptional(),
+  /**
+   * Options of a test that suit this database, such as { nodes: 3 }. Those of the test have
+   * precedence.
+   */
+  run: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).exactOptional(),
+  /** Default: no clock faults. */
+  hardware: hardware.exactOptional(),
+};
+
+/**
+ * How to start a database and talk to it. `F` names the operations that its client has for a custom
+ * workload.
+ */
+export interface DatabaseDefinition<F extends string = never>
+  extends ClusterDefinition,
+    TemplateFields,
+    Parsed<typeof toleranceFields>,
+    Omit<Parsed<typeof definitionFields>, "client"> {
+  /**
+   * Set either `client` (code, or a program in any language) or request templates: `http`, `grpc`,
+   * `redis`, `tcp` or `shell`. `at` is the client's own node, and `nodes` are all.
+   */
+  readonly client?: CreateClient<F> | ClientProgram;
+  /**
+   * For the user: what kvtest guessed in the Compose file, and what it does not honour. Set by
+   * kvtest.
+   */
+  readonly notes?: readonly string[];
+}
+
 export const databaseDefinition = z
-  .strictObject({
-    name: z.string().min(1),
-    ...commonToNodes,
-    compose: z
-      .union(
-        [z.string().min(1), z.strictObject({ file: z.string().min(1), programs })],
-        "expected a file, or { file, programs }",
-      )
-      .exactOptional(),
-    nodes: z.record(nodeName, node).exactOptional(),
-    ports: z.array(z.string().regex(/^[\w-]+$/, "expected a name such as raft")).exactOptional(),
-    settings: z
-      .record(
-        z
-          .string()
-          .regex(/^[\w-]+$/)
-          .refine((name) => !RESERVED.includes(name), "kvtest fills this placeholder itself"),
-        word,
-      )
-      .exactOptional(),
-    attach: z
-      .strictObject({
-        endpoints: z
-          .array(z.string().regex(/^[^\s/]+:\d{1,5}$/, "expected host:port"))
-          .min(1)
-          .max(NODES_MAX),
-        commands: z.partialRecord(z.enum(NODE_ACTIONS), z.string().min(1)).exactOptional(),
-      } satisfies FieldsOf<AttachConfig>)
-      .exactOptional(),
-    readyWithin: timeUpTo("24h").exactOptional(),
-    network: z.enum(NETWORKS).exactOptional(),
-    closed: z
-      .strictObject({
-        ports: z.array(z.int().min(1).max(65_535)).exactOptional(),
-        hasPassword: z.boolean().exactOptional(),
-      } satisfies FieldsOf<NonNullable<DatabaseDefinition["closed"]>>)
-      .exactOptional(),
-    client: z
-      .union(
-        [clientProgram, code],
-        "expected { command, args, env, cwd, operations } or a function",
-      )
-      .exactOptional(),
-    tls: tls.exactOptional(),
-    http: z
-      .strictObject({
-        ...requestsOf(request),
-        greet: z.string().startsWith("/").exactOptional(),
-      } satisfies FieldsOf<NonNullable<DatabaseDefinition["http"]>>)
-      .exactOptional(),
-    grpc: z
-      .strictObject({
-        proto: z.array(z.string().min(1)).min(1).exactOptional(),
-        importPaths: z.array(z.string().min(1)).exactOptional(),
-        ...requestsOf(grpcRequest),
-      } satisfies FieldsOf<NonNullable<DatabaseDefinition["grpc"]>>)
-      .exactOptional(),
-    redis: z
-      .strictObject(
-        requestsOf(
-          z.strictObject({
-            send: line.refine(hasWords, "expected a command whose quotes are closed"),
-            ...replyRules,
-          }),
-        ),
-      )
-      .exactOptional(),
-    tcp: z
-      .strictObject({
-        replies: z.enum(["line", "packet"]).exactOptional(),
-        ...requestsOf(z.strictObject({ send: line, ...replyRules })),
-      } satisfies FieldsOf<NonNullable<DatabaseDefinition["tcp"]>>)
-      .exactOptional(),
-    shell: z
-      .strictObject(
-        requestsOf(
-          z.strictObject({
-            run: line,
-            ...replyRules,
-          }),
-        ),
-      )
-      .exactOptional(),
-    leader: z
-      .union([z.string(), code], "expected the name of a node, or a function")
-      .exactOptional(),
-    membership: z
-      .strictObject({ list: code, remove: code, add: code } satisfies FieldsOf<Membership>)
-      .exactOptional(),
-    clientNodes: someNodes,
-    clientChoosesNode: z.boolean().exactOptional(),
-    writeNodes: someNodes,
-    copies: z
-      .union([z.int().min(1), z.literal("all")], 'expected a number of nodes, or "all"')
-      .exactOptional(),
-    edgeCases: z
-      .union(
-        [
-          z.array(z.enum(EDGE_CASE_NAMES)),
-          z.strictObject({ except: z.array(z.enum(EDGE_CASE_NAMES)) }),
-        ],
-        `expected a list, or { except: [...] }, with some of ${EDGE_CASE_NAMES.join(", ")}`,
-      )
-      .exactOptional(),
-    smokeTest: z.boolean().exactOptional(),
-    mayExit: z
-      .strictObject({
-        codes: z.array(z.int().min(0).max(255)).min(1).exactOptional(),
-        log: z.string().min(1).exactOptional(),
-      } satisfies FieldsOf<NonNullable<DatabaseDefinition["mayExit"]>>)
-      .exactOptional(),
-    failOnLog: z.array(z.string().min(1).superRefine(checkPattern)).exactOptional(),
-    formed: code.exactOptional(),
-    prepare: code.exactOptional(),
-    url: code.exactOptional(),
-    cleanUp: code.exactOptional(),
-    maintain: code.exactOptional(),
-    scans: z.boolean().exactOptional(),
-    workloads: z
-      .array(z.enum([...WORKLOADS.keys()]))
-      .min(1)
-      .exactOptional(),
-    promises: z
-      .strictObject({
-        registers: model,
-        transactions: model,
-        watch: z.boolean().exactOptional(),
-        lock: z.boolean().exactOptional(),
-        jobs: z.boolean().exactOptional(),
-        log: z.boolean().exactOptional(),
-        underFaults: z.boolean().exactOptional(),
-      } satisfies FieldsOf<Promises>)
-      .exactOptional(),
-    programs: z
-      .array(
-        z.strictObject({
-          command: z.string().min(1),
-          package: z.string().min(1),
-          notLinkTo: z.string().min(1).exactOptional(),
-        }),
-      )
-      .exactOptional(),
-    failover: z
-      .union(
-        [z.literal("never"), timeUpTo("10m")],
-        `expected a time with a unit, such as 2s, or "never"`,
-      )
-      .exactOptional(),
-    survives: z.array(z.enum(HAZARDS)).exactOptional(),
-    withoutFaults: z.array(z.enum([...FAULT_KINDS, "kill-all"])).exactOptional(),
-    writesUntilSnapshot: z.int().min(1).max(100_000).exactOptional(),
-    campaign: z
-      .strictObject({
-        nodes: z.array(z.int().min(1).max(NODES_MAX)).min(1).exactOptional(),
-        set: z.record(z.string(), z.array(word).min(1)).exactOptional(),
-      } satisfies FieldsOf<NonNullable<DatabaseDefinition["campaign"]>>)
-      .exactOptional(),
-    image: z.string().min(1).exactOptional(),
-    files: z
-      .array(
-        z
-          .string()
-          .regex(
-            /^(?!\/|.*(?:^|\/)\.\.(?:\/|$))/,
-            "expected a path inside of the working directory",
-          ),
-      )
-      .exactOptional(),
-    secrets: z
-      .array(z.string().regex(/^[\w-]+$/, "expected the name of a setting or variable"))
-      .exactOptional(),
-    writable: z.array(z.string().min(1)).exactOptional(),
-    shared: z.array(z.string().min(1)).exactOptional(),
-    hide: z.array(z.string().min(1)).exactOptional(),
-    packages: z.array(z.string()).exactOptional(),
-    version: z.array(z.string()).min(1).exactOptional(),
-    run: z.record(z.string(), z.union([z.string(), z.number(), z.boolean()])).exactOptional(),
-    hardware: hardware.exactOptional(),
-  } satisfies FieldsOf<Omit<DatabaseDefinition, "notes" | "bin">>)
+  .strictObject(definitionFields)
   .refine(
     ({ start, attach, compose, nodes }) => (start ?? attach ?? compose ?? nodes) !== undefined,
     {
@@ -526,14 +368,6 @@ export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition>
     ({ path, message }) => `${path.join(".") || "default export"}: ${message}`,
   );
   return { ok: false, problems };
-}
-
-/** Adds the accepted fields to the error for an unknown one. Other errors keep their message. */
-export function explainUnknownField(issue: z.core.$ZodRawIssue): string | undefined {
-  if (issue.code !== "unrecognized_keys" || !(issue.inst instanceof z.ZodObject)) return undefined;
-
-  const unknown = issue.keys.map((key) => JSON.stringify(key)).join(", ");
-  return `unknown field ${unknown} (expected one of ${Object.keys(issue.inst.shape).join(", ")})`;
 }
 
 function checkPattern(pattern: string, context: z.RefinementCtx): void {

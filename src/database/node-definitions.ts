@@ -9,7 +9,12 @@ import querystring from "node:querystring";
 import { parseEnv } from "node:util";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
-import type { NodeSpec, LaunchTemplate, NodeDefinition } from "../cluster/launch.js";
+import {
+  type NodeSpec,
+  type LaunchTemplate,
+  type NodeDefinition,
+  RESERVED,
+} from "../cluster/launch.js";
 import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 import { readInput } from "../core/inputs.js";
@@ -240,9 +245,6 @@ function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
   };
   return { ...node, container: { ...node.container, ...paths } };
 }
-
-/** Placeholders that kvtest fills itself. */
-export const RESERVED = "name index number host port data peers nodes key value from to".split(" ");
 
 /** Copies nested data, and applies `change` to every string in it. */
 function mapTexts<T>(data: T, change: (text: string) => string): T {

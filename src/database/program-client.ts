@@ -16,6 +16,7 @@
 
 import { randomUUID } from "node:crypto";
 import type { Subprocess } from "execa";
+import * as z from "zod";
 import type { Json } from "../../checker/history/event.js";
 import { createProcessTarget } from "../../nemesis/host/process-group.js";
 import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/processes.js";
@@ -23,6 +24,7 @@ import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { sendSignal } from "../../nemesis/host/signal.js";
 import type { ProcessId, Target } from "../../nemesis/system.js";
 import type { Address } from "../core/endpoint.js";
+import type { Parsed } from "../core/fields.js";
 import {
   type ChangeBatch,
   type DatabaseClient,
@@ -50,25 +52,27 @@ export const CLIENT_OPERATIONS = [
   "appendToLog",
   "readLog",
 ] as const;
-type ClientOperation = (typeof CLIENT_OPERATIONS)[number];
+
+const programFields = {
+  command: z.string().min(1),
+  /**
+   * May contain {host} and {port}, the address of the client's node, and {nodes}: host:port of all,
+   * with commas between.
+   */
+  args: z.array(z.union([z.string(), z.number()]).transform(String)).exactOptional(),
+  env: z.record(z.string(), z.union([z.string(), z.number()]).transform(String)).exactOptional(),
+  /** Default: the directory of the definition. */
+  cwd: z.string().exactOptional(),
+  /** The operations that the program supports. Default: read and write. */
+  operations: z.array(z.enum(CLIENT_OPERATIONS)).min(1).exactOptional(),
+};
 
 /**
  * A client in any language: a program that reads requests and writes replies, one JSON object per
  * line.
  */
-export interface ClientProgram {
-  readonly command: string;
-  /**
-   * May contain {host} and {port}, the address of the client's node, and {nodes}: host:port of all,
-   * with commas between.
-   */
-  readonly args?: readonly string[];
-  readonly env?: { readonly [name: string]: string };
-  /** Default: the directory of the definition. */
-  readonly cwd?: string;
-  /** The operations that the program supports. Default: read and write. */
-  readonly operations?: readonly ClientOperation[];
-}
+export interface ClientProgram extends Parsed<typeof programFields> {}
+export const clientProgram: z.ZodType<ClientProgram> = z.strictObject(programFields);
 
 /**
  * The programs of one client, which a fault can pause. A program that replaces a paused program

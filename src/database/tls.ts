@@ -4,28 +4,43 @@ import { connect, isIP } from "node:net";
 import { resolve } from "node:path";
 import type { Duplex } from "node:stream";
 import * as tls from "node:tls";
+import * as z from "zod";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
+import type { Parsed } from "../core/fields.js";
 import { readInput } from "../core/inputs.js";
 import { addSecrets } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 
-/** The files are in PEM format, and their paths are relative to the definition. */
-export interface TlsSettings {
+const pemFile = z
+  .string()
+  .regex(/^(?!\s*-----).+$/, "expected the path of a PEM file")
+  .exactOptional();
+
+const tlsFields = {
   /**
    * The file of a certificate authority. Every certificate that it has signed is accepted, whatever
    * host that names. Default: the public authorities, and the certificate must name `serverName`.
    */
-  readonly ca?: string;
+  ca: pemFile,
   /** If true, any certificate is accepted, as with `curl -k`. */
-  readonly insecure?: boolean;
+  insecure: z.boolean().exactOptional(),
   /** The file with the certificate of the client. */
-  readonly cert?: string;
+  cert: pemFile,
   /** The file with the private key of the client, without a passphrase. Default: `cert` has it. */
-  readonly key?: string;
+  key: pemFile,
   /** The name that the client asks for. Default: the node's host name, or else localhost. */
-  readonly serverName?: string;
-}
+  serverName: z
+    .string()
+    .regex(/^(?![\d.]+$)[\w.-]+$/, "expected a host name")
+    .exactOptional(),
+};
+
+/** The files are in PEM format, and their paths are relative to the definition. */
+export interface TlsSettings extends Parsed<typeof tlsFields> {}
+export const tlsSettings: z.ZodType<TlsSettings> = z
+  .strictObject(tlsFields)
+  .refine(({ cert, key }) => key === undefined || cert !== undefined, "expected cert with key");
 
 /** Matches the errors of OpenSSL that mean a wrong setting, which no repetition cures. */
 export const TLS_MISTAKE = /certificate|unknown ca|wrong version number|packet length too long/i;

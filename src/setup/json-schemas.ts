@@ -2,7 +2,8 @@
 
 import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
-import { databaseDefinition, launchTemplate } from "../database/definition-schema.js";
+import { launchTemplate } from "../cluster/launch.js";
+import { databaseDefinition } from "../database/definition-schema.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import {
   scoreSchema,
@@ -71,7 +72,7 @@ function convert(schema: z.ZodType): object {
       // YAML has no functions.
       if (zodSchema instanceof z.ZodCustom) jsonSchema.not = {};
       // A node that is listed without fields is null.
-      if (zodSchema === databaseDefinition.shape.nodes.unwrap().valueType) {
+      if (Object.is(zodSchema, databaseDefinition.shape.nodes.unwrap().valueType)) {
         Object.assign(jsonSchema, { type: ["object", "null"] });
       }
     },

@@ -19,7 +19,8 @@ import { runAtEnd } from "../../../nemesis/host/run-at-end.js";
 import { explainNoSandbox } from "../../../nemesis/host/sandbox.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import { listProgramFolders, ProgramError } from "../installed-program.js";
-import { type Build, type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
+import type { Build } from "../launch.js";
+import { type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
 import { hideSecrets } from "../../core/secrets.js";
 
 export interface ContainerImage extends ImageConfig {

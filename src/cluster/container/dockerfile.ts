@@ -6,20 +6,10 @@ import type { Instruction } from "dockerfile-ast";
 import { split } from "shlex";
 import { parseJson } from "../../../checker/base/json.js";
 import { readInput } from "../../core/inputs.js";
+import type { Build } from "../launch.js";
 import { expandVariables } from "./variables.js";
 
 type Variables = { readonly [name: string]: string };
-
-/** What to build, with the fields of `build` in a Compose file. */
-export interface Build {
-  /** The folder that COPY reads. */
-  readonly context: string;
-  /** Relative to the context. Default "Dockerfile". */
-  readonly dockerfile?: string;
-  /** The name of a stage. Default: the last one. */
-  readonly target?: string;
-  readonly args?: Variables;
-}
 
 /** How the program of an image starts. */
 export interface ImageConfig {

@@ -12,13 +12,18 @@ import { errorMessage } from "../../../checker/base/text.js";
 import { CLIENTS, NODE_NAME } from "../../../nemesis/system.js";
 import { isImageOfProgram } from "../../cluster/container/container.js";
 import {
-  type Build,
   locateDockerfile,
   readDockerfile,
   readTcpPorts,
   type Stage,
 } from "../../cluster/container/dockerfile.js";
-import type { Container, LaunchTemplate, NodeDefinition, NodeRole } from "../../cluster/launch.js";
+import type {
+  Container,
+  LaunchTemplate,
+  NodeDefinition,
+  NodeRole,
+  Build,
+} from "../../cluster/launch.js";
 import { escapeBraces } from "../../cluster/node-definition.js";
 import { expandVariables } from "../../cluster/container/variables.js";
 import { UsageError } from "../../core/usage-error.js";

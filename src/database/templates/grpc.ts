@@ -5,9 +5,11 @@ import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import type { Client, ServiceError } from "@grpc/grpc-js";
 import type { Field, Method, Root, Type } from "protobufjs";
+import * as z from "zod";
 import { isArray, isObject, type Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
+import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
 import { formatText } from "../encoding.js";
 import { createTlsOptions } from "../tls.js";
@@ -16,31 +18,46 @@ import {
   fillJson,
   fillText,
   type Protocol,
+  TemplateError,
+  isJsonTemplate,
+  replyRules,
+  requestHeaders,
+  requestsOf,
   type ReplyRules,
   type Requests,
-  TemplateError,
 } from "./template.js";
 
-interface GrpcRequest extends ReplyRules {
+const requestFields = {
   /** The service and the method, such as kv.Store/Get. */
-  readonly method: string;
+  method: z.string().regex(/^[\w.]+\/\w+$/, "expected a method such as kv.Store/Get"),
   /**
    * The message as JSON, such as {"key":"{key}"}. Fields of the type bytes are plain text here and
    * in replies, not base64.
    */
-  readonly body?: string;
+  body: z
+    .string()
+    .refine(isJsonTemplate, `expected JSON, such as '{"key":"{key}"}'`)
+    .exactOptional(),
   /** The metadata of the call. */
-  readonly headers?: { readonly [name: string]: string };
-}
+  headers: requestHeaders,
+};
 
-export interface GrpcTemplate extends Requests<GrpcRequest> {
+interface GrpcRequest extends Parsed<typeof requestFields>, ReplyRules {}
+
+const templateFields = {
   /**
    * The .proto files, relative to the definition or to one of `importPaths`. Default: the nodes are
    * asked (reflection).
    */
-  readonly proto?: readonly string[];
-  readonly importPaths?: readonly string[];
-}
+  proto: z.array(z.string().min(1)).min(1).exactOptional(),
+  importPaths: z.array(z.string().min(1)).exactOptional(),
+};
+
+export interface GrpcTemplate extends Requests<GrpcRequest>, Parsed<typeof templateFields> {}
+export const grpcTemplate: z.ZodType<GrpcTemplate> = z.strictObject({
+  ...templateFields,
+  ...requestsOf(z.strictObject({ ...requestFields, ...replyRules })),
+});
 
 /** Each client connects directly and by itself, and the library never repeats a request. */
 const CHANNEL = {

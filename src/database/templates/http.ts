@@ -1,9 +1,11 @@
 /** Request templates for HTTP. */
 
 import { Agent, request as startRequest } from "node:http";
+import * as z from "zod";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Address } from "../../core/endpoint.js";
+import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
 import { openSocket, type TlsSettings } from "../tls.js";
 import {
@@ -15,34 +17,53 @@ import {
   type Operands,
   type Operation,
   type Protocol,
+  replyRules,
+  requestHeaders,
+  requestsOf,
   type ReplyRules,
   type Requests,
 } from "./template.js";
+
+const requestFields = {
+  /** Default: GET for read and dump, PUT for write, DELETE for delete, POST for cas. */
+  method: z
+    .string()
+    .regex(/^[A-Za-z]+$/, "expected a method such as PUT")
+    .exactOptional(),
+  /** With the query, such as /get?key={key}. */
+  path: z
+    .string()
+    .regex(
+      /^\/[!-~]*$/,
+      'expected a path that begins with "/" and has no spaces, such as "/kv/{key}"',
+    ),
+  /** The content type defaults to JSON, a form or plain text, as the body looks. */
+  headers: requestHeaders,
+  /** Default: {value} for a write that has it nowhere else, {"from":{from},"to":{to}} for cas. */
+  body: z.string(`expected a text in quotes, such as '{"value":"{value}"}'`).exactOptional(),
+};
 
 /**
  * Template of a request. `path`, `headers` and `body` may contain {key} {value} {from} {to}. In a
  * JSON body, a placeholder in quotes becomes a string ("5") and one without stays JSON (5). Reads
  * accept both.
  */
-export interface HttpRequest extends ReplyRules {
-  /** Default: GET for read and dump, PUT for write, DELETE for delete, POST for cas. */
-  readonly method?: string;
-  /** With the query, such as /get?key={key}. */
-  readonly path: string;
-  /** The content type defaults to JSON, a form or plain text, as the body looks. */
-  readonly headers?: { readonly [name: string]: string };
-  /** Default: {value} for a write that has it nowhere else, {"from":{from},"to":{to}} for cas. */
-  readonly body?: string;
-}
+export interface HttpRequest extends Parsed<typeof requestFields>, ReplyRules {}
 
-/** The HTTP requests that read and write a key, and what their replies mean. */
-export interface HttpTemplate extends Requests<HttpRequest> {
+const templateFields = {
   /**
    * Path that is requested first on every new connection. If it fails, the operation was definitely
    * not sent.
    */
-  readonly greet?: string;
-}
+  greet: z.string().startsWith("/").exactOptional(),
+};
+
+/** The HTTP requests that read and write a key, and what their replies mean. */
+export interface HttpTemplate extends Requests<HttpRequest>, Parsed<typeof templateFields> {}
+export const httpTemplate: z.ZodType<HttpTemplate> = z.strictObject({
+  ...requestsOf(z.strictObject({ ...requestFields, ...replyRules })),
+  ...templateFields,
+});
 
 const FORM = "application/x-www-form-urlencoded";
 /** The statuses of redirects. 303 is left out, because it follows a request that was executed. */

@@ -1,21 +1,14 @@
 /** Reads a number from a node, such as its clock. A probe says how to get that number. */
 
 import type { Json } from "../../../checker/history/event.js";
-import type { HardwareAccess } from "../../cluster/launch.js";
+import type { HardwareAccess, HardwareFaultConfig, Probe } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
 import type { TlsSettings } from "../tls.js";
 import { requestJson } from "./template-client.js";
 
-/**
- * A GET whose response is the number, or contains it at the JSON pointer `value` (such as
- * /clock/ms); or a function. Clocks return ms since 1970, or a date string.
- */
-export type Probe =
-  { readonly http: string; readonly value?: string } | ((at: Address) => Promise<number>);
-
 /** The same configuration, with a function for each probe. */
 export const compileProbes = (
-  { readClock, ...rest }: HardwareAccess<Probe> = {},
+  { readClock, ...rest }: HardwareFaultConfig = {},
   tls?: TlsSettings,
 ): HardwareAccess => ({
   ...rest,

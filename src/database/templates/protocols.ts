@@ -1,22 +1,25 @@
 /** The protocols that request templates can use, by their fields in a definition. */
 
-import { GRPC, type GrpcTemplate } from "./grpc.js";
-import { HTTP, type HttpTemplate } from "./http.js";
-import { REDIS, type RedisTemplate } from "./redis.js";
-import { SHELL, type ShellTemplate } from "./shell.js";
-import { TCP, type TcpTemplate } from "./tcp.js";
+import type { Parsed } from "../../core/fields.js";
+import { GRPC, grpcTemplate } from "./grpc.js";
+import { HTTP, httpTemplate } from "./http.js";
+import { REDIS, redisTemplate } from "./redis.js";
+import { SHELL, shellTemplate } from "./shell.js";
+import { TCP, tcpTemplate } from "./tcp.js";
 import { OPERATIONS, type Place, type Protocol, type Requests } from "./template.js";
 
-/** A definition has one of these fields, or a `client`. */
-export interface TemplateFields {
-  readonly http?: HttpTemplate;
-  readonly grpc?: GrpcTemplate;
-  readonly redis?: RedisTemplate;
+export const templateFields = {
+  http: httpTemplate.exactOptional(),
+  grpc: grpcTemplate.exactOptional(),
+  redis: redisTemplate.exactOptional(),
   /** A line for each request, and one for its reply. */
-  readonly tcp?: TcpTemplate;
+  tcp: tcpTemplate.exactOptional(),
   /** A command for each request, such as the store's own client. It is slow. */
-  readonly shell?: ShellTemplate;
-}
+  shell: shellTemplate.exactOptional(),
+};
+
+/** A definition has one of these fields, or a `client`. */
+export interface TemplateFields extends Parsed<typeof templateFields> {}
 
 export type ProtocolName = keyof TemplateFields;
 

@@ -1,7 +1,9 @@
 /** Request templates for stores that speak the protocol of Redis. */
 
 import { split } from "shlex";
+import * as z from "zod";
 import type { Reply } from "../../core/client.js";
+import type { Parsed } from "../../core/fields.js";
 import { RedisConnection, RedisError } from "../known/redis-connection.js";
 import { ReusedConnection } from "../known/reused-connection.js";
 import {
@@ -10,15 +12,33 @@ import {
   fillText,
   isSuccess,
   type Protocol,
+  replyRules,
+  requestLine,
+  requestsOf,
   type ReplyRules,
   type Requests,
 } from "./template.js";
+
+const hasWords = (text: string): boolean => {
+  try {
+    return split(text).length > 0;
+  } catch {
+    return false;
+  }
+};
+
+const requestFields = {
+  send: requestLine.refine(hasWords, "expected a command whose quotes are closed"),
+};
 
 /**
  * `send` is a command as for redis-cli, such as "SET {key} {value}". The reply is read as JSON: a
  * text, a number, null or a list.
  */
-export type RedisTemplate = Requests<ReplyRules & { readonly send: string }>;
+export interface RedisTemplate extends Requests<ReplyRules & Parsed<typeof requestFields>> {}
+export const redisTemplate: z.ZodType<RedisTemplate> = z.strictObject(
+  requestsOf(z.strictObject({ ...requestFields, ...replyRules })),
+);
 
 export const REDIS: Protocol<RedisTemplate> = {
   packages: ["@redis/client"],

@@ -2,11 +2,13 @@
 
 import { spawn } from "node:child_process";
 import { stripVTControlCharacters } from "node:util";
+import * as z from "zod";
 import { wrapCommand } from "../../../nemesis/host/shared-boundary.js";
 import { killGroup } from "../../../nemesis/host/signal.js";
 import { labelCommand } from "../../cluster/commands.js";
 import type { Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
+import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
 import {
   createErrorReply,
@@ -17,17 +19,25 @@ import {
   type Limits,
   OPERATIONS,
   type Protocol,
+  TemplateError,
+  replyRules,
+  requestLine,
+  requestsOf,
   type ReplyRules,
   type Requests,
-  TemplateError,
 } from "./template.js";
+
+const requestFields = { run: requestLine };
 
 /**
  * `run` is a line for sh, such as "./client {host}:{port} put {key} {value}". Its output is the
  * reply. {nodes} is host:port of all nodes with commas, {nodes...} the same with spaces, and
  * {n1.host} and {n1.port} are those of one node.
  */
-export type ShellTemplate = Requests<ReplyRules & { readonly run: string }>;
+export interface ShellTemplate extends Requests<ReplyRules & Parsed<typeof requestFields>> {}
+export const shellTemplate: z.ZodType<ShellTemplate> = z.strictObject(
+  requestsOf(z.strictObject({ ...requestFields, ...replyRules })),
+);
 
 /** What the user must know about a test with these commands. */
 export function listShellLimits({ read, write }: ShellTemplate): readonly string[] {

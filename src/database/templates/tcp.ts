@@ -1,8 +1,10 @@
 /** Request templates for stores that answer a line of text with another. */
 
 import type { Duplex } from "node:stream";
+import * as z from "zod";
 import type { Reply } from "../../core/client.js";
 import { shorten } from "../../core/exchange-text.js";
+import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
 import { openSocket } from "../tls.js";
 import {
@@ -13,22 +15,35 @@ import {
   isJsonTemplate,
   type Limits,
   type Protocol,
+  TemplateError,
+  replyRules,
+  requestLine,
+  requestsOf,
   type ReplyRules,
   type Requests,
-  TemplateError,
 } from "./template.js";
+
+const requestFields = { send: requestLine };
+
+const templateFields = {
+  /**
+   * With "packet", replies have no line break, so the first bytes that arrive count as the whole
+   * reply. Default: "line".
+   */
+  replies: z.enum(["line", "packet"]).exactOptional(),
+};
 
 /**
  * `send` is a line, such as "SET {key} {value}" or a JSON document. A line feed is added unless it
  * ends with one.
  */
-export interface TcpTemplate extends Requests<ReplyRules & { readonly send: string }> {
-  /**
-   * With "packet", replies have no line break, so the first bytes that arrive count as the whole
-   * reply. Default: "line".
-   */
-  readonly replies?: "line" | "packet";
-}
+export interface TcpTemplate
+  extends Requests<ReplyRules & Parsed<typeof requestFields>>,
+    Parsed<typeof templateFields> {}
+export const tcpTemplate: z.ZodType<TcpTemplate> = z.strictObject({
+  ...templateFields,
+  ...requestsOf(z.strictObject({ ...requestFields, ...replyRules })),
+});
 
 /** A message of this size certainly arrives in one piece. */
 const PACKET_BYTES = 1000;

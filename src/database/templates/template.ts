@@ -4,79 +4,133 @@
  * and what a reply means.
  */
 
+import * as z from "zod";
 import { isArray, isObject, type Json, parseJson } from "../../../checker/base/json.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
+import type { Output, Parsed } from "../../core/fields.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../../core/nesting.js";
 import { fillTemplate } from "../database-client.js";
 import type { TlsSettings } from "../tls.js";
+
+const httpStatus = z.int().min(100).max(599);
+const replyPattern = z.union(
+  [
+    httpStatus,
+    z.string().min(1),
+    z
+      .record(
+        z.string().regex(/^(?:status$|text$|reply$|\/)/),
+        z.union([z.string(), z.number(), z.boolean(), z.null()]),
+      )
+      .refine(
+        (fields) =>
+          Object.keys(fields).length > 0 &&
+          httpStatus.or(z.string().regex(/^\D/)).optional().safeParse(fields["status"]).success,
+      ),
+  ],
+  "expected a status, a text, or an object with status, text and JSON pointers, such as { /found: false }",
+);
 
 /**
  * A kind of reply: a status; a text that the body contains; or an object whose entries must all
  * hold: `status`, `text`, `reply` (all of it, such as "OK {number}"), and JSON pointers with their
  * values, such as { "/found": false }. null also matches a missing member. Texts may contain {key}.
  */
-export type ReplyPattern =
-  number | string | { readonly [field: string]: string | number | boolean | null };
+export type ReplyPattern = Output<typeof replyPattern>;
 
-/**
- * What the replies to a request mean. A write that is not `ok` is indefinite, unless its reply is
- * listed as having no effect.
- */
-export interface ReplyRules {
+const replies = z
+  .array(replyPattern, "expected a list of replies, such as [404] or [{ /found: false }]")
+  .exactOptional();
+
+export const replyRules = {
   /**
    * Where the reply has the value: a JSON pointer such as /node/value or /{key}, or a text such as
    * "OK {value}". Default: all of it.
    */
-  readonly value?: string;
+  value: z
+    .string()
+    .regex(
+      /^\/|\{value\}/,
+      'expected a JSON pointer such as "/value", or a text such as "OK {value}"',
+    )
+    .exactOptional(),
   /**
    * What is in base64: `key`, `value`, or both. That applies to the request, and to the value in
    * the reply to a read. Default: nothing.
    */
-  readonly base64?: readonly ("key" | "value")[];
+  base64: z
+    .array(z.enum(["key", "value"]), "expected [key], [value] or [key, value]")
+    .exactOptional(),
   /**
    * Replies without an error status that mean success. Default: all but those like { success: false
    * } or { error: "..." }.
    */
-  readonly ok?: readonly ReplyPattern[];
+  ok: replies,
   /**
    * Replies that mean that the key does not exist. Default: 404 and { found: false }. So do null,
    * and "" unless it was written.
    */
-  readonly absent?: readonly ReplyPattern[];
+  absent: replies,
   /**
    * Replies that a read gets both for a missing key and for a failure. They mean a missing key
    * until a write of it has been acknowledged or a value has been read, and a failure after that.
    * With them, `absent` has no default.
    */
-  readonly absentOrFailed?: readonly ReplyPattern[];
+  absentOrFailed: replies,
   /**
    * Replies to a compare-and-set that was refused. Default: 409 and 412. Those that look like the
    * reply to one that cannot match say that the value was not `from`, which is checked.
    */
-  readonly mismatch?: readonly ReplyPattern[];
+  mismatch: replies,
   /**
    * Replies that guarantee that the request had no effect, on any node, and never will. Default:
    * none.
    */
-  readonly notDone?: readonly ReplyPattern[];
+  notDone: replies,
   /**
    * Where an error that gives the same guarantee has the name or address of the leader: a JSON
    * pointer, or a text such as "NOT_LEADER {leader}". The request is repeated there.
    */
-  readonly redirect?: string;
-}
+  redirect: z
+    .string()
+    .regex(
+      /^\/|\{leader\}/,
+      'expected a JSON pointer such as "/leader", or a text such as "NOT_LEADER {leader}"',
+    )
+    .exactOptional(),
+};
+
+/**
+ * What the replies to a request mean. A write that is not `ok` is indefinite, unless its reply is
+ * listed as having no effect.
+ */
+export interface ReplyRules extends Parsed<typeof replyRules> {}
+
+export const requestHeaders = z
+  .record(
+    z.string().regex(/^[\w-]+$/),
+    z.union([z.string().regex(/^[ -~]*$/), z.number()]).transform(String),
+  )
+  .exactOptional();
+
+export const requestLine = z.string('expected a text in quotes, such as "GET {key}"').min(1);
+
+/** The requests of one protocol. Only `read` and `write` are required. */
+export const requestsOf = <Request extends z.ZodType>(template: Request) => ({
+  read: template,
+  write: template,
+  delete: template.exactOptional(),
+  cas: template.exactOptional(),
+  /** Returns the local state of the node as an object, key -> value. */
+  dump: template.exactOptional(),
+});
 
 /** The requests that read and write a key, and what their replies mean. */
-export interface Requests<Request extends ReplyRules = ReplyRules> {
-  readonly read: Request;
-  readonly write: Request;
-  readonly delete?: Request;
-  readonly cas?: Request;
-  /** Returns the local state of the node as an object, key -> value. */
-  readonly dump?: Request;
-}
+export type Requests<Request extends ReplyRules = ReplyRules> = Parsed<
+  ReturnType<typeof requestsOf<z.ZodType<Request>>>
+>;
 
 export const OPERATIONS = ["read", "write", "delete", "cas", "dump"] as const;
 export type Operation = (typeof OPERATIONS)[number];
