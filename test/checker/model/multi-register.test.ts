@@ -81,7 +81,7 @@ test("an unwritten value that appears after a write is not explained as a stale 
 
 test("a proof with guessed initial values says so", () => {
   const { notes } = checkHistory(inTurn("txn [[:r :x 4] [:r :y 5]]", "txn [[:r :y nil]]"));
-  expect(notes.join()).toMatch(/found by key: \{"x":4,"y":5\}.*its proof assumes/);
+  expect(notes.join()).toMatch(/found by key: \{"x":4,"y":5\}.*the proof assumes/);
 });
 
 test("where values repeat, transactions are accused exactly if no initial values explain them", () => {
