@@ -11,10 +11,17 @@ const log = `${data}/log`;
 const lines = existsSync(log) ? readFileSync(log, "utf8").split("\n").slice(0, -1) : [];
 const values = new Map(lines.map((line) => JSON.parse(line)));
 if (order === "rewrites" || order === "syncs") {
-  // A slow disk takes a moment to find a new process.
-  const isSlow = () => !/TracerPid:\s0/.test(readFileSync("/proc/self/status", "utf8"));
-  while (lines.length > 0 && !isSlow()) await sleep(50);
-  fsyncSync(openSync(log, order === "rewrites" ? "w" : "a"));
+  const isFirstRestart = lines.length > 0 && !existsSync(`${data}/restarted`);
+  const file = openSync(log, order === "rewrites" ? "w" : "a");
+
+  // A slow disk takes a moment to find a new process, so this start syncs until it is killed.
+  if (isFirstRestart) {
+    appendFileSync(`${data}/restarted`, "");
+    for (;;) {
+      fsyncSync(file);
+      await sleep(50);
+    }
+  }
   appendFileSync(log, lines.map((line) => `${line}\n`).join(""));
 }
 

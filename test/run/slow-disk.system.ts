@@ -77,7 +77,7 @@ test.runIf(canRun).each([
 ] as const)(
   "a crash at the first sync of a store that %s its log as it starts gives the exit code %i",
   async (order, code) => {
-    // A start under strace takes many seconds on a busy machine, so nothing here ends by the clock.
+    // A start may take long on a busy machine, so the faults do not end by the clock.
     // Reverting the crash loop waits for the crash that is under way.
     const who = ["n1"];
     const actions = [
@@ -99,6 +99,8 @@ test.runIf(canRun).each([
     const flags = ["--set", "workload.ops-per-key=1", "--faults", "faults.json"];
     const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...flags], dir);
     expect(exitCode, stdout + stderr).toBe(code);
+    expect(stderr).toMatch(/disk ends: n1 had [1-9]\d* disk calls delayed/);
+    expect(stdout).toMatch(code === 0 ? /lost writes +none/ : /lost writes +[1-9]/);
   },
 );
 
