@@ -22,7 +22,7 @@ test("--initial is suggested if it matters", async () => {
   const read = call("txn", "[[:r 1 nil]]", "[[:r 1 0]]");
   expect(await check([read], "--allow-untested")).toMatch(/^UNKNOWN.*add --initial 0/s);
   expect(await check([call("txn", "[[:w 1 5]]"), read])).toMatch(
-    /^INVALID.*the violation above remains/s,
+    /^INVALID.*there is a violation either way/s,
   );
 });
 
