@@ -52,7 +52,7 @@ function partOf(
       error: null,
       exercised: sumExercised([]),
       passed: [],
-      firstFirstInconclusive: null,
+      firstInconclusive: null,
       costMs: 100,
       tookMs: 100,
     };

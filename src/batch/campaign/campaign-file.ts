@@ -92,7 +92,7 @@ const blockSchema = z.object({
   /** For each valid run of the test matrix, the trials that it has tested. */
   passed: z.array(testMatrixRunSchema),
   /** The reason and the command of the first run without a verdict. */
-  firstFirstInconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),
+  firstInconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),
   /** The first uncaught exception of each run in which a client library threw one. */
   thrown: z.array(z.string()).optional(),
   /** Number of runs with each kind of failure, by its title. */

@@ -246,13 +246,13 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
     rows.push(["client", `${uncaught}, for example: ${escapeInvisible(thrown[0])}`]);
   }
 
-  const firstFirstInconclusive = tests.find(
-    (test) => test.firstFirstInconclusive !== null,
-  )?.firstFirstInconclusive;
-  if (firstFirstInconclusive) {
+  const firstInconclusive = tests.find(
+    (test) => test.firstInconclusive !== null,
+  )?.firstInconclusive;
+  if (firstInconclusive) {
     rows.push([
       "unknown",
-      `for example ${firstFirstInconclusive.command}: ${firstFirstInconclusive.because}`,
+      `for example ${firstInconclusive.command}: ${firstInconclusive.because}`,
     ]);
   }
   return rows;

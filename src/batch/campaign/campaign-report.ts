@@ -56,7 +56,7 @@ export interface TestReport extends RunCounts {
     readonly workloads: readonly WorkloadCoverage[];
   } | null;
   /** The first run without a verdict. */
-  readonly firstFirstInconclusive: CampaignBlock["firstFirstInconclusive"];
+  readonly firstInconclusive: CampaignBlock["firstInconclusive"];
   /** The first uncaught exception of each run in which a client library threw one. */
   readonly thrown: readonly string[];
   /** The reason of the first run without a result. */
@@ -303,9 +303,8 @@ function reportTest(
     judged,
     interval: judged === 0 ? null : wilsonInterval(invalid, judged),
     exercised: sumExercised(blocks.map(({ exercised }) => exercised)),
-    firstFirstInconclusive:
-      blocks.find(({ firstFirstInconclusive }) => firstFirstInconclusive !== null)
-        ?.firstFirstInconclusive ?? null,
+    firstInconclusive:
+      blocks.find(({ firstInconclusive }) => firstInconclusive !== null)?.firstInconclusive ?? null,
     thrown: blocks.flatMap(({ thrown }) => thrown ?? []),
     violations: kinds.filter(isViolation),
     stalls: kinds.find(({ checker }) => checker === NO_RECOVERY) ?? null,

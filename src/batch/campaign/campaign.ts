@@ -550,7 +550,7 @@ class PartRun {
           ? { workload: listed.workload, trials: [...result.trials] }
           : [],
       ),
-      firstFirstInconclusive: undecided?.result
+      firstInconclusive: undecided?.result
         ? { because: undecided.result.because, command: undecided.command }
         : null,
       thrown: ended.flatMap(({ thrown }) => thrown ?? []),
