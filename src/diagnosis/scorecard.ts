@@ -84,7 +84,7 @@ export function scoreVerdict({
 /** Every property holds where nothing was read or written, which only a test can allow. */
 export function isIdle({ status, verdicts }: Pick<RunVerdict, "status" | "verdicts">): boolean {
   const load = findDetails(verdicts, "tested");
-  // A checker has no details if it did not know some operation, which then counts as neither.
+  // A checker that met an unknown operation has no details, and reads and writes cannot be counted.
   const isUnread = verdicts.some(
     (one) =>
       WORKLOAD_CHECKERS.some((name) => name === one.checker) &&
