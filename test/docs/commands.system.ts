@@ -2,12 +2,11 @@
  * Runs the commands of each page in their order, in an empty project that has the packed package.
  */
 
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+import { rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { beforeAll, expect, test } from "vitest";
 import { isDecided, listProcesses, repeatUntil, repoRoot } from "../cli/kvtest.js";
-import { links } from "../tidy/prose.js";
 import {
   createProject,
   isShown,
@@ -62,10 +61,11 @@ test.each(PAGES.filter(hasCommands))("the commands of %s print what it shows", a
 
 test("the package has every page and picture that its pages link to, and no sources or tests", async () => {
   const installed = join(await createProject(archive), "node_modules/kvtest");
-  const findBroken = links((path) => existsSync(join(installed, path)));
-  expect(PAGES.flatMap((path) => findBroken({ path, text: readPage(path, installed) }))).toEqual(
-    [],
-  );
+  const remark = join(repoRoot, "node_modules/.bin/remark");
+  const options = ["--frail", "--no-stdout", "--rc-path", join(repoRoot, ".remarkrc.json")];
+  const links = await execa(remark, [...options, ...PAGES], { cwd: installed, reject: false });
+  expect(links.exitCode, links.stderr).toBe(0);
+
   const files = (await execa("tar", ["-tf", archive])).stdout.split("\n");
   const needed =
     /^package\/(?:package\.json|README\.md|LICENSE|src\/Dockerfile|src\/docs\/.*|runs\/gallery\/.*\.(?:md|png)|dist\/(?!test).*\.(?:js|css|d\.ts|txt|schema\.json))$/;

@@ -1,8 +1,6 @@
-import { readdirSync } from "node:fs";
-import { posix } from "node:path";
 import { expect, test } from "vitest";
 import { ADVICE } from "../../src/diagnosis/next-step.js";
-import { kvtestHere, repoRoot } from "../cli/kvtest.js";
+import { kvtestHere } from "../cli/kvtest.js";
 import { isShown, listAnchors, listBlocks, listCommands, PAGES, readPage } from "./pages.js";
 
 test("a console block is split into commands, and dots in its output stand for anything", () => {
@@ -63,18 +61,6 @@ test("every command and option that a page mentions exists", async () => {
   }
 });
 
-test("every link to a section finds its heading", () => {
-  const broken = PAGES.flatMap((page) =>
-    [...readPage(page).matchAll(/\]\(([\w./-]*)#([^)]+)\)/g)]
-      .filter(([, file = "", anchor = ""]) => {
-        const target = file === "" ? page : posix.join(posix.dirname(page), file);
-        return !listAnchors(readPage(target)).includes(anchor);
-      })
-      .map(([link]) => `${page}: ${link}`),
-  );
-  expect(broken).toEqual([]);
-});
-
 test("the messages of unknown verdicts point to exactly the sections of their page", () => {
   expect(new Set(listAnchors(readPage("src/docs/unknown.md")).slice(1))).toEqual(
     new Set(Object.keys(ADVICE)),
@@ -90,14 +76,6 @@ test("the guide quotes its example as it is", () => {
   for (const { note, text } of quotes) {
     expect(squeeze(readPage(`src/docs/examples/lease/${note}`))).toContain(squeeze(text));
   }
-});
-
-test("the map for contributors has every part of the code", () => {
-  const map = readPage("src/README.md").split("## The map")[1]!.split("## How")[0]!;
-  const parts = readdirSync(posix.join(repoRoot, "src")).filter((name) =>
-    /^[a-z]+(\.ts|\.mjs)?$/.test(name),
-  );
-  expect(parts.filter((name) => !map.includes(`\`${name}\``))).toEqual(["docs"]);
 });
 
 test("each of the README's four uses stands in a block that a test runs, perhaps with more options", () => {

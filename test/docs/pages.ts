@@ -12,8 +12,7 @@ export const PAGES = [
     .map((file) => `src/docs/${file}`),
 ];
 
-export const readPage = (page: string, root = repoRoot): string =>
-  readFileSync(join(root, page), "utf8");
+export const readPage = (page: string): string => readFileSync(join(repoRoot, page), "utf8");
 
 /** `note`: the word after the language, such as the name of a file. */
 export const listBlocks = (markdown: string) =>

@@ -1,0 +1,94 @@
+// Says which parts of the code may import which others. `npm run lint` checks it.
+
+/** A part may import itself and the parts of earlier rows. src/README.md has the same map. */
+const LAYERS = [
+  ["checker", "nemesis", "src/option"],
+  ["src/workload"],
+  ["src/core"],
+  ["src/cluster", "src/diagnosis", "src/plan"],
+  ["src/report"],
+  ["src/directory"],
+  ["src/check"],
+  ["src/run"],
+  ["src/database", "src/maelstrom", "src/reference"],
+  ["src/config"],
+  ["src/batch", "src/setup"],
+  ["src/build", "src/cli", "src/index", "src/vitest", "src/worker"],
+];
+
+/** Every part may import this one. */
+const BASE = "checker/base";
+/** The nodes of the reference store are a program of their own. */
+const SERVER = "src/reference/server";
+/** These are its protocols, which the simulator runs too. */
+const CORES = ["protocol", "quorum", "raft", "create-core"].map((name) => `${SERVER}/${name}`);
+const PAGE = "src/report/page";
+
+/** Matches the files of these parts, each of which is a folder or a file without its extension. */
+const within = (...parts) => `^(${parts.join("|")})[/.]`;
+const PRODUCT = within("checker", "nemesis", "src");
+const REPOSITORY = within("checker", "nemesis", "src", "test");
+
+const forbid = (name, from, to) => ({ name, severity: "error", from, to });
+const allowOnly = (part, others) =>
+  forbid(
+    `layer of ${part}`,
+    { path: within(part) },
+    { path: REPOSITORY, pathNot: within(part, BASE, ...others) },
+  );
+
+export default {
+  forbidden: [
+    ...LAYERS.flatMap((parts, row) =>
+      parts.map((part) => allowOnly(part, LAYERS.slice(0, row).flat())),
+    ),
+    forbid("every part has a layer", { path: PRODUCT, pathNot: within(...LAYERS.flat()) }, {}),
+
+    // These parts may import less than their layer allows.
+    allowOnly(BASE, []),
+    allowOnly("src/workload", ["checker", "src/option"]),
+    allowOnly(SERVER, []),
+    allowOnly(`${SERVER}/create-core`, CORES),
+    allowOnly(`${SERVER}/quorum`, [`${SERVER}/protocol`]),
+    allowOnly(`${SERVER}/raft`, [`${SERVER}/protocol`]),
+    allowOnly(`${SERVER}/protocol`, []),
+    allowOnly(PAGE, ["checker", "src/diagnosis", "src/report"]),
+
+    forbid(
+      "the server is another program",
+      { pathNot: within(SERVER) },
+      { path: within(SERVER), pathNot: within(...CORES) },
+    ),
+    forbid(
+      "only runTest starts a run",
+      { pathNot: within("src/config/run-test") },
+      { path: within("src/run/run") },
+    ),
+
+    forbid("pure code imports no package", { path: within(BASE, ...CORES) }, { pathNot: PRODUCT }),
+    forbid(
+      "the checkers import only zod/mini",
+      { path: within("checker") },
+      { pathNot: [PRODUCT, "node_modules/zod/mini/"] },
+    ),
+    forbid("the page runs in a browser", { path: within(PAGE) }, { dependencyTypes: ["core"] }),
+    forbid(
+      "users do not get development packages",
+      { pathNot: within("src/build") },
+      { dependencyTypes: ["npm-dev"], dependencyTypesNot: ["npm-peer"] },
+    ),
+    // An import that is not resolved would escape the rules above.
+    forbid("every import is resolved", {}, { couldNotResolve: true }),
+  ],
+  options: {
+    // dependency-cruiser cannot parse with TypeScript 7.
+    parser: "swc",
+    exclude: "^src/docs/",
+    doNotFollow: "node_modules",
+    skipAnalysisNotInRules: true,
+    enhancedResolveOptions: {
+      exportsFields: ["exports"],
+      conditionNames: ["import", "require", "node", "default"],
+    },
+  },
+};
