@@ -1,20 +1,39 @@
-/** Makes certificates with openssl, so that the repository holds no private key. */
+/** Makes certificates for each run of the tests, so that the repository holds no private key. */
 
-import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { generate } from "selfsigned";
 import { freshDir } from "../cli/kvtest.js";
 
+type Options = Parameters<typeof generate>[1];
+
 /**
- * Returns a folder with NAME.pem and NAME.key for `ca`, for `localhost` and `client`, which it has
- * signed, and for `stranger`, which it has not.
+ * Returns a folder with NAME.pem and NAME.key for two authorities, `ca` and `stranger`, and for the
+ * certificates below.
  */
-export function createCertificates(): string {
-  const cwd = freshDir();
-  const create = (name: string, more = ""): void => {
-    const key = `-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ${name}.key`;
-    const line = `req -x509 -subj /CN=${name} -out ${name}.pem ${key} ${more}`;
-    execFileSync("openssl", line.trim().split(" "), { cwd, stdio: "pipe" });
+export async function createCertificates(): Promise<string> {
+  const dir = freshDir();
+  const create = async (name: string, subject: string, options: Options) => {
+    const { cert, private: key } = await generate([{ name: "commonName", value: subject }], {
+      keyType: "ec",
+      algorithm: "sha256",
+      ...options,
+    });
+    writeFileSync(join(dir, `${name}.pem`), `${cert}\n`);
+    writeFileSync(join(dir, `${name}.key`), key);
+    return { cert, key };
   };
-  for (const name of ["ca", "stranger"]) create(name);
-  for (const name of ["localhost", "client"]) create(name, "-CA ca.pem -CAkey ca.key");
-  return cwd;
+
+  const authority: Options = { extensions: [{ name: "basicConstraints", cA: true }] };
+  const ca = await create("ca", "ca", authority);
+  const stranger = await create("stranger", "stranger", authority);
+  const past = { notBeforeDate: new Date("2001-01-01"), notAfterDate: new Date("2002-01-01") };
+
+  await create("client", "client", { ca });
+  await create("localhost", "localhost", { ca });
+  await create("other-host", "db.example", { ca });
+  await create("expired", "localhost", { ca, ...past });
+  await create("other-authority", "localhost", { ca: stranger });
+  await create("self-signed", "localhost", {});
+  return dir;
 }

@@ -13,8 +13,8 @@ tls: { ca: ca.pem, cert: client.pem, key: client.key }
 http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }
 edgeCases: [large values]`;
 
-function createStore(): string {
-  const dir = createCertificates();
+async function createStore(): Promise<string> {
+  const dir = await createCertificates();
   cpSync(join(import.meta.dirname, "fixture/tls-store.mjs"), join(dir, "store.mjs"));
   writeFileSync(join(dir, "db.yaml"), DEFINITION);
   return dir;
@@ -29,7 +29,7 @@ function listFilesWithKey(dir: string, key: string): readonly string[] {
 }
 
 test("a store that speaks only TLS is judged, and no private key is in the results", async () => {
-  const dir = createStore();
+  const dir = await createStore();
   const { stdout, stderr } = await kvtest(
     "run --db db.yaml --nodes 1 --operations 20".split(" "),
     dir,
@@ -40,7 +40,7 @@ test("a store that speaks only TLS is judged, and no private key is in the resul
 });
 
 test("no private key stays in the data or the log of a node when kvtest is killed", async () => {
-  const dir = createStore();
+  const dir = await createStore();
   const out = join(dir, "runs");
   const running = kvtest(
     ["run", "--db=db.yaml", "--nodes=1", "--time-limit=600", "--out", out],

@@ -39,7 +39,7 @@ import { createCertificates } from "../database/certificates.js";
 import { serve } from "../database/http-store.js";
 
 const cwd = join(repoRoot, "test/database/fixture");
-const certificates = createCertificates();
+const certificates = await createCertificates();
 const { signal } = new AbortController();
 
 /** As `kvtest init` does with nodes n1, n2, ... on these ports. */
