@@ -1,9 +1,13 @@
 /** What a rerun to repeat a violation counts as. */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import { type RunOutcome, summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
-import { judgeRerun } from "../../src/batch/shrink/repeat-test.js";
+import { withRunner } from "../../src/batch/runner.js";
+import { judgeRerun, type Rerun, repeatTest } from "../../src/batch/shrink/repeat-test.js";
 import { runTest } from "../../src/config/run-test.js";
+import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
 async function simulate(flags: object): Promise<RunOutcome> {
@@ -64,4 +68,23 @@ test("a rerun passes only with a verdict, and if its faults had an effect", asyn
     "missed",
     "unknown",
   ]);
+});
+
+test("each rerun has the next seed, also when it continues earlier reruns", async () => {
+  const options = { simulate: true, nodes: 3, timeLimit: "1", rate: 100, ...LATE_FOLLOWERS };
+  const planned = planReference(options, 7);
+  const violation = (await simulate(options)).violations[0]!;
+  const kept = { out: freshDir() };
+  const earlier: Rerun[] = [{ result: "passed", text: "", seed: 7, dir: null }];
+
+  const reruns = await withRunner(
+    { label: "reruns", signal: new AbortController().signal },
+    (runner) =>
+      repeatTest(planned, { runner, violation, kept, earlier, isEnough: ({ all }) => all >= 3 }),
+  );
+
+  expect(reruns.map(({ seed }) => seed)).toEqual([7, 8, 9]);
+  // The folder shows that the seed has reached the run itself.
+  const config: unknown = JSON.parse(readFileSync(join(reruns[1]!.dir!, "config.json"), "utf8"));
+  expect(config).toMatchObject({ seed: 8 });
 });
