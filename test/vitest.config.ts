@@ -9,6 +9,8 @@ export const SHARED_OPTIONS = {
   pool: "forks",
   // Most of the time would be imports. Programs that a test starts are isolated anyway.
   isolate: false,
+  // Simulations make many short-lived objects. With more room for them, fewer are ever copied.
+  execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64"] as string[],
   setupFiles: "test/seed-fast-check.ts",
   // These limits only catch a hang.
   testTimeout: 600_000,
