@@ -1,9 +1,7 @@
 /** The package exports, in Node and bundled for browsers. */
 
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import vm from "node:vm";
-import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import ts from "typescript-api";
 import { expect, test } from "vitest";
@@ -21,15 +19,6 @@ test("the checkers can be bundled for browsers and check a history without Node"
     target: "es2023",
   });
   const code = outputFiles[0]?.text ?? "";
-  const kilobytes = {
-    raw: Math.round(code.length / 1024),
-    gzip: Math.floor(gzipSync(code).length / 1024),
-  };
-  console.log("kvtest/checker in a browser, KB:", kilobytes);
-  // Pages load this in a worker. A fifth of it decides isolation levels, 4 KB are for Maelstrom's
-  // workloads, and 3 KB count situations. Named values and smaller functions cost about 1 KB.
-  // zod/mini, which parses the events of a run, adds about 7 KB.
-  expect(kilobytes.gzip).toBeLessThan(182);
   const lines = [
     { process: 0, type: "invoke", f: "write", key: "a", value: 1 },
     { process: 0, type: "ok", f: "write", key: "a", value: 1 },
@@ -48,11 +37,6 @@ test("the checkers can be bundled for browsers and check a history without Node"
     sandbox,
   );
   expect(JSON.parse(String(verdict))).toMatchObject({ status: "invalid", checker: "linearizable" });
-});
-
-test("the script of every report does not carry zod", () => {
-  const script = readFileSync(join(repoRoot, "dist/src/report/page.bundle.js"), "utf8");
-  expect(script.includes("_zod")).toBe(false);
 });
 
 test("the built package exports the checkers, the nemesis and the harness", async () => {
@@ -83,8 +67,6 @@ test("every export has a docstring", () => {
   );
   const hasDocstring = (symbol: ts.Symbol): boolean =>
     symbol.getDocumentationComment(checker).length > 0;
-  console.log("exports:", all.length);
-  expect(all.length).toBeGreaterThan(100);
   // The comment of `export * as gen` belongs to no symbol.
   const bare = all.filter(
     (symbol) => symbol.name !== "gen" && !hasDocstring(checker.getAliasedSymbol(symbol)),

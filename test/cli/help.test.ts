@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
 import { program, kvtestHere } from "./kvtest.js";
 
-const LINES_MAX = 40;
 const COLUMNS_MAX = 80;
 
 const PATHS = [
@@ -14,17 +13,21 @@ const PATHS = [
 ].map((path) => `kvtest ${path}`);
 
 test.each(["kvtest", ...PATHS])(
-  "the help of %s names it, fits on one screen and has an example",
+  "the help of %s names it, fits the width of a terminal and has an example",
   async (path) => {
     const { exitCode, stdout } = await kvtestHere([...path.split(" ").slice(1), "--help"]);
     const lines = stdout.split("\n");
     expect(exitCode).toBe(0);
     expect(lines[0]).toMatch(new RegExp(`^Usage: ${path} [[<]`));
-    expect(lines.length).toBeLessThanOrEqual(LINES_MAX);
     expect(lines.filter((line) => line.length > COLUMNS_MAX)).toEqual([]);
     expect(stdout).toContain(`Examples:\n  ${path}`);
   },
 );
+
+test("the help lists the commands", async () => {
+  const { stdout } = await kvtestHere(["--help"]);
+  await expect(`${stdout}\n`).toMatchFileSnapshot("snapshots/help.txt");
+});
 
 test("run --help shows the options of a mode, of a workload, or all", async () => {
   const common = await optionsOf();

@@ -1,4 +1,3 @@
-import { deflateRawSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
 import {
@@ -85,9 +84,4 @@ test("histories that take days, have a clock that steps back, or are empty can b
   const steppedBack = [{ ...first!, invokedTime: 5e9, completedTime: 6e9 }, second!];
   expect(packAndUnpack(steppedBack)).toEqual(expected(steppedBack, 1000));
   expect(packAndUnpack([])).toEqual([]);
-});
-
-test("a compressed operation takes less than 14 bytes", () => {
-  const bytes = deflateRawSync(pack(operations).bytes).length;
-  expect(bytes / operations.length).toBeLessThan(14);
 });

@@ -81,7 +81,7 @@ test.each([
   expect(() => draftDefinition("db", ".", { start: "db", set: [pair] }, null)).toThrow(says);
 });
 
-test("the suite of a usual store fits on one screen", () => {
+test("the suite of a usual store has its definition and little else", async () => {
   const start = "node store.mjs {host} {port} {data} {name} {n1.host}:{n1.port}";
   const draft = draftDefinition("store", ".", { start, set: ["failover=never"] }, null);
   const http = { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } };
@@ -89,5 +89,5 @@ test("the suite of a usual store fits on one screen", () => {
     { ...draft, http, writeNodes: "leader" },
     { nodes: 3, slowestMs: 0 },
   );
-  expect(suite.split("\n").length).toBeLessThanOrEqual(24);
+  await expect(suite).toMatchFileSnapshot("snapshots/suite.txt");
 });
