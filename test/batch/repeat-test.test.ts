@@ -15,6 +15,7 @@ async function simulate(flags: object): Promise<RunOutcome> {
     simulate: true,
     nodes: "3",
     timeLimit: "2",
+    rate: 200,
     seed: "1",
     ...flags,
   });

@@ -112,7 +112,11 @@ test("a failure in ci prints the command that repeats its last attempt", async (
 
 test("a sweep exits with 0 only if it can recommend a setting", async () => {
   const sweep = async (flags: string) =>
-    (await here(`sweep ${SHORT} --nemesis none --runs 1 --seed 1 ${flags}`)).exitCode;
+    (
+      await here(
+        `sweep ${SHORT} --nemesis none --runs 1 --jobs 1 --recovery-timeout 5 --seed 1 ${flags}`,
+      )
+    ).exitCode;
   expect(await sweep("--write-quorum 0,1")).toBe(0);
   expect(await sweep("--read-from leader,any --write-quorum 0 --replication-delay 200")).toBe(0);
   expect(await sweep("--read-from any --write-quorum 0 --replication-delay 200,300")).toBe(1);
@@ -124,11 +128,11 @@ test("a sweep exits with 0 only if it can recommend a setting", async () => {
 
 test("a suite and the command line expect the same things", async () => {
   const run =
-    "simulate: true, nodes: 3, time-limit: 1, workload: list-append, set: isolation=read-committed";
+    "simulate: true, nodes: 3, time-limit: 1, rate: 200, workload: list-append, set: isolation=read-committed";
   writeSuite(
     `run: { ${run} }\ntests: [{ name: weak, expect: [read-committed] }, { name: strong, expect: [serializable, converges] }]`,
   );
-  const { results } = JSON.parse((await here("ci --seed 1 --json")).stdout) as {
+  const { results } = JSON.parse((await here("ci --seed 1 --jobs 1 --json")).stdout) as {
     results: readonly object[];
   };
   expect(results).toMatchObject([{ outcome: "pass" }, { outcome: "fail" }]);

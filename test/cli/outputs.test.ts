@@ -31,14 +31,17 @@ const FILES = {
 tests: [{ name: a }]`,
 };
 
-const SIMULATE = "--db reference --simulate --time-limit 1";
+const SIMULATE = "--db reference --simulate --nodes 3 --rate 50 --time-limit 1";
 const template = freshDir();
 
 beforeAll(async () => {
   mkdirSync(join(template, "jepsen"));
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(template, name), text);
-  await kvtest(`run ${SIMULATE}`.split(" "), template);
-  await kvtest(`campaign ${SIMULATE} --runs 1 --jobs 1 --out results`.split(" "), template);
+  await kvtestHere(`run ${SIMULATE}`.split(" "), template);
+  await kvtestHere(
+    `campaign ${SIMULATE} --nemesis pause --runs 1 --jobs 1 --out results`.split(" "),
+    template,
+  );
 });
 
 function createProject(): string {

@@ -17,7 +17,7 @@ afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
 const STANDARD = ["linearizable", "stale reads", "lost writes", "converges"];
 const SHORT =
-  "--simulate --seed 1 --nodes 3 --nemesis partition --time-limit 2 --rate 100 --replication-delay 5..40 --set workload.cas=off --set workload.keys=3";
+  "--simulate --seed 1 --nodes 3 --nemesis partition --time-limit 2 --rate 100 --replication-delay 5..40 --set workload.cas=off --set workload.keys=3 --recovery-timeout 10";
 
 const kvtest = async (words: string): Promise<string> =>
   (await kvtestHere(split(words), dir)).stdout;
@@ -30,7 +30,7 @@ const sweeps = new Map<string, Promise<string>>();
 
 /** Returns what a sweep prints. Tests that ask for the same sweep share it. */
 function sweep(words: string): Promise<string> {
-  const output = sweeps.get(words) ?? kvtest(`sweep ${SHORT} --runs 1 ${words}`);
+  const output = sweeps.get(words) ?? kvtest(`sweep ${SHORT} --runs 1 --jobs 1 ${words}`);
   sweeps.set(words, output);
   return output;
 }

@@ -20,7 +20,7 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
   // A write shares the reply of a later one to the same key, so there are far more keys than open
   // writes.
   const words =
-    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1";
+    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1 --runs 1 --jobs 1";
   await kvtestHere(words.split(" "), dir);
   const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
   const page = readFileSync(join(folder, "sweep.html"), "utf8");
@@ -59,7 +59,7 @@ test("a write waits for the k-th fastest of five followers, and the first chart 
 test("the table of three replicas fits a terminal, and says what theory says", async () => {
   const store =
     "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis partition+kill";
-  const words = `sweep --simulate ${store} --trials down,isolated,majority --rate 100 --runs 1 --seed 1`;
+  const words = `sweep --simulate ${store} --trials down,isolated,majority --rate 100 --runs 1 --jobs 1 --seed 1`;
   const lines = (await kvtestHere(words.split(" "), freshDir())).stdout.trim().split("\n");
   expect(lines[0]).toBe(
     "Compared 2 settings of kvtest's own reference store, quorum mode, under kill and partition:",
@@ -135,7 +135,10 @@ test("with --rate max, throughput is plotted on the page and in a separate file"
     "--runs",
     "1",
   ];
-  const { exitCode, stdout } = await kvtestHere([...words, "--seed", "1", "--json"], dir);
+  const { exitCode, stdout } = await kvtestHere(
+    [...words, "--jobs", "1", "--concurrency", "2", "--seed", "1", "--json"],
+    dir,
+  );
   expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
   expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain(

@@ -112,7 +112,13 @@ async function runStore(store: Store, flags: GivenOptions = {}) {
     (await loadDatabase({ name: "notes", attach, client: store.client, ...store.more }, dir));
   const loaded = coded?.ok === true ? coded.value : await requireDatabase(join(dir, "db.yaml"));
   const planned = requirePlan(
-    withOptions(loaded, { timeLimit: "1", rate: "100", seed: "1", ...flags }),
+    withOptions(loaded, {
+      timeLimit: "1",
+      rate: "100",
+      recoveryTimeout: "10",
+      seed: "1",
+      ...flags,
+    }),
   );
   const database = planned.database as DefinedDatabase;
   const start = (context: StartContext) =>

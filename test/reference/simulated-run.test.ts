@@ -7,7 +7,7 @@ import type { RunVerdict } from "../../checker/judge.js";
 import { runTest } from "../../src/config/run-test.js";
 import { RUN_FILES } from "../../src/directory/archive.js";
 import type { JudgedHistory } from "../../src/run/result.js";
-import { freshDir, kvtest } from "../cli/kvtest.js";
+import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
 const out = freshDir();
@@ -128,7 +128,7 @@ describe("a simulated run", () => {
 });
 
 const run = (...flags: readonly string[]) =>
-  kvtest(["run", "--simulate", "--time-limit", "2", "--out", out, "--json", ...flags]);
+  kvtestHere(["run", "--simulate", "--time-limit", "2", "--out", out, "--json", ...flags]);
 
 describe("kvtest run --simulate", () => {
   test("writes the same history for the same seed, byte for byte, and repeats its faults", async () => {
@@ -143,6 +143,7 @@ describe("kvtest run --simulate", () => {
       const ended = await run(...flags, "--seed", seed);
       dirs.push((JSON.parse(ended.stdout) as RunVerdict & { readonly dir: string }).dir);
     }
+    // The repetition has a process of its own, so that it shares no state with the others.
     const again = await kvtest(["run", "--like", dirs[0]!, "--out", out, "--json"]);
     dirs.push((JSON.parse(again.stdout) as RunVerdict & { readonly dir: string }).dir);
     const [first, second, other, replayed] = dirs.map((dir) =>

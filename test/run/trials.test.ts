@@ -35,7 +35,7 @@ async function runStore(
   }: { readonly seed?: number; readonly writeNode?: string; readonly [name: string]: unknown } = {},
 ) {
   const planned = planReference(
-    { ...SMALL, mode: "abd", trials: "n2 down, n3 isolated", ...options },
+    { ...SMALL, mode: "abd", trials: "n2 down, n3 isolated", recoveryTimeout: "20s", ...options },
     seed,
   );
   const events = await simulateEvents(planned, {
@@ -89,7 +89,7 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   [
     "hangs after a partition",
     (_, __, events) => hasEnded("partition", events),
-    /^invalid: 18\d s after the trial "n3 isolated", no write succeeds/,
+    /^invalid: 2\d s after the trial "n3 isolated", no write succeeds/,
   ],
   [
     "has a node that serves nothing after its restart",
@@ -140,7 +140,7 @@ test.each(["cas", "delete", "write"])(
 
 test("a store that stops for good during a read-back has not recovered", async () => {
   const verdict = await runStore((_, __, events) => events.some(({ f }) => f === "final"));
-  expect(verdict).toMatch(/^invalid: 18\d s after .* serves no read/);
+  expect(verdict).toMatch(/^invalid: 2\d s after .* serves no read/);
 });
 
 test("a store that has never served a key is not accused of failing to read it back", async () => {
@@ -178,7 +178,7 @@ test("a store that recovers slowly passes, unless the user allows less time", as
     );
     return node === "n2" && restart !== undefined && latestNs < restart.time + 150e9;
   };
-  expect(await runStore(slow)).toMatch(/^valid/);
+  expect(await runStore(slow, { recoveryTimeout: undefined })).toMatch(/^valid/);
   expect(await runStore(slow, { recoveryTimeout: "2s" })).toMatch(
     /^invalid: 2 s after .*--recovery-timeout/,
   );
