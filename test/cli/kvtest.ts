@@ -3,10 +3,10 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
-import { vi } from "vitest";
+import { expect, vi } from "vitest";
 import { runArguments } from "../../src/cli/program.js";
 
 export const repoRoot = fileURLToPath(new URL("../..", import.meta.url));
@@ -113,7 +113,14 @@ export async function repeatUntil<T>(
   for (let seed = firstSeed; ; seed++) {
     const result = await run(seed);
     if (isWanted(result) || seed === firstSeed + RUNS_MAX - 1) return result;
+    reportRepetition(`the run with seed ${seed} did not have the wanted result`);
   }
+}
+
+/** Every test that tries again says so with this line, which `.ci/run` lists at its end. */
+export function reportRepetition(why: string): void {
+  const { testPath = "", currentTestName = "" } = expect.getState();
+  console.warn(`REPEATED ${relative(repoRoot, testPath)} > ${currentTestName}: ${why}`);
 }
 
 /** The verdict is valid or invalid, not unknown. */

@@ -10,6 +10,7 @@ import { openUndoJournal, readUndoJournal } from "../../nemesis/host/undo-journa
 import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
 import { CLIENTS, CUT_MODES, type InjectionResult } from "../../nemesis/system.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
+import { reportRepetition } from "../cli/kvtest.js";
 import { waitUntil } from "./network/peers.js";
 
 const nodes = ["n1", "n2"];
@@ -174,6 +175,7 @@ test("the median delay of every distribution is within 20 % of the expected one"
     });
     let added = Number.POSITIVE_INFINITY;
     for (let tries = 0; tries < 4 && added >= 1.2 * median; tries++) {
+      if (tries > 0) reportRepetition(`the ${distribution} delay added ${added} ms`);
       const [p50, without] = await Promise.all([p50Of(slow), p50Of(plain)]);
       expect(p50, distribution).toBeGreaterThan(0.8 * median);
       added = p50 - without;

@@ -8,6 +8,7 @@ import { drawSchedule } from "./draw-schedule.js";
 import { CLIENTS, type System } from "../../nemesis/system.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
+import { reportRepetition } from "../cli/kvtest.js";
 import { waitUntil } from "./network/peers.js";
 
 const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
@@ -99,6 +100,7 @@ test("every fault of a drawn schedule happens at its time and is effective, and 
   // On a busy machine, a node may still be down when the next fault begins. Then another schedule
   // is run.
   for (let tries = 0; tries < 4 && (tries === 0 || !outcomes.every(isEffective)); tries++) {
+    if (tries > 0) reportRepetition("a node was still down when the next fault began");
     outcomes = await runDrawnSchedule(cluster, seed + tries);
     const others = outcomes.filter((outcome) => !isEffective(outcome));
     for (const { evidence } of others) {
