@@ -3,6 +3,8 @@
 /** Share of the rounds of randomised tests to run. System tests and soak runs set it to 1. */
 const share = Number(process.env["ROUNDS"] ?? 0.05);
 
+export const hasAllRounds = share >= 1;
+
 export const isSoakRun = process.env["SOAK"] !== undefined;
 
 /** The number of rounds of a randomised test. */

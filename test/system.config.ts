@@ -3,13 +3,19 @@
  * all random rounds.
  */
 
+import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import { UNIT_TESTS } from "./unit.config.js";
-import { SHARED_OPTIONS } from "./vitest.config.js";
+import { SEARCHES, SHARED_OPTIONS } from "./vitest.config.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
 const DOCUMENTATION = "test/docs/commands.system.ts";
+
+/** `npm test` runs only a part of these files. It has run all of the others. */
+const SAMPLED = readdirSync("test", { recursive: true, encoding: "utf8" })
+  .map((file) => `test/${file}`)
+  .filter((file) => file.endsWith(".test.ts"))
+  .filter((file) => /\/(rounds|long-tests)\.js"/.test(readFileSync(file, "utf8")));
 
 export default defineConfig({
   test: {
@@ -19,7 +25,12 @@ export default defineConfig({
     teardownTimeout: 60_000,
     projects: [
       {
-        test: { ...SHARED_OPTIONS, name: "all rounds", include: UNIT_TESTS, env: { ROUNDS: "1" } },
+        test: {
+          ...SHARED_OPTIONS,
+          name: "all rounds",
+          include: [...SAMPLED, ...SEARCHES],
+          env: { ROUNDS: "1" },
+        },
       },
       {
         // This is the longest file. Projects begin in the order of their names, so with one of its

@@ -1,5 +1,5 @@
 /**
- * Pure code only: no processes, no files. System and soak runs repeat these tests with all rounds.
+ * Pure code only: no processes, no files. Soak runs repeat these tests with new seeds.
  */
 
 import { defineConfig } from "vitest/config";

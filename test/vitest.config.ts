@@ -2,7 +2,14 @@
 
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
-import { defineConfig } from "vitest/config";
+import { defaultExclude, defineConfig } from "vitest/config";
+import { hasAllRounds } from "./rounds.js";
+
+/** These files search for planted bugs or estimate a probability. They run only with all rounds. */
+export const SEARCHES = [
+  "test/batch/{lucky-reruns,planted}.test.ts",
+  "test/reference/server/hunt/bugs.test.ts",
+];
 
 export const SHARED_OPTIONS = {
   // Processes, because the command line changes the working directory.
@@ -23,6 +30,7 @@ export default defineConfig({
     ...SHARED_OPTIONS,
     globalSetup: fileURLToPath(new URL("temporary-folder.ts", import.meta.url)),
     include: ["test/**/*.test.ts"],
+    exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
     maxWorkers: availableParallelism(),
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
     env: { JOB_NAME: "2 operations on 1 key" },

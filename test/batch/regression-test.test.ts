@@ -12,6 +12,7 @@ import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { freshDir } from "../cli/kvtest.js";
+import { oneIn } from "../long-tests.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */
@@ -43,7 +44,7 @@ const describeTest = (planned: PlannedTest) => {
   return { ...rest, last: createPlan(planned).known.at(-1)!.name };
 };
 
-test.each(["etcd", "postgres", "reference"])(
+oneIn(3).each(["etcd", "postgres", "reference"])(
   "the lines give the same test of %s again, whatever a campaign has drawn",
   async (name) => {
     const source = await requireDatabase(name);

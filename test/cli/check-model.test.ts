@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { kvtest } from "./kvtest.js";
+import { oneIn } from "../long-tests.js";
 
 const model = (body: string): string => `import { defineModel, INCONSISTENT } from "kvtest/checker";
 export default defineModel<Set<unknown>>({ name: "ids", init: new Set(), step(used, op) { ${body} } });`;
@@ -44,7 +45,7 @@ test("a violation is explained with the state of the model", async () => {
   );
 });
 
-test.each([
+oneIn(4).each([
   [model("return used.add(op.result);"), "changed a state"],
   [model("throw new Error('oops');"), "the model ids failed in step at generate (#0): oops"],
   ["export const other = 1;", "export default defineModel"],

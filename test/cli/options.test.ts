@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import type { RunConfig } from "../../src/core/test-spec.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { planReference } from "../config/plan-test.js";
+import { oneIn } from "../long-tests.js";
 
 let dir: string;
 beforeEach(() => {
@@ -110,20 +111,15 @@ test("a failure in ci prints the command that repeats its last attempt", async (
   expect((await here("ci --shard 2/2")).stderr).toContain("no test or trial is left for this part");
 });
 
-test("a sweep exits with 0 only if it can recommend a setting", async () => {
-  const sweep = async (flags: string) =>
-    (
-      await here(
-        `sweep ${SHORT} --nemesis none --runs 1 --jobs 1 --recovery-timeout 5 --seed 1 ${flags}`,
-      )
-    ).exitCode;
-  expect(await sweep("--write-quorum 0,1")).toBe(0);
-  expect(await sweep("--read-from leader,any --write-quorum 0 --replication-delay 200")).toBe(0);
-  expect(await sweep("--read-from any --write-quorum 0 --replication-delay 200,300")).toBe(1);
+oneIn(4).each([
+  ["--read-from any --write-quorum 0 --replication-delay 200,300", 1],
+  ["--write-quorum 0,1", 0],
+  ["--read-from leader,any --write-quorum 0 --replication-delay 200", 0],
   // No write is ever acknowledged.
-  expect(
-    await sweep("--write-quorum 1,2 --replication-delay 60000 --timeout 1000"),
-  ).toBeGreaterThan(0);
+  ["--write-quorum 1,2 --replication-delay 60000 --timeout 1000", expect.toBeOneOf([1, 2])],
+])("a sweep exits with 0 only if it can recommend a setting: %s", async (flags, exitCode) => {
+  const once = "--nemesis none --runs 1 --jobs 1 --recovery-timeout 5 --seed 1";
+  expect((await here(`sweep ${SHORT} ${once} ${flags}`)).exitCode).toEqual(exitCode);
 });
 
 test("a suite and the command line expect the same things", async () => {

@@ -10,6 +10,7 @@ import type { Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
 import { recountScores } from "../report/recount-figures.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
+import { oneIn } from "../long-tests.js";
 import { split } from "shlex";
 
 const dir = freshDir();
@@ -25,7 +26,8 @@ const read = (...path: readonly string[]): string => readFileSync(join(dir, ...p
 const squeeze = (text: string): string => text.replaceAll(/\s+/g, " ");
 const stripTags = (page: string): string => squeeze(page.replaceAll(/<[^>]*>/g, " "));
 
-const ALL_QUORUMS = "--mode quorum --read-quorum 1..3 --write-quorum 1..3";
+/** One setting has stale reads. The other has none, but is not linearizable. */
+const TWO_QUORUMS = "--mode quorum --read-quorum 1 --write-quorum 1,3";
 const sweeps = new Map<string, Promise<string>>();
 
 /** Returns what a sweep prints. Tests that ask for the same sweep share it. */
@@ -76,8 +78,9 @@ async function compareOutputs(command: string): Promise<Scorecard> {
   return scorecard;
 }
 
-test.each([
-  [ALL_QUORUMS, ["linearizable", "stale reads"]],
+oneIn(6).each([
+  [TWO_QUORUMS, ["linearizable", "stale reads"]],
+  ["--mode quorum --read-quorum 1..3 --write-quorum 1..3", ["linearizable", "stale reads"]],
   ["--mode sequencer --set reads=eventual --read-quorum 1..3 --write-quorum 1..3", ["stale reads"]],
   ["--mode leader --read-from leader,any --write-quorum 0..2", ["stale reads"]],
   ["--mode quorum --set read-repair=off --write-quorum 1 --expect fresh", ["converges"]],
@@ -145,7 +148,7 @@ test("the stale reads of the trials add up to those of the scorecard", async () 
 });
 
 test("a sweep says why a setting that is not linearizable has valid runs", async () => {
-  expect(squeeze(await sweep(ALL_QUORUMS))).toMatch(
+  expect(squeeze(await sweep(TWO_QUORUMS))).toMatch(
     /"linearizable" failed with [^.]*R=1 W=3[^.]* too, where a run only has to keep a weaker promise/,
   );
 });

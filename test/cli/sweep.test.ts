@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
+import { longTest } from "../long-tests.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 
@@ -15,48 +16,51 @@ test("the cluster grows with the largest write quorum, unless --nodes is given",
   expect(given.stderr).toContain('invalid value for --write-quorum: "5" (expected 0..4');
 });
 
-test("a write waits for the k-th fastest of five followers, and the first chart shows it", async () => {
-  const dir = freshDir();
-  // A write shares the reply of a later one to the same key, so there are far more keys than open
-  // writes.
-  const words =
-    "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1 --runs 1 --jobs 1";
-  await kvtestHere(words.split(" "), dir);
-  const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
-  const page = readFileSync(join(folder, "sweep.html"), "utf8");
-  expect(readFileSync(join(dir, "runs/index.html"), "utf8")).toMatch(
-    /\/sweep\.html".*No setting is valid/,
-  );
-  const [, chart = ""] = /role="img" aria-label="([^"]+)"/.exec(page) ?? [];
-  expect(chart).toMatch(/^Median latency of writes\. W=1: /);
-  const drawn = [...chart.matchAll(/: (\d+) ms/g)].map(([, ms]) => Number(ms));
-  // The medians of the order statistics of five uniform delays: those of Beta(k, 6 - k).
-  for (const [i, ms] of [129, 314, 500, 686, 871].entries()) {
-    expect(Math.abs(drawn[i]! / ms - 1), chart).toBeLessThan(0.1);
-  }
+longTest(
+  "a write waits for the k-th fastest of five followers, and the first chart shows it",
+  async () => {
+    const dir = freshDir();
+    // A write shares the reply of a later one to the same key, so there are far more keys than open
+    // writes.
+    const words =
+      "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1 --runs 1 --jobs 1";
+    await kvtestHere(words.split(" "), dir);
+    const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
+    const page = readFileSync(join(folder, "sweep.html"), "utf8");
+    expect(readFileSync(join(dir, "runs/index.html"), "utf8")).toMatch(
+      /\/sweep\.html".*No setting is valid/,
+    );
+    const [, chart = ""] = /role="img" aria-label="([^"]+)"/.exec(page) ?? [];
+    expect(chart).toMatch(/^Median latency of writes\. W=1: /);
+    const drawn = [...chart.matchAll(/: (\d+) ms/g)].map(([, ms]) => Number(ms));
+    // The medians of the order statistics of five uniform delays: those of Beta(k, 6 - k).
+    for (const [i, ms] of [129, 314, 500, 686, 871].entries()) {
+      expect(Math.abs(drawn[i]! / ms - 1), chart).toBeLessThan(0.1);
+    }
 
-  const { settings, recommendation } = JSON.parse(
-    readFileSync(join(folder, "sweep.json"), "utf8"),
-  ) as SweepReport;
-  expect(settings.map(({ properties }) => properties[1]?.state)).toEqual([
-    ...Array(4).fill("violated"),
-    "guaranteed",
-  ]);
-  expect(recommendation.sentences.join(" ")).toContain("The settings did not get the same load");
-  // Its reads are fresh, but a follower may show a write before the others have it.
-  expect(recommendation.title).toBe("No setting is valid");
-  expect(recommendation.sentences[0]).toMatch(
-    /^W=5 .*comes closest: .* but breaks another promise/,
-  );
-  expect(recommendation.sentences[1]).toMatch(/INVALID with .*W=5.*: it violated "linearizable"/);
-  const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
-  expect(links.length).toBeGreaterThanOrEqual(4);
-  for (const [, link] of links) {
-    expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
-  }
-});
+    const { settings, recommendation } = JSON.parse(
+      readFileSync(join(folder, "sweep.json"), "utf8"),
+    ) as SweepReport;
+    expect(settings.map(({ properties }) => properties[1]?.state)).toEqual([
+      ...Array(4).fill("violated"),
+      "guaranteed",
+    ]);
+    expect(recommendation.sentences.join(" ")).toContain("The settings did not get the same load");
+    // Its reads are fresh, but a follower may show a write before the others have it.
+    expect(recommendation.title).toBe("No setting is valid");
+    expect(recommendation.sentences[0]).toMatch(
+      /^W=5 .*comes closest: .* but breaks another promise/,
+    );
+    expect(recommendation.sentences[1]).toMatch(/INVALID with .*W=5.*: it violated "linearizable"/);
+    const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
+    expect(links.length).toBeGreaterThanOrEqual(4);
+    for (const [, link] of links) {
+      expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
+    }
+  },
+);
 
-test("the table of three replicas fits a terminal, and says what theory says", async () => {
+longTest("the table of three replicas fits a terminal, and says what theory says", async () => {
   const store =
     "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis partition+kill";
   const words = `sweep --simulate ${store} --trials down,isolated,majority --rate 100 --runs 1 --jobs 1 --seed 1`;

@@ -17,6 +17,7 @@ import { learnReplies } from "../../src/setup/init/learn.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { serveInMemory } from "./http-store.js";
+import { oneIn } from "../long-tests.js";
 
 /**
  * After how many milliseconds a node has a write. `place` is the node's distance from the owner of
@@ -103,7 +104,7 @@ test.each<[string, Partial<DatabaseDefinition>, RegExp]>([
   await expect(runStore(TWO_COPIES, fields)).rejects.toThrow(says);
 });
 
-test.each<[string, Delay, Partial<DatabaseDefinition>, RegExp]>([
+oneIn(2).each<[string, Delay, Partial<DatabaseDefinition>, RegExp]>([
   ["too few copies", ONE_COPY, { copies: 2 }, /k\d+ has 1 of 2 copies [^:]*: n\d has \d+\./],
   [
     "holders that differ",

@@ -23,6 +23,7 @@ import { run } from "../../src/run/run.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { type Reply, type Request, serve, serveInMemory } from "./http-store.js";
+import { oneIn } from "../long-tests.js";
 
 type Data = Map<string, string>;
 
@@ -794,7 +795,7 @@ test.each<[string, Follower]>([
   },
 );
 
-test.each<[string, (count: number) => boolean]>([
+oneIn(3).each<[string, (count: number) => boolean]>([
   ["three of four writes", (count) => count % 4 !== 0],
   ["every other write", (count) => count % 2 === 0],
   ["eight writes in a row", (count) => count % 12 >= 4],
@@ -887,7 +888,7 @@ const inPath: Follower = (data, { method, path }) => {
   return data.has(key) ? [200, `${data.get(key)}\n`] : [404];
 };
 
-test.each<[string, Store, { readonly [what: string]: string }, string]>([
+oneIn(6).each<[string, Store, { readonly [what: string]: string }, string]>([
   [
     "refuses line breaks",
     onBoth(refuses(/\\n/)),

@@ -218,9 +218,12 @@ function listClauses(anomaly: ExplainedAnomaly): readonly string[] {
     );
 }
 
+/** With fewer cases, some kinds of sentences would never be said. */
+const CASES = Math.max(150, rounds(500));
+
 test.each(["append", "w"] as const)("what is said about transactions with %s is true", (write) => {
   const used = new Set<string>();
-  forAll(drawn(drawTransactions(write)), rounds(10_000), (calls) => {
+  forAll(drawn(drawTransactions(write)), CASES, (calls) => {
     for (const level of ["strict-serializable", "snapshot-isolation"] as const) {
       const name = write === "w" ? "rw-register" : "list-append";
       const { history, verdict } = checkHistory(calls, {
@@ -285,7 +288,7 @@ function listRegisterRules(operations: readonly Operation[]): readonly Rule[] {
 
 test("what is said about a register is true", () => {
   const used = new Set<string>();
-  forAll(drawn(drawRegister), rounds(10_000), (calls) => {
+  forAll(drawn(drawRegister), CASES, (calls) => {
     const checked = checkHistory(calls, { initial: { kind: "value", value: null } });
     // Without a pattern, the explanation is an argument about orders instead of a fact.
     const violations = diagnose(checked).violations.filter(

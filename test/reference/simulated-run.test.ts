@@ -9,6 +9,8 @@ import { RUN_FILES } from "../../src/directory/archive.js";
 import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
+import { longTest, oneIn } from "../long-tests.js";
+import { rounds } from "../rounds.js";
 
 const out = freshDir();
 afterAll(() => rmSync(out, { recursive: true, force: true }));
@@ -23,7 +25,7 @@ describe("the workload scan", () => {
   const simulateScans = (flags: object) =>
     simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
 
-  test.each([
+  oneIn(7).each([
     { set: { isolation: "serializable" } },
     { set: { isolation: "repeatable-read" } },
     { set: { isolation: "snapshot-isolation" } },
@@ -37,7 +39,7 @@ describe("the workload scan", () => {
     expect([verdictOf(run, "isolation"), verdictOf(run, "converges")]).toEqual(["valid", "valid"]);
   });
 
-  test("tells repeatable read from serializable, which list-append cannot", async () => {
+  longTest("tells repeatable read from serializable, which list-append cannot", async () => {
     const flags = { set: { isolation: "repeatable-read" }, expect: "serializable" };
     expect((await simulateScans(flags)).verdict.because).toMatch(
       /not serializable: G(2|-single)[,.].* did not return /,
@@ -50,9 +52,9 @@ describe("the workload scan", () => {
 
 describe("a simulated run", () => {
   for (const mode of ["leader", "sequencer", "abd", "raft"]) {
-    test(`of mode ${mode} is valid under partition,kill,pause with two seeds`, async () => {
+    test(`of mode ${mode} is valid under partition,kill,pause`, async () => {
       let effective = 0;
-      for (let seed = 1; seed <= 2; seed++) {
+      for (let seed = 1; seed <= rounds(2); seed++) {
         const run = await simulateFlags({
           mode,
           nemesis: "partition,kill,pause",
@@ -116,7 +118,7 @@ describe("a simulated run", () => {
     expect([serializable.verdict.status, snapshot.verdict.status]).toEqual(["valid", "invalid"]);
   });
 
-  test("detects a planted bug", async () => {
+  longTest("detects a planted bug", async () => {
     const flags = { mode: "abd", replicationDelay: "0..60", nemesis: "kill", seed: "5" };
     const withBug = await simulateFlags({ ...flags, set: { bug: "abd-no-write-back" } });
     const withoutBug = await simulateFlags(flags);

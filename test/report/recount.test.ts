@@ -2,23 +2,27 @@
 
 import { expect, test } from "vitest";
 import { recountRun, recountSimulatedRuns } from "./recount-runs.js";
+import { longTest } from "../long-tests.js";
 
-test("a recount from the history agrees with every figure, title, sentence and arrow", async () => {
-  const titles = Object.keys(await recountSimulatedRuns(17, 3));
-  expect(titles).toEqual(
-    expect.arrayContaining(["stale read", "lost write", "lost update", "write skew"]),
-  );
-  expect(titles).toEqual(
-    expect.arrayContaining([
-      "outage",
-      "unsent",
-      "timeout",
-      "several trials",
-      "stale",
-      "inversions",
-    ]),
-  );
-}, 300_000);
+longTest(
+  "a recount from the history agrees with every figure, title, sentence and arrow",
+  async () => {
+    const titles = Object.keys(await recountSimulatedRuns(17, 3));
+    expect(titles).toEqual(
+      expect.arrayContaining(["stale read", "lost write", "lost update", "write skew"]),
+    );
+    expect(titles).toEqual(
+      expect.arrayContaining([
+        "outage",
+        "unsent",
+        "timeout",
+        "several trials",
+        "stale",
+        "inversions",
+      ]),
+    );
+  },
+);
 
 test("replicas whose lists differ only after a long common beginning are recounted too", async () => {
   const load = {

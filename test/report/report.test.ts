@@ -4,6 +4,7 @@ import { renderReport } from "../../src/report/report.js";
 import * as samples from "./sample-runs.js";
 import { brokenRun, hostileTransactions } from "./transactions.js";
 import { hostileSet } from "./workloads.js";
+import { rounds } from "../rounds.js";
 
 const KINDS = {
   invalid: samples.invalidRun(),
@@ -47,8 +48,8 @@ test("the content security policy allows only the style and the script of the pa
 });
 
 test("the same input gives the same page", async () => {
-  const page = await renderReport(samples.invalidRun(48_000));
-  expect(await renderReport(samples.invalidRun(48_000))).toBe(page);
+  const page = await renderReport(samples.invalidRun(rounds(48_000)));
+  expect(await renderReport(samples.invalidRun(rounds(48_000)))).toBe(page);
 });
 
 /** The text of the verdict, as shown without scripts. */

@@ -7,6 +7,7 @@ import { WORKLOADS } from "../../src/workload/presets.js";
 import { repoRoot } from "../cli/kvtest.js";
 import { createLyingStore } from "./lying-store.js";
 import { runService } from "./virtual-service.js";
+import { oneIn } from "../long-tests.js";
 
 const page = readFileSync(join(repoRoot, "checker/answers.md"), "utf8");
 const CHECKED = [...page.matchAll(/^\| (`.*?`) \| (.*?) \| .* \|$/gm)].flatMap(
@@ -29,12 +30,12 @@ test("the list has every workload", () => {
   expect(new Set(CHECKED.map(([workload]) => workload))).toEqual(new Set(WORKLOADS.keys()));
 });
 
-test.each([...WORKLOADS.keys()])("%s passes on a store that never lies", async (workload) => {
+oneIn(4).each([...WORKLOADS.keys()])("%s passes on a store that never lies", async (workload) => {
   const { status, because } = await judge(workload, null);
   expect(status, because).toBe("valid");
 });
 
-test.each(CHECKED)("%s catches a store that lies only in: %s", async (workload, answer) => {
+oneIn(7).each(CHECKED)("%s catches a store that lies only in: %s", async (workload, answer) => {
   const { verdicts, expectedChecks, because } = await judge(workload, answer);
   const refuted = verdicts.filter(
     ({ checker, status, role }) =>

@@ -9,6 +9,7 @@ import { expect, test } from "vitest";
 import type { Time } from "../../nemesis/time.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/definition.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
+import { oneIn } from "../long-tests.js";
 
 async function runLibrary(...given: Parameters<typeof runService>): Promise<string> {
   const { verdict } = await runService(...given);
@@ -83,7 +84,7 @@ function createLockLibrary(bug?: LibraryBug | ServerBug) {
 const CLIENT_TRIALS = { nemesis: "partition,delay", trials: "client" };
 const LOCK = { workload: "lock", ...CLIENT_TRIALS };
 
-test.each(["1", "2"])(
+oneIn(2).each(["1", "2"])(
   "a correct lock library passes all trials of single clients (seed %s)",
   async (seed) => {
     expect(await runLibrary(createLockLibrary(), { ...LOCK, seed })).toMatch(
@@ -102,7 +103,7 @@ test("a correct lock library passes drawn faults of single clients", async () =>
   expect(await runLibrary(createLockLibrary(), drawn)).toMatch(/^valid/);
 });
 
-test.each<[LibraryBug | ServerBug, RegExp]>([
+oneIn(3).each<[LibraryBug | ServerBug, RegExp]>([
   [
     "waits for a renewal that hangs",
     /\d{4} ms later its library had not yet reported.* partition .*\(client 0 hit\)/,
@@ -191,7 +192,7 @@ function createLockService(bug?: ServerBug) {
   });
 }
 
-test.each<[ServerBug | undefined, RegExp]>([
+oneIn(3).each<[ServerBug | undefined, RegExp]>([
   [undefined, /^valid: each lock had one holder/],
   [
     "renews the lease of another",
@@ -235,7 +236,7 @@ function createQueue(bug?: QueueBug) {
   });
 }
 
-test.each<[QueueBug | undefined, RegExp]>([
+oneIn(3).each<[QueueBug | undefined, RegExp]>([
   [
     undefined,
     /^valid: none of \d+ jobs was lost or had two workers within a lease \([1-9]\d* taken again\)/,

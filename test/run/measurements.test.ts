@@ -8,6 +8,7 @@ import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { storeOf } from "../reference/simulate.js";
 import { findDetails } from "../../checker/details.js";
+import { longTest, oneIn } from "../long-tests.js";
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
@@ -30,7 +31,7 @@ const expectWithinTenth = (value: number | null | undefined, expected: number): 
 
 const OUTAGE = ["--nodes", "3", "--time-limit", "6", "--faults", "at 2s isolate n1 for 3s"];
 
-test.each([
+oneIn(4).each([
   [3, 2],
   [20, 1],
   [20, 50],
@@ -97,10 +98,10 @@ async function listAvailable(options: string, trials: string): Promise<readonly 
   return rows.toSorted().map((row) => row.split(/ {2,}/).at(-1)!.replaceAll("\u00a0", " "));
 }
 
-test.each([
+oneIn(4).each([
+  [1, 3, "writes stop", "writes stop"],
   [1, 1, "yes", "yes"],
   [2, 2, "reads and writes stop", "yes"],
-  [1, 3, "writes stop", "writes stop"],
   [3, 1, "reads stop", "reads stop"],
 ])(
   "of three replicas with R=%i and W=%i, one is available: %s; two are: %s",
@@ -162,7 +163,7 @@ test("transactions that only read are still sent while those that write are bloc
   expect(read.duringFaults?.throughput).toBeGreaterThan(0.8 * 60);
 });
 
-test("a leader that is cut off for 9 of 10 s misses all limits on its service", async () => {
+longTest("a leader that is cut off for 9 of 10 s misses all limits on its service", async () => {
   const suite = join(repoRoot, "test/run/write-outage.yaml");
   const { exitCode, stdout } = await kvtestHere(["ci", suite], dir);
   expect(exitCode).toBe(1);
@@ -193,7 +194,7 @@ test("a store that is always slow stays available while a follower is down for t
 
 // The medians of the order statistics of five delays. With few keys, a later write of the same key
 // would often overtake.
-test.each([
+oneIn(5).each([
   [1, 129],
   [2, 314],
   [3, 500],

@@ -11,6 +11,7 @@ import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { runService } from "./virtual-service.js";
 import { wait } from "../../src/plan/cast.js";
+import { oneIn } from "../long-tests.js";
 
 const CALM: Trial = { name: "calm", actions: [wait(1000)] };
 const KILL: Trial = {
@@ -36,19 +37,22 @@ async function run(options: object, failFast = false) {
 
 const WORKLOADS = ["set", "counter", "list-append", "total-queue", "bank", "register"];
 
-test.each(WORKLOADS)("a correct store keeps the writes of %s in every trial", async (workload) => {
-  const { column, verdict } = await run({ mode: "raft", workload });
-  expect([verdict.status, verdict.lostWrites], verdict.because).toMatchObject([
-    "valid",
-    { count: 0, possibly: 0 },
-  ]);
-  expect([column("lost writes"), column("replicas agree")]).toEqual([
-    Array(3).fill("none"),
-    Array(3).fill("yes"),
-  ]);
-});
+oneIn(5).each(WORKLOADS)(
+  "a correct store keeps the writes of %s in every trial",
+  async (workload) => {
+    const { column, verdict } = await run({ mode: "raft", workload });
+    expect([verdict.status, verdict.lostWrites], verdict.because).toMatchObject([
+      "valid",
+      { count: 0, possibly: 0 },
+    ]);
+    expect([column("lost writes"), column("replicas agree")]).toEqual([
+      Array(3).fill("none"),
+      Array(3).fill("yes"),
+    ]);
+  },
+);
 
-test.each(["set", "set-full", "list-append", "total-queue"])(
+oneIn(4).each(["set", "set-full", "list-append", "total-queue"])(
   "lost writes of %s are in the row of their trial, and the total is the same",
   async (workload) => {
     const { verdict, column } = await run({ ...LOSSY, workload });
@@ -91,7 +95,7 @@ test("the checker of a workload says up to which trial its property held", async
   expect([verdict.status, ...column("set").slice(0, 2)]).toEqual(["invalid", "yes", "no"]);
 });
 
-test.each(["set", "register"])(
+oneIn(2).each(["set", "register"])(
   "--fail-fast begins no trial after the one that proves a violation of %s",
   async (workload) => {
     const options = { ...LOSSY, workload, expect: workload === "set" ? "set" : "linearizable" };
@@ -109,7 +113,7 @@ test("--fail-fast does not take a queue that was not drained yet for one that lo
   expect([verdict.status, column("trial")]).toEqual(["valid", TRIALS.map(({ name }) => name)]);
 });
 
-test.each([
+oneIn(4).each([
   "bank",
   "counter",
   "pn-counter",

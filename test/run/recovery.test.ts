@@ -7,6 +7,7 @@ import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
 import { wait } from "../../src/plan/cast.js";
 import type { Json } from "../../checker/base/json.js";
+import { oneIn } from "../long-tests.js";
 
 const TRIAL: Trial = { name: "first", actions: [wait(5000)] };
 
@@ -57,7 +58,7 @@ const KINDS = [
   ["lock", "renew", "renew"],
 ];
 
-test.each(KINDS)(
+oneIn(5).each(KINDS)(
   "%s: a store that stops serving %s is invalid, after minutes",
   async (workload, kind, name) => {
     const { summary, notes } = await judge(workload, (f, seconds) => f === kind && seconds > 4);
@@ -66,7 +67,7 @@ test.each(KINDS)(
   },
 );
 
-test.each(KINDS)(
+oneIn(5).each(KINDS)(
   "%s: a store that serves %s again after two minutes is valid",
   async (workload, kind) => {
     const { summary } = await judge(
@@ -85,7 +86,7 @@ test.each([
   expect(summary).toMatch(new RegExp(`^unknown: .*no ${kind} was answered`));
 });
 
-test.each(["list-append", "set", "total-queue"])(
+oneIn(3).each(["list-append", "set", "total-queue"])(
   "%s: a livelock that begins in the read-back is invalid",
   async (workload) => {
     const { summary } = await judge(workload, (_, __, phase) => phase === "final");

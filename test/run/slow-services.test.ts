@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import { type DatabaseClient, DefiniteError } from "../../src/index.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
+import { oneIn } from "../long-tests.js";
 
 /** The store refuses one method from the middle of a fault until some seconds after its end. */
 async function judge(
@@ -34,7 +35,7 @@ async function judge(
   return (await runService(client, options, { observer })).verdict;
 }
 
-test.each([
+oneIn(4).each([
   ["read", 4],
   ["cas", 4],
   ["delete", 4],
@@ -56,7 +57,7 @@ test("the summary names a service that was slow although the cluster had no outa
   );
 });
 
-test.each([
+oneIn(2).each([
   // After a trial, probes decide. Within it, the conflicts may be due to other clients.
   ["cas", 4, "invalid"],
   ["cas", 15, "unknown"],

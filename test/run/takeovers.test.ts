@@ -13,6 +13,7 @@ import { planReference } from "../config/plan-test.js";
 import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
 import { runTest } from "../../src/config/run-test.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
+import { oneIn } from "../long-tests.js";
 
 const NODES = ["n1", "n2", "n3"];
 const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;
@@ -112,7 +113,7 @@ test.each([false, true])(
   },
 );
 
-test.each([
+oneIn(3).each([
   [false, 60],
   [true, 60],
   [false, 5],
@@ -158,7 +159,7 @@ test("if no key depends on the supposed leader, each node is taken away", async 
   expect(others.map(({ nodes }) => nodes.join())).toEqual(NODES);
 });
 
-test.each([1, 2, 5])(
+oneIn(3).each([1, 2, 5])(
   "two leaders of the reference store are both asked at a low rate, seed %i",
   async (seed) => {
     const store = { set: "failover=naive", writeQuorum: 0, expect: "linearizable" };

@@ -14,6 +14,8 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
 import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
+import { rounds } from "../rounds.js";
+import { longTest, oneIn } from "../long-tests.js";
 
 const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
 
@@ -120,10 +122,12 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
     /^valid/,
   ],
 ])("a store that %s gets its verdict with every seed", async (_, isBroken, verdict) => {
-  for (let seed = 1; seed <= 3; seed++) expect(await runStore(isBroken, { seed })).toMatch(verdict);
+  for (let seed = 1; seed <= rounds(3); seed++) {
+    expect(await runStore(isBroken, { seed })).toMatch(verdict);
+  }
 });
 
-test.each(["cas", "delete", "write"])(
+oneIn(3).each(["cas", "delete", "write"])(
   "a node that serves everything but %s after its restart has not recovered",
   async (kind) => {
     const verdict = await runStore(
@@ -184,7 +188,7 @@ test("a store that recovers slowly passes, unless the user allows less time", as
   );
 });
 
-test("a trial that names the leader hits the node that leads at that time", async () => {
+longTest("a trial that names the leader hits the node that leads at that time", async () => {
   const hit = new Set<unknown>();
   for (let seed = 1; seed <= 3; seed++) {
     const options = { ...SMALL, mode: "raft", trials: "leader down, one follower down" };
@@ -334,7 +338,7 @@ test("a leader that comes back before anybody has replaced it is no failover", a
   );
 });
 
-test("the reference store passes the whole plan", async () => {
+longTest("the reference store passes the whole plan", async () => {
   const { verdict } = await runTest(planReference({ ...SMALL, mode: "raft", trials: "all" }), {
     out: null,
   });

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 import { runTest } from "../../../../src/config/run-test.js";
 import { toOptions } from "../../../../src/batch/sweep/settings.js";
 import {
@@ -10,6 +10,7 @@ import {
 import { planReference } from "../../../config/plan-test.js";
 import { evaluateProperties } from "./outcome.js";
 import { isPromised, COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
+import { oneIn } from "../../../long-tests.js";
 
 const SEEDS_MAX = 30;
 
@@ -34,7 +35,7 @@ const UNPROMISED: { readonly [row: string]: readonly [MatrixFault, readonly Matr
   "leader, naive failover, asynchronous": ["kill", PROPERTIES],
 };
 
-test.each(Object.entries(UNPROMISED))(
+oneIn(5).each(Object.entries(UNPROMISED))(
   "%s: simulated runs violate the unpromised properties, but no promised one",
   async (name, [fault, unpromised]) => {
     const row = MATRIX_ROWS.find((one) => one.name === name)!;

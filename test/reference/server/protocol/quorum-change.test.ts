@@ -25,6 +25,7 @@ import {
   type Simulated,
 } from "./simulated.js";
 import { rounds } from "../../../rounds.js";
+import { longTest } from "../../../long-tests.js";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const ring = (settings: Partial<QuorumConfig> = {}): QuorumConfig =>
@@ -110,7 +111,7 @@ describe("while nodes leave and join the ring, under kills, pauses and partition
     expect(done).toBeGreaterThan(SEEDS / 2);
   });
 
-  test("vector clocks: no acknowledged write is lost, and replicas agree", async () => {
+  longTest("vector clocks: no acknowledged write is lost, and replicas agree", async () => {
     const options = { ...withFaults, protocol: ring({ versioning: "vector-clock" }) };
     const { failed, unsettled, done } = await runWithChanges(options, hasConverged);
     expect(failed).toEqual([]);
@@ -118,23 +119,26 @@ describe("while nodes leave and join the ring, under kills, pauses and partition
     expect(done).toBeGreaterThan(SEEDS / 5);
   });
 
-  test("sloppy quorum with hints: no acknowledged write is lost, and replicas agree", async () => {
-    const protocol = ring({
-      sloppyQuorum: true,
-      hintedHandoffMs: 50,
-      antiEntropyMs: 50,
-      membershipMs: 50,
-    });
-    const { failed, unsettled, done } = await runWithChanges(
-      { ...withFaults, protocol },
-      hasConverged,
-    );
-    expect(failed).toEqual([]);
-    expect(unsettled).toBe(0);
-    expect(done).toBeGreaterThan(SEEDS / 5);
-  });
+  longTest(
+    "sloppy quorum with hints: no acknowledged write is lost, and replicas agree",
+    async () => {
+      const protocol = ring({
+        sloppyQuorum: true,
+        hintedHandoffMs: 50,
+        antiEntropyMs: 50,
+        membershipMs: 50,
+      });
+      const { failed, unsettled, done } = await runWithChanges(
+        { ...withFaults, protocol },
+        hasConverged,
+      );
+      expect(failed).toEqual([]);
+      expect(unsettled).toBe(0);
+      expect(done).toBeGreaterThan(SEEDS / 5);
+    },
+  );
 
-  test("tombstones: deleted keys stay deleted", async () => {
+  longTest("tombstones: deleted keys stay deleted", async () => {
     const protocol = ring({ versioning: "vector-clock", antiEntropyMs: 50, tombstoneGcMs: 2000 });
     const options = { ...withFaults, ...DELETES, protocol };
     const { failed, unsettled, done } = await runWithChanges(options, hasConverged);
@@ -143,7 +147,7 @@ describe("while nodes leave and join the ring, under kills, pauses and partition
     expect(done).toBeGreaterThan(SEEDS / 5);
   });
 
-  test("no repair: reads see all acknowledged writes", async () => {
+  longTest("no repair: reads see all acknowledged writes", async () => {
     const protocol = ring({ readRepair: false });
     const workload = { keys: 24, mix: { read: 0.7, write: 0.3, cas: 0 } };
     const lossy = { ...FIVE_NODES, protocol, network: { lossRate: 0.3 }, workload };

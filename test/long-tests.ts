@@ -1,0 +1,24 @@
+/**
+ * Marks tests that stay expensive however they are written, because what they claim needs whole
+ * runs or many cases. `npm test` runs a sample of them. `ROUNDS=1 npm test` and the system tests run
+ * them all, so every change must still pass them.
+ */
+
+import { test } from "vitest";
+import { hasAllRounds } from "./rounds.js";
+
+/**
+ * `oneIn(3).each` is `test.each` for a table in which each row takes another input through the same
+ * code. The sample has the rows 1, 4, 7 and so on.
+ */
+export function oneIn(step: number) {
+  const each = (rows: readonly unknown[]) =>
+    test.each(rows.filter((_, index) => hasAllRounds || index % step === 0));
+  // The rows are passed on unchanged, so all overloads of vitest hold.
+  return { each: each as typeof test.each };
+}
+
+/** Declares a test that takes seconds, and whose code a quicker test reaches too. */
+export function longTest(name: string, body: () => void | Promise<void>): void {
+  if (hasAllRounds) test(name, body);
+}
