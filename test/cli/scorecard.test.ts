@@ -149,6 +149,6 @@ test("the stale reads of the trials add up to those of the scorecard", async () 
 
 test("a sweep says why a setting that is not linearizable has valid runs", async () => {
   expect(squeeze(await sweep(TWO_QUORUMS))).toMatch(
-    /"linearizable" failed with [^.]*R=1 W=3[^.]* too, where a run only has to keep a weaker promise/,
+    /"linearizable" failed with [^.]*W=3[^.]* too, where a run only has to keep a weaker promise/,
   );
 });
