@@ -31,6 +31,11 @@ export default defineConfig({
     globalSetup: fileURLToPath(new URL("temporary-folder.ts", import.meta.url)),
     include: ["test/**/*.test.ts"],
     exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
+    // Most code runs too briefly here to repay the time that the compiler spends on inlining.
+    execArgv: [...SHARED_OPTIONS.execArgv, "--no-turbo-inlining"],
+    // A later run translates only the files that have changed, and no run translates the build.
+    experimental: { fsModuleCache: true },
+    server: { deps: { external: [/\/dist\/.*\.js$/] } },
     maxWorkers: availableParallelism(),
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
     env: { JOB_NAME: "2 operations on 1 key" },
