@@ -5,9 +5,10 @@ import { auditOutput, auditRuns } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
 import { PLAIN } from "./scenario.js";
 import { observeRun, type Truth } from "./truth.js";
+import { rounds } from "../rounds.js";
 
 test("kvtest says nothing false about a few simulated runs and their twins", async () => {
-  const tallies = await auditRuns({ runs: 6, twins: 1, seed: 2 });
+  const tallies = await auditRuns({ runs: Math.max(2, rounds(6)), twins: 1, seed: 2 });
 
   expect(tallies.filter(({ wrong }) => wrong > 0)).toEqual([]);
   expect(tallies.length).toBeGreaterThan(20);

@@ -121,7 +121,7 @@ test.each([
   expect(stderr).not.toContain("--simulate");
 });
 
-test("with --rate max, throughput is plotted on the page and in a separate file", async () => {
+longTest("with --rate max, throughput is plotted on the page and in a separate file", async () => {
   const dir = freshDir();
   const words = [
     "sweep",

@@ -50,7 +50,7 @@ test.each([
   ["valid", "--operations 20"],
   [
     "invalid",
-    "--mode quorum --read-quorum 1 --write-quorum 1 --expect linearizable --nemesis partition --time-limit 5",
+    "--mode quorum --read-quorum 1 --write-quorum 1 --expect linearizable --nemesis partition --time-limit 5 --rate 100",
   ],
 ])("the schema describes every field of a verdict that is %s", async (status, flags) => {
   const dir = freshDir();

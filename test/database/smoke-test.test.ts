@@ -23,7 +23,7 @@ import { run } from "../../src/run/run.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { type Reply, type Request, serve, serveInMemory } from "./http-store.js";
-import { oneIn } from "../long-tests.js";
+import { longTest, oneIn } from "../long-tests.js";
 
 type Data = Map<string, string>;
 
@@ -318,7 +318,7 @@ const REFUSES_WITH_200 = {
   more: AT_ANY_NODE,
 };
 
-test.each<[unknown, unknown, RegExp]>([
+oneIn(3).each<[unknown, unknown, RegExp]>([
   [
     { code: "done" },
     { code: "moved", to: "n1" },
@@ -341,7 +341,7 @@ test.each<[unknown, unknown, RegExp]>([
     ),
 );
 
-test.each([{ ok: DONE }, { ok: DONE, redirect: "/to" }])(
+oneIn(2).each([{ ok: DONE }, { ok: DONE, redirect: "/to" }])(
   "a store whose followers refuse with status 200 passes with %j",
   async (rules) => {
     const http = { write: { ...write, ...rules } };
@@ -350,7 +350,7 @@ test.each([{ ok: DONE }, { ok: DONE, redirect: "/to" }])(
   },
 );
 
-test.each([
+oneIn(2).each([
   ["delete", { path: "/kv/{key}" }],
   ["cas", cas],
 ])("the request for a %s of such a store needs `ok` too", async (f, request) => {
@@ -362,7 +362,7 @@ test.each([
   expect((await runStore(withRules({ ok: DONE }))).status).toBe("valid");
 });
 
-test.each<[string, unknown, object?]>([
+oneIn(2).each<[string, unknown, object?]>([
   ["the reply of the leader", { code: "done", node: "n2" }],
   ["a reply that `ok` lists", { code: "queued" }, { ok: [...DONE, { "/code": "queued" }] }],
 ])("a follower that drops writes with %s is invalid", async (_, reply, rules) => {
@@ -413,7 +413,7 @@ test("the baseline takes from the smoke test which nodes serve reads, and which 
   expect(asked.filter((path) => path.endsWith("probeAbsent"))).toEqual([]);
 });
 
-test("a store that breaks on the read of a missing key is left to the run", async () => {
+longTest("a store that breaks on the read of a missing key is left to the run", async () => {
   let isBroken = false;
   const breaks: Follower = (data, request) => {
     isBroken ||= request.path.endsWith("Pu");
@@ -515,7 +515,7 @@ const readsOldCopy = (write: Follower): Follower => {
   };
 };
 
-test("a stale read after a redirect is blamed on the node that answered", async () => {
+longTest("a stale read after a redirect is blamed on the node that answered", async () => {
   const redirectsReads: Follower = (data, request) =>
     request.method === "GET" && !request.path.includes("probe")
       ? [307, "", { location: `http://n2${request.path}` }]
@@ -538,7 +538,7 @@ test("a stale read after a redirect is blamed on the node that answered", async 
 
 const AT_LEADER = { clientNodes: "leader", writeNodes: undefined };
 
-test.each<[string, Follower, object?]>([
+oneIn(4).each<[string, Follower, object?]>([
   ["refuses writes", refusesWrites],
   ["fails writes", () => [500, "read-only"]],
   ["redirects writes", (_, { path }) => [307, "", { location: `http://n1${path}` }]],
@@ -837,29 +837,35 @@ test.each([
   expect("Unicode values" in readCoverage(history).untested).toBe(isOff);
 });
 
-test("a value that only a follower changes is a violation, also of the weakest model", async () => {
-  const cuts: Follower = (data, request) =>
-    keepTexts()(new Map([...data].map(([key, text]) => [key, text.slice(0, 255)])), request);
-  const flags = { ...MANY_KEYS, workload: "unique-register", expect: "monotonic-reads" };
-  const { status, because } = await runStore({ leader: keepTexts(), follower: cuts }, flags);
-  expect([status, because]).toEqual([
-    "invalid",
-    expect.stringMatching(/long values: n2 returned k\d+ changed to .*\(255 characters\)/),
-  ]);
-});
+longTest(
+  "a value that only a follower changes is a violation, also of the weakest model",
+  async () => {
+    const cuts: Follower = (data, request) =>
+      keepTexts()(new Map([...data].map(([key, text]) => [key, text.slice(0, 255)])), request);
+    const flags = { ...MANY_KEYS, workload: "unique-register", expect: "monotonic-reads" };
+    const { status, because } = await runStore({ leader: keepTexts(), follower: cuts }, flags);
+    expect([status, because]).toEqual([
+      "invalid",
+      expect.stringMatching(/long values: n2 returned k\d+ changed to .*\(255 characters\)/),
+    ]);
+  },
+);
 
-test("a store that breaks on a value of the smoke test does not pass, and a warning names the cause", async () => {
-  let isBroken = false;
-  const breaks: Follower = (data, request) => {
-    isBroken ||= request.body.includes("😀");
-    return isBroken ? [500, "cannot apply"] : keepTexts()(data, request);
-  };
-  const { status, warnings } = await runStore(onBoth(breaks));
-  expect([status, warnings]).toEqual([
-    "unknown",
-    expect.stringMatching(/no write succeeded any more .*500 cannot apply/),
-  ]);
-});
+longTest(
+  "a store that breaks on a value of the smoke test does not pass, and a warning names the cause",
+  async () => {
+    let isBroken = false;
+    const breaks: Follower = (data, request) => {
+      isBroken ||= request.body.includes("😀");
+      return isBroken ? [500, "cannot apply"] : keepTexts()(data, request);
+    };
+    const { status, warnings } = await runStore(onBoth(breaks));
+    expect([status, warnings]).toEqual([
+      "unknown",
+      expect.stringMatching(/no write succeeded any more .*500 cannot apply/),
+    ]);
+  },
+);
 
 test("a value that blocks one node is noticed, although the other node goes on", async () => {
   let isBlocked = false;
@@ -964,19 +970,22 @@ test("a delete that is ignored is found, and one with a wrong path is a mistake 
   );
 });
 
-test("deletes are left out where a weak model is expected, and one that found nothing is then no lost write", async () => {
-  const store = onBoth(keepTexts(), { http: DELETE });
-  const causal = await runStore(store, { workload: "unique-register", expect: "causal" });
-  expect([causal.status, readCoverage(causal.history).untested]).toMatchObject([
-    "valid",
-    { deletes: expect.stringContaining("weaker") },
-  ]);
-  const { status, history } = await runStore(store, { ...MANY_KEYS, expect: "converges" });
-  expect([status, history]).toEqual([
-    "valid",
-    expect.stringMatching(/"info","f":"write".*"mismatch: HTTP 404"/),
-  ]);
-});
+longTest(
+  "deletes are left out where a weak model is expected, and one that found nothing is then no lost write",
+  async () => {
+    const store = onBoth(keepTexts(), { http: DELETE });
+    const causal = await runStore(store, { workload: "unique-register", expect: "causal" });
+    expect([causal.status, readCoverage(causal.history).untested]).toMatchObject([
+      "valid",
+      { deletes: expect.stringContaining("weaker") },
+    ]);
+    const { status, history } = await runStore(store, { ...MANY_KEYS, expect: "converges" });
+    expect([status, history]).toEqual([
+      "valid",
+      expect.stringMatching(/"info","f":"write".*"mismatch: HTTP 404"/),
+    ]);
+  },
+);
 
 test("kvtest run, ci and doctor name the line in the suite", async () => {
   const { dir } = await createProject({ http: { read: { ...read, value: "/val" } } }, serve);

@@ -8,8 +8,10 @@ import { lineOf } from "../../checker/history/write.js";
 import { readHistoryFile } from "../../src/directory/history-file.js";
 import { drawsOf, randomEvents } from "../checker/linearizability/random.js";
 import { freshDir } from "../cli/kvtest.js";
+import { rounds } from "../rounds.js";
 
 const seed = Number(process.env["SEED"] ?? 31);
+const ROUNDS = Math.max(100, rounds(400));
 type Draw = () => number;
 
 const DAMAGES: { readonly [name: string]: (zipped: Buffer, draw: Draw) => Buffer } = {
@@ -35,7 +37,7 @@ test("a damaged gzip file is rejected, unless its content is unchanged", async (
   const path = join(freshDir(), "history.jsonl.gz");
   const counts = { rejected: 0, unchanged: 0 };
   const names = Object.keys(DAMAGES);
-  for (let round = 0; round < 400; round++) {
+  for (let round = 0; round < ROUNDS; round++) {
     const name = names[round % names.length]!;
     const shape = {
       processes: 3,
@@ -60,6 +62,6 @@ test("a damaged gzip file is rejected, unless its content is unchanged", async (
     if (read.ok && read.history.events > 0) expect(read.history, context).toEqual(whole.history);
     else if (!read.ok) expect(read.problems.length, context).toBeGreaterThan(0);
   }
-  expect(counts.rejected).toBeGreaterThan(280);
-  expect(counts.unchanged).toBeGreaterThan(2);
+  expect(counts.rejected).toBeGreaterThan(0.7 * ROUNDS);
+  expect(counts.unchanged).toBeGreaterThan(ROUNDS / 200);
 });

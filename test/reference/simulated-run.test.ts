@@ -16,7 +16,9 @@ const out = freshDir();
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
 const simulateFlags = (flags: object): Promise<JudgedHistory> =>
-  runTest(planReference({ timeLimit: "4", ...flags, simulate: true }, 0), { out: null });
+  runTest(planReference({ timeLimit: "4", rate: "200", ...flags, simulate: true }, 0), {
+    out: null,
+  });
 
 const verdictOf = ({ verdict }: JudgedHistory, checker: string): string | undefined =>
   verdict.verdicts.find((one) => one.checker === checker)?.status;
@@ -119,7 +121,13 @@ describe("a simulated run", () => {
   });
 
   longTest("detects a planted bug", async () => {
-    const flags = { mode: "abd", replicationDelay: "0..60", nemesis: "kill", seed: "5" };
+    const flags = {
+      mode: "abd",
+      rate: "500",
+      replicationDelay: "0..60",
+      nemesis: "kill",
+      seed: "5",
+    };
     const withBug = await simulateFlags({ ...flags, set: { bug: "abd-no-write-back" } });
     const withoutBug = await simulateFlags(flags);
     expect([withBug, withoutBug].map((run) => verdictOf(run, "linearizable"))).toEqual([
@@ -137,6 +145,8 @@ describe("kvtest run --simulate", () => {
     const flags = [
       "--nemesis",
       "partition,kill,pause,delay,packet,crash-loop,rolling",
+      "--nodes",
+      "3",
       "--rate",
       "50",
     ];

@@ -35,7 +35,7 @@ oneIn(4).each([...WORKLOADS.keys()])("%s passes on a store that never lies", asy
   expect(status, because).toBe("valid");
 });
 
-oneIn(7).each(CHECKED)("%s catches a store that lies only in: %s", async (workload, answer) => {
+oneIn(9).each(CHECKED)("%s catches a store that lies only in: %s", async (workload, answer) => {
   const { verdicts, expectedChecks, because } = await judge(workload, answer);
   const refuted = verdicts.filter(
     ({ checker, status, role }) =>

@@ -129,7 +129,7 @@ test("Raft needs an election without its leader, nothing without a follower, and
   }
 });
 
-test("a fault that ends as soon as writes succeed again has not stopped them", async () => {
+longTest("a fault that ends as soon as writes succeed again has not stopped them", async () => {
   const { stdout } = await simulate(
     "--nodes 3 --rate 100 --mode raft",
     "--trials",

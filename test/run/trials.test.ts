@@ -249,31 +249,34 @@ test.each([
   },
 );
 
-test("the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end", async () => {
-  const { history } = await runTest(
-    planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2),
-    {
-      out: null,
-    },
-  );
-  const { trials } = readRunRecord(history)!;
-  const listKeys = (from: number, to: number) =>
-    new Set(
-      history.operations
-        .filter(({ invoked }) => from < invoked && invoked < to)
-        .map(({ key }) => key),
+longTest(
+  "the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end",
+  async () => {
+    const { history } = await runTest(
+      planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2),
+      {
+        out: null,
+      },
     );
-  for (const { name, from, stopped, to } of trials.slice(0, -1)) {
-    const own = listKeys(from, stopped);
-    const older = [...listKeys(0, from)].filter((key) => !own.has(key));
-    const read = [...listKeys(stopped, to)];
-    expect(read, name).toEqual(expect.arrayContaining([...own]));
-    expect(read.length - own.size, name).toBe(Math.min(20, older.length));
-  }
-  expect(listKeys(trials.at(-1)!.stopped, Infinity)).toEqual(listKeys(0, Infinity));
-});
+    const { trials } = readRunRecord(history)!;
+    const listKeys = (from: number, to: number) =>
+      new Set(
+        history.operations
+          .filter(({ invoked }) => from < invoked && invoked < to)
+          .map(({ key }) => key),
+      );
+    for (const { name, from, stopped, to } of trials.slice(0, -1)) {
+      const own = listKeys(from, stopped);
+      const older = [...listKeys(0, from)].filter((key) => !own.has(key));
+      const read = [...listKeys(stopped, to)];
+      expect(read, name).toEqual(expect.arrayContaining([...own]));
+      expect(read.length - own.size, name).toBe(Math.min(20, older.length));
+    }
+    expect(listKeys(trials.at(-1)!.stopped, Infinity)).toEqual(listKeys(0, Infinity));
+  },
+);
 
-test("the trial of a follower never hits the leader, whichever node leads", async () => {
+longTest("the trial of a follower never hits the leader, whichever node leads", async () => {
   const leaders = new Set<unknown>();
   for (let seed = 1; seed <= 12; seed++) {
     const options = {

@@ -13,6 +13,7 @@ import { wrapStep } from "../../src/workload/step.js";
 import { isLinearizable } from "./linearizable.js";
 import { type SimulatedStore, simulateHistory, type StoreReply } from "./simulate-generator.js";
 import { atomicRegisters } from "./simulated-stores.js";
+import { oneIn } from "../long-tests.js";
 
 const concurrency = 10;
 /** The numbers of the operations during which the node of the first client has trouble. */
@@ -96,7 +97,7 @@ const CASES: readonly (readonly [string, (isBroken: boolean) => Trouble])[] = [
   ],
 ];
 
-test.each(CASES)(
+oneIn(3).each(CASES)(
   "a spare key shows a node that %s, and none accuses its correct twin",
   (_, create) => {
     for (let seed = 1; seed <= 10; seed++) {

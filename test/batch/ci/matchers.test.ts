@@ -5,6 +5,7 @@ import { errorMessage } from "../../../checker/base/text.js";
 import { defineModel, INCONSISTENT } from "../../../checker/index.js";
 import { matchers, toHistory } from "../../../src/vitest.js";
 import { kvtest, repoRoot } from "../../cli/kvtest.js";
+import { longTest } from "../../long-tests.js";
 
 const lines = (...events: readonly string[]): string =>
   events
@@ -60,7 +61,7 @@ const IMPOSSIBLE: readonly (readonly [judgedAs: string, ...operations: readonly 
   ["rw-register", 'txn [["w","x",1]]', 'txn [["r","x",null]] -> [["r","x",null]]'],
 ];
 
-test("the command line and the matchers agree on histories of every workload", async () => {
+longTest("the command line and the matchers agree on histories of every workload", async () => {
   const answers = await Promise.all(
     IMPOSSIBLE.map(async ([judgedAs, ...operations]) => {
       const events = operations.flatMap((operation, process) => {

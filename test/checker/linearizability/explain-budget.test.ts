@@ -8,6 +8,7 @@ import { pairEvents } from "../../../checker/history/pair.js";
 import { minimize } from "../../../checker/base/minimize.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
+import { oneIn } from "../../long-tests.js";
 
 /**
  * One client writes 1, 2, ... to each key and reads it back. `stale`: the last read of each key is
@@ -44,7 +45,7 @@ function countCalls(history: History): { readonly status: string; readonly calls
   return { status: checkLinearizable(history, { model }).status, calls };
 }
 
-test.each([1, 10])("explaining %i keys that cannot be shortened has one budget", (keys) => {
+oneIn(2).each([1, 10])("explaining %i keys that cannot be shortened has one budget", (keys) => {
   const valid = countCalls(countUp(10_000 / keys, { keys }));
   const invalid = countCalls(countUp(10_000 / keys, { keys, stale: true }));
   expect([valid.status, invalid.status]).toEqual(["valid", "invalid"]);

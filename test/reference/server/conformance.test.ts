@@ -5,6 +5,7 @@ import { simulateCluster } from "./hunt/simulate-cluster.js";
 import { NO_PROMISES, PROMISES } from "./modes.js";
 import { firstWithout, seedsWhere } from "./protocol/simulated.js";
 import { rounds } from "../../rounds.js";
+import { longTest } from "../../long-tests.js";
 
 /** Three at least, because one seed may have hardly any operation between its faults. */
 const SEEDS = Math.max(3, rounds(15));
@@ -29,7 +30,7 @@ describe("under crashes, pauses, partitions, lost and duplicated messages", () =
 
   for (const { mode, simulated, properties } of NO_PROMISES) {
     for (const [name, holds] of Object.entries(properties)) {
-      test(`${mode}: does not guarantee: ${name}`, async () => {
+      longTest(`${mode}: does not guarantee: ${name}`, async () => {
         expect(await firstWithout(SEEDS_MAX, simulated, holds)).not.toBeNull();
       });
     }

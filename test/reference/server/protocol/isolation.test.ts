@@ -24,6 +24,7 @@ import { rounds } from "../../../rounds.js";
 import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
 import { agree, type Dump, firstWithout, isWhole, type Simulated } from "./simulated.js";
 import { leaderConfig } from "./single-node.js";
+import { longTest } from "../../../long-tests.js";
 
 const SEEDS = rounds(50);
 /** Maximum number of seeds to find an anomaly that a level allows. */
@@ -263,13 +264,16 @@ describe("P7 whole-transactions", () => {
     });
   }
 
-  test("no node ever has a part of a transaction, and all nodes have the same data in the end", async () => {
-    const weak = protocolOf("read-uncommitted");
-    const asynchronous = protocolOf("serializable", { writeQuorum: 0 });
-    for (const protocol of [protocolOf("serializable"), delayed, weak, asynchronous]) {
-      expect(await firstPartial(protocol, SEEDS)).toBeNull();
-    }
-  });
+  longTest(
+    "no node ever has a part of a transaction, and all nodes have the same data in the end",
+    async () => {
+      const weak = protocolOf("read-uncommitted");
+      const asynchronous = protocolOf("serializable", { writeQuorum: 0 });
+      for (const protocol of [protocolOf("serializable"), delayed, weak, asynchronous]) {
+        expect(await firstPartial(protocol, SEEDS)).toBeNull();
+      }
+    },
+  );
 
   test("a follower that stores the keys of a transaction one by one is detected", async () => {
     const splitTransactions = (members: Members): Core => {
