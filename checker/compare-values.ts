@@ -25,6 +25,7 @@ import {
   signatureOf,
 } from "./model/signatures.js";
 import { parseMicroOps } from "./workload/written-once.js";
+import { isExactNumber } from "./base/numbers.js";
 
 interface ShapeOptions {
   /** Whether a read returns a list of the elements that were stored, instead of one value. */
@@ -97,6 +98,7 @@ const hasShape = (value: Json): boolean =>
 
 /** Such as `number` or `list(string)`. */
 function describeShape(value: Json): string {
+  if (isExactNumber(value)) return "number";
   if (value === null || typeof value !== "object") return typeof value;
   const members = new Set(Object.values<Json>(value).filter(hasShape).map(describeShape));
   return `${isArray(value) ? "list" : "map"}(${[...members].sort().join()})`;

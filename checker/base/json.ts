@@ -1,5 +1,7 @@
 /** JSON values: their type, type guards, parsing and equality. */
 
+import { parseExactJson } from "./numbers.js";
+
 export type Json =
   null | boolean | number | string | readonly Json[] | { readonly [name: string]: Json };
 export type JsonObject = { readonly [name: string]: Json };
@@ -18,13 +20,18 @@ export function isCount(json: Json | undefined): json is number {
 }
 
 /** Parses text that may be incomplete or edited. Returns undefined if it is not JSON. */
-export function parseJson(text: string): unknown {
+export function parseJson(text: string, parse: (text: string) => unknown = JSON.parse): unknown {
   try {
-    return JSON.parse(text);
+    return parse(text);
   } catch {
     return undefined;
   }
 }
+
+/** Like `parseJson`, for what a database returns, whose numbers must not be rounded. */
+export const parseData = (text: string): Json | undefined =>
+  // The cast is safe, because the parser gives only JSON values.
+  parseJson(text, parseExactJson) as Json | undefined;
 
 /** Deep equality. The order of an object's fields does not matter. */
 export function sameJson(a: Json, b: Json): boolean {

@@ -43,6 +43,7 @@ import {
 import { formatCount } from "../base/text.js";
 import { amountOf } from "../model/counter.js";
 import { suggestModel } from "./suggest-model.js";
+import { parseExactJson } from "../base/numbers.js";
 
 /**
  * One value for all keys, values by key, or "observed": for each key, the value that its first
@@ -57,8 +58,8 @@ export type Initial =
 export function parseInitial(text: string): Initial {
   if (text === "observed") return { kind: "observed" };
   try {
-    // JSON.parse returns nothing else.
-    return { kind: "value", value: JSON.parse(text) as Json };
+    // The parser returns nothing else.
+    return { kind: "value", value: parseExactJson(text) as Json };
   } catch {
     return { kind: "value", value: text };
   }

@@ -35,6 +35,7 @@ import {
   UNDERSCORE,
   ZERO,
 } from "./scanner-constants.js";
+import { parseDecimal } from "../base/numbers.js";
 
 export {
   QUOTE,
@@ -591,8 +592,6 @@ const HIGH = 1e9;
 const HIGH_DIGITS = 9;
 /** Numbers with at most this many digits are exact in a double. */
 const EXACT_DIGITS = 15;
-/** The most digits that `toPrecision` accepts. */
-const PRECISION_MAX = 100;
 
 /**
  * Finds the first quote in four little-endian bytes. Returns a number in which only the top bit of
@@ -650,41 +649,16 @@ function parseNumber(token: string, isEdn: boolean): { readonly parsed: number |
 
   const text = token.replace(/[NM]$/, "").replace(/^\+/, "");
   if (/^-?\d+$/.test(text)) return { parsed: ofInteger(BigInt(text)) };
-  const value = Number(text);
-  if (!Number.isFinite(value)) {
+  if (!Number.isFinite(Number(text))) {
     return `${cut(token)} is beyond what a 64-bit floating-point number can hold`;
   }
-  return { parsed: isExact(text, value) ? value : text };
+  return { parsed: parseDecimal(text) };
 }
 
 const ofInteger = (value: bigint): number | string =>
   value >= BigInt(Number.MIN_SAFE_INTEGER) && value <= BigInt(Number.MAX_SAFE_INTEGER)
     ? Number(value)
     : `${value}`;
-
-/**
- * Whether the double `value` prints as the decimal `text` again. If not, the decimal is kept as a
- * string, so that different decimals stay different.
- */
-function isExact(text: string, value: number): boolean {
-  const digits = decimalOf(text).replace(/e.*$/, "").length;
-  // Up to 15 digits, different decimals are different doubles.
-  if (digits <= EXACT_DIGITS) return true;
-  if (digits > PRECISION_MAX) return false;
-
-  const notations = [`${value}`, value.toPrecision(digits)];
-  return notations.some((other) => decimalOf(other) === decimalOf(text));
-}
-
-/** The significant digits and the exponent. Equal texts mean equal numbers. */
-function decimalOf(number: string): string {
-  const [mantissa = "", exponent = "0"] = number.toLowerCase().split("e");
-  const [whole = "", fraction = ""] = mantissa.replace("-", "").split(".");
-  const all = `${whole}${fraction}`;
-  const significant = all.replace(/^0+/, "");
-  const power = Number(exponent) + whole.length - (all.length - significant.length);
-  return `${significant.replace(/0+$/, "")}e${power}`;
-}
 
 const cut = (token: string): string => (token.length <= 40 ? token : `${token.slice(0, 37)}...`);
 

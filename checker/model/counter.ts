@@ -13,6 +13,7 @@ import { endOf, type Operation } from "../history/operation.js";
 import { parseInteger } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
+import { addIntegers, type ExactNumber, isExactNumber } from "../base/numbers.js";
 
 /** The conventions for the number that an update returns, as bits. */
 const ARGUMENT = 1;
@@ -24,7 +25,7 @@ const ANY = ARGUMENT | NEW_COUNT | OLD_COUNT;
  * The count. Once an update has returned a number, the state also has the bits of the conventions
  * that all results so far agree with.
  */
-export type CounterState = number | readonly [count: number, conventions: number];
+export type CounterState = number | readonly [count: ExactNumber, conventions: number];
 
 /** By how much an update changes the count. */
 export const amountOf = (op: Operation): number =>
@@ -34,24 +35,24 @@ const numberIn = (result: Json): Json | undefined =>
   typeof result === "object" && result !== null && "count" in result ? result["count"] : result;
 
 const returnsNumber = (op: Operation): boolean =>
-  op.type === "ok" && typeof numberIn(op.result) === "number";
+  op.type === "ok" && isExactNumber(numberIn(op.result));
 
 /**
  * The least and the most that a read may return. The read must include every update that completed
  * before it began, and may include any other that began before it ended.
  */
 export function findBounds(read: Operation, operations: readonly Operation[], initial: number) {
-  let least = initial;
-  let most = initial;
+  let least: ExactNumber = initial;
+  let most: ExactNumber = initial;
   for (const op of operations) {
     if (op.f === "read" || op.invoked > endOf(read)) continue;
     const amount = amountOf(op);
     const isIncluded = endOf(op) < read.invoked;
-    if (isIncluded || amount < 0) least += amount;
-    if (isIncluded || amount > 0) most += amount;
+    if (isIncluded || amount < 0) least = addIntegers(least, amount);
+    if (isIncluded || amount > 0) most = addIntegers(most, amount);
   }
 
-  return { least, most };
+  return { least: Number(least), most: Number(most) };
 }
 
 export const createCounter = (initial: number): Model<CounterState> => ({
@@ -64,8 +65,10 @@ export const createCounter = (initial: number): Model<CounterState> => ({
       return op.type !== "ok" || (op.result ?? 0) === count ? state : INCONSISTENT;
     }
 
-    const after = count + amountOf(op);
-    if (!returnsNumber(op)) return conventions === ANY ? after : [after, conventions];
+    const after = addIntegers(count, amountOf(op));
+    if (!returnsNumber(op)) {
+      return conventions === ANY && typeof after === "number" ? after : [after, conventions];
+    }
 
     const result = numberIn(op.result);
     const fitting =

@@ -10,6 +10,7 @@
 import { isArray, isCount, isObject, type Json } from "../base/json.js";
 import { countWhile } from "../base/lists.js";
 import { canonical } from "../history/canonical.js";
+import { isExactInteger, isExactNumber, isLongNumber } from "../base/numbers.js";
 
 /** Whether a read selects a row. A key that holds null has no row. */
 export interface Predicate {
@@ -95,25 +96,24 @@ type Order = (key: string) => string | number;
  * Returns what a scan selects, given the rows that it returned. Most stores sort texts by code
  * points, which is the order of their bytes in UTF-8. Stores in Java or JavaScript may sort by
  * UTF-16 code units. Of these two orders, only those that fit the returned rows are considered, and
- * a key counts as selected if all of them select it.
+ * a key counts as selected if all of them select it. Bounds beyond 2^53 are texts here, but may
+ * have been numbers, so for them the second order is that by size.
  */
 function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
   const keys = rows.map(([key]) => key);
   const byUnits = selectKeys(scan, keys);
-  const recode = (bound: Bound): Bound =>
-    typeof bound === "string" ? toCodePointOrder(bound) : bound;
+  const hasLongBound = [scan.from, scan.to].some(isLongNumber);
+  const toOtherOrder = hasLongBound ? toNumericOrder : toCodePointOrder;
+  const recode = (bound: Bound): Bound => (typeof bound === "string" ? toOtherOrder(bound) : bound);
 
   // Keys are compared only with these texts, and the orders agree on a text that needs no recoding.
   if ([scan.from, scan.to, ...keys].every((text) => recode(text) === text)) return byUnits;
 
   const recoded = selectKeys(
     { ...scan, from: recode(scan.from), to: recode(scan.to) },
-    keys.map(toCodePointOrder),
+    keys.map(toOtherOrder),
   );
-  const orders: readonly Predicate[] = [
-    byUnits,
-    (key, value) => recoded(toCodePointOrder(key), value),
-  ];
+  const orders: readonly Predicate[] = [byUnits, (key, value) => recoded(toOtherOrder(key), value)];
 
   const fitting = orders.filter((selects) => rows.every(([key, value]) => selects(key, value)));
   const required = fitting.length === 0 ? orders : fitting;
@@ -125,6 +125,10 @@ function selectRows(scan: Scan, rows: readonly Row[]): Predicate {
     },
   );
 }
+
+/** Gives integers of up to 256 bits the same length and sign, so that `<` compares them by size. */
+const toNumericOrder = (text: string): string =>
+  /^-?\d+$/.test(text) ? String(BigInt(text) + 2n * 10n ** 80n) : text;
 
 /**
  * Moves the surrogates (D800 to DFFF) above all other code units, so that `<` compares texts by
@@ -226,12 +230,16 @@ function parseCondition(condition: Json): Predicate | null {
   }
 
   if (typeof operand !== "number" || condition.length !== (test === "mod" ? 3 : 2)) return null;
-  if (test === "<") return (_, value) => typeof value === "number" && value < operand;
-  if (test === ">") return (_, value) => typeof value === "number" && value > operand;
-  return test === "mod" && operand > 0
-    ? (_, value) =>
-        typeof value === "number" && ((value % operand) + operand) % operand === remainder
-    : null;
+  if (test === "<") return (_, value) => isExactNumber(value) && Number(value) < operand;
+  if (test === ">") return (_, value) => isExactNumber(value) && Number(value) > operand;
+  if (test !== "mod" || operand <= 0) return null;
+
+  return (_, value) => {
+    if (!isExactNumber(value)) return false;
+    const areIntegers = isExactInteger(value) && Number.isInteger(operand);
+    const rest = areIntegers ? Number(BigInt(value) % BigInt(operand)) : Number(value) % operand;
+    return (rest + operand) % operand === remainder;
+  };
 }
 
 export type Row = readonly [key: string, value: Json];

@@ -15,11 +15,12 @@ import {
   listInvocations,
 } from "./evidence.js";
 import { formatCount } from "../base/text.js";
+import { addIntegers, type ExactNumber, isExactInteger, isExactNumber } from "../base/numbers.js";
 
 export interface BankOptions {
   readonly accounts: readonly string[];
-  /** The sum of all balances, at any time. */
-  readonly total: number;
+  /** The sum of all balances, at any time. Beyond 2^53, it is the text of its digits. */
+  readonly total: ExactNumber;
   /** Whether balances may be negative. */
   readonly negative: boolean;
 }
@@ -31,7 +32,7 @@ interface BankError extends Finding {
 
 export interface BankDetails extends FindingDetails {
   readonly reads: number;
-  readonly total: number;
+  readonly total: ExactNumber;
 }
 
 /**
@@ -92,9 +93,9 @@ const findErrors = (
   const balances = new Map<string, Json>(Object.entries(op.result));
   const unexpected = [...balances.keys()].filter((account) => !accounts.includes(account));
   const withoutNumber = accounts.filter(
-    (account) => balances.has(account) && typeof balances.get(account) !== "number",
+    (account) => balances.has(account) && !isExactNumber(balances.get(account)),
   );
-  const numbers = [...balances.values()].filter((balance) => typeof balance === "number");
+  const numbers = [...balances.values()].filter(isExactNumber);
   const total = withoutNumber.length > 0 ? null : sumBalances(numbers);
   const overdrawn = accounts.filter((account) => Number(balances.get(account) ?? 0) < 0);
 
@@ -105,9 +106,13 @@ const findErrors = (
   if (withoutNumber.length > 0) {
     errors.push(error("missing-balance", `no balance of ${withoutNumber.join(", ")}`));
   }
-  if (total !== null && total !== expected) {
+  if (total !== null && String(total) !== String(expected)) {
     errors.push(
-      error("wrong-total", `a total of ${total}, expected ${expected}`, Math.abs(total - expected)),
+      error(
+        "wrong-total",
+        `a total of ${total}, expected ${expected}`,
+        Math.abs(Number(total) - Number(expected)),
+      ),
     );
   }
   if (!negative && overdrawn.length > 0) {
@@ -125,10 +130,11 @@ const DECIMALS_MAX = 100;
  * Decimal amounts are rounded to the digits that floating point keeps, so that 0.1 + 0.2 is 0.3.
  * Integers are exact.
  */
-export const sumBalances = (balances: readonly number[]): number => {
-  const sum = balances.reduce((a, b) => a + b, 0);
-  if (balances.every(Number.isInteger)) return sum;
+export const sumBalances = (exact: readonly ExactNumber[]): ExactNumber => {
+  if (exact.every(isExactInteger)) return exact.reduce(addIntegers, 0);
 
+  const balances = Array.from(exact, Number);
+  const sum = balances.reduce((a, b) => a + b, 0);
   const magnitude = balances.reduce((a, b) => a + Math.abs(b), 0);
   const integerDigits = Math.ceil(Math.log10(magnitude));
   const decimals = Math.min(DECIMALS_MAX, Math.max(0, SIGNIFICANT_DIGITS - integerDigits));

@@ -72,6 +72,9 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
     const problem = problemOf(op.value, checker);
     if (problem !== null) return unsupportedHistory(checker, op, problem, details);
   }
+  const excess = findExcessiveAddition(adds);
+  if (excess !== null) return unsupportedHistory(checker, excess.op, excess.why, details);
+
   const malformed = reads.find(({ result }) => result !== null && typeof result !== "number");
   if (malformed !== undefined) {
     return unsupportedHistory(
@@ -117,6 +120,21 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
     details,
   };
 };
+
+/** Finds the addition from which on sums could be rounded, so that different counts look equal. */
+export function findExcessiveAddition(adds: readonly Operation[]) {
+  let sum = 0;
+  for (const op of adds) {
+    if (op.type !== "fail") sum += Math.abs(Number(op.value));
+    if (sum > Number.MAX_SAFE_INTEGER) {
+      return {
+        op,
+        why: `adds ${JSON.stringify(op.value)}, but all amounts together must stay below 2^53`,
+      };
+    }
+  }
+  return null;
+}
 
 const problemOf = (value: Json, checker: Name): string | null => {
   if (typeof value !== "number") return `adds ${JSON.stringify(value)}, expected a number`;

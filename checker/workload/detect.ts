@@ -13,6 +13,7 @@ import type { IsolationOptions } from "../check-isolation.js";
 import type { ReadHistory } from "../history/reader.js";
 import { suggestModel } from "../history/suggest-model.js";
 import { isArray, isObject } from "../base/json.js";
+import { isExactNumber } from "../base/numbers.js";
 
 /** A workload and the options of its checker, as far as the user has given them. */
 export interface WorkloadChoice
@@ -141,7 +142,7 @@ function bankOptionsOf({ operations }: History): BankOptions {
   for (const { f, type, result } of operations) {
     if (f !== "read" || type !== "ok" || result === null || typeof result !== "object") continue;
     const balances = Object.values<Json>(result);
-    if (balances.length === 0 || !balances.every((balance) => typeof balance === "number")) {
+    if (balances.length === 0 || !balances.every(isExactNumber)) {
       continue;
     }
     return {

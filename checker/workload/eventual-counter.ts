@@ -14,7 +14,7 @@ import {
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
-import { prefixSums } from "./counter.js";
+import { prefixSums, findExcessiveAddition } from "./counter.js";
 import { findFinalReads } from "./eventual-set.js";
 import { formatCount } from "../base/text.js";
 
@@ -56,6 +56,8 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
     const [op, value] = unsupported;
     return unsupportedHistory(checker, op, `${JSON.stringify(value)} is not an integer`, details);
   }
+  const excess = findExcessiveAddition(adds);
+  if (excess !== null) return unsupportedHistory(checker, excess.op, excess.why, details);
 
   const wrong = finalReads.filter(({ result }) => !sums.has(Number(result)));
   if (wrong.length > 0) {

@@ -17,6 +17,7 @@ import { readInput } from "../core/inputs.js";
 import { isRunDirectory } from "../directory/history-file.js";
 import { readModel } from "./load-model.js";
 import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./check-subject.js";
+import { parseExactJson } from "../../checker/base/numbers.js";
 
 export interface CheckFlags extends SubjectFlags {
   readonly json?: boolean;
@@ -101,7 +102,7 @@ function readInitial(text: string | undefined, problems: string[]): Initial | nu
   if (text === "observed" || !existsSync(text)) return parseInitial(text);
 
   try {
-    const value = JSON.parse(readInput(text)) as Json;
+    const value = parseExactJson(readInput(text)) as Json;
     if (value !== null && typeof value === "object" && !Array.isArray(value)) {
       return { kind: "by key", values: value as { readonly [key: string]: Json } };
     }

@@ -12,6 +12,7 @@ import {
 } from "../../checker/workload/workload.js";
 import { readExpected } from "../core/expectation.js";
 import type { RunConfig } from "../core/test-spec.js";
+import { parseDecimal } from "../../checker/base/numbers.js";
 
 export const CHECKABLE_NAMES: readonly CheckableWorkload["name"][] = [
   "register",
@@ -58,7 +59,7 @@ export const CHECK_SETTINGS: { readonly [name: string]: CheckSetting } = {
   "workload.total": {
     workload: "bank",
     expected: "a number",
-    parse: (text) => (/^-?\d+(?:\.\d+)?$/.test(text) ? { total: Number(text) } : null),
+    parse: (text) => (/^-?\d+(?:\.\d+)?$/.test(text) ? { total: parseDecimal(text) } : null),
   },
   "workload.negative-balances": {
     workload: "bank",

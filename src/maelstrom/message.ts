@@ -5,6 +5,7 @@
 import { isObject, type Json, type JsonObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
+import { parseExactJson } from "../../checker/base/numbers.js";
 
 /** The body of a request or reply. Requests have a `msg_id`, replies have an `in_reply_to`. */
 export type Body = JsonObject & { readonly type: string };
@@ -71,28 +72,6 @@ const describeField = (name: string, value: Json | undefined, expected: string):
   value === undefined
     ? `"${name}" is missing (expected ${expected})`
     : `"${name}" is ${JSON.stringify(value)} (expected ${expected})`;
-
-const LONG_NUMBER = /\d{16}|\d[eE]/;
-const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
-
-/**
- * Like JSON.parse, but returns integers beyond 2^53 as strings of digits. JSON.parse rounds them,
- * so that two different 64-bit ids could become equal.
- *
- * @throws SyntaxError
- */
-export function parseExactJson(text: string): unknown {
-  if (!LONG_NUMBER.test(text)) return JSON.parse(text);
-  return JSON.parse(text.replace(STRING_OR_NUMBER, quoteUnsafeInteger));
-}
-
-function quoteUnsafeInteger(token: string): string {
-  const value = Number(token);
-  if (token.startsWith('"') || Number.isSafeInteger(value) || !Number.isInteger(value)) {
-    return token;
-  }
-  return `"${/^-?\d+$/.test(token) ? token : BigInt(value)}"`;
-}
 
 /**
  * The error codes of the protocol. After a definite error, the operation did not happen and never
