@@ -60,7 +60,10 @@ export const checkBank = (history: History, options: BankOptions): Verdict<BankD
   }
 
   const wrongReads = new Set(errors.flatMap(({ proof }) => proof));
-  const worst = errors.reduce((a, b) => (b.deviation > a.deviation ? b : a));
+  const wrongTotals = errors.filter(({ kind }) => kind === "wrong-total");
+  const worst = (wrongTotals.length > 0 ? wrongTotals : errors).reduce((a, b) =>
+    b.deviation > a.deviation ? b : a,
+  );
   const kinds = Object.entries(details.counts).map(
     ([kind, count]) => `${kind} ${formatCount(count, "time")}`,
   );
@@ -69,6 +72,7 @@ export const checkBank = (history: History, options: BankOptions): Verdict<BankD
     checker,
     because: `${wrongReads.size} of ${formatCount(reads.length, "read")} returned impossible balances (${kinds.join(", ")}). ${worst.because}`,
     witness: collectWitness([...wrongReads]),
+    pattern: wrongTotals.length > 0 ? "wrong total" : "impossible balance",
     example: listInvocations(worst.proof),
     details,
   };
@@ -104,7 +108,7 @@ const findErrors = (
     errors.push(error("unexpected-account", `unknown accounts ${unexpected.join(", ")}`));
   }
   if (withoutNumber.length > 0) {
-    errors.push(error("missing-balance", `no balance of ${withoutNumber.join(", ")}`));
+    errors.push(error("missing-balance", `no balance of account ${withoutNumber.join(", ")}`));
   }
   if (total !== null && String(total) !== String(expected)) {
     errors.push(
@@ -116,7 +120,10 @@ const findErrors = (
     );
   }
   if (!negative && overdrawn.length > 0) {
-    errors.push(error("negative-balance", `a negative balance of ${overdrawn.join(", ")}`));
+    const debts = overdrawn.map(
+      (account) => `${JSON.stringify(balances.get(account))} in account ${account}`,
+    );
+    errors.push(error("negative-balance", `a negative balance of ${debts.join(", ")}`));
   }
   return errors;
 };

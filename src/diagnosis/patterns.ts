@@ -166,7 +166,11 @@ const PATTERNS = new Map<string, Words>(
     ],
     "wrong total": [
       "money appeared or vanished",
-      "the balances that one read returns do not add up, or are negative",
+      "the balances that one read returns do not add up",
+    ],
+    "impossible balance": [
+      "an account had an impossible balance",
+      "a balance is negative, is no number, or belongs to an unknown account",
     ],
     "wrong count": ["a counter was wrong", "a read is outside of what the additions so far allow"],
     "wrong elements": [

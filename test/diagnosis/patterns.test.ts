@@ -168,6 +168,7 @@ const TWINS: readonly (readonly [string, string, string, string, object?])[] = [
     "6",
     { workload: { name: "bank", total: 10 } },
   ],
+  ["impossible balance", "read nil -> {0 5 1 5}; read nil -> ?", "{0 11 1 -1}", "{0 10 1 0}"],
   ["wrong count", "add 1; read nil -> ?", "0", "1", named("counter")],
   ["wrong elements", "add 1; read nil -> ?", "[]", "[1]", named("set")],
   [
