@@ -133,7 +133,8 @@ function listSeen(op: Operation, hasElements: boolean): readonly Json[] {
 
 /**
  * A queue may say with a word or a negative number that it is empty. If one such answer is all that
- * came out without having been added, the reading takes it for null.
+ * came out without having been added, the reading takes it for null. That excuses nothing if the
+ * answer looks like the elements, or if the queue has also answered with null.
  */
 export const assumeEmptyAnswer: FindReading = (history) => {
   const { names, f, type, value, result, values } = columnsOf(history);
@@ -149,7 +150,20 @@ export const assumeEmptyAnswer: FindReading = (history) => {
   );
   if (answer === undefined || other !== undefined || !values.isScalar(answer)) return null;
 
+  const describeKind = (code: number): string => {
+    const element = values.value(code);
+    if (!hasShape(element)) return "empty";
+    return Number(element) < 0 ? "negative" : describeShape(element);
+  };
+  const isLikeElements = [...added].some(
+    (code) => code !== NULL && describeKind(code) === describeKind(answer),
+  );
+  const hasAnsweredNull = result.some(
+    (code, row) => isTaking[f[row]!]! && type[row] === OK && code === NULL,
+  );
+
   return {
+    isRemote: isLikeElements || hasAnsweredNull,
     history: withChanges(history, (_, row) => (result[row] === answer ? { result: null } : {})),
     because: `${formatShort(values.value(answer))} came out, but nobody added it: if it means that nothing was there, replace it by null with --map`,
   };
