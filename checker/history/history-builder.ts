@@ -351,14 +351,14 @@ export class HistoryBuilder {
    * Reports gaps in the indexes as lost lines, unless the events may have been left out on purpose.
    * Some tools remove the events of the nemesis, which come in pairs. Such a file has no faults, an
    * even number of missing events and no open operation. A file whose transactions have no
-   * invocations may have gaps too.
+   * invocations may have gaps too. Jepsen's history of one independent key lacks any number of
+   * events, but only whole operations.
    */
   #checkMissing(): void {
-    const mayLackOnlyNemesis =
-      this.#nemesis.length === 0 &&
-      this.#missing % 2 === 0 &&
-      !this.#openRow.view().some((openRow) => openRow >= 0);
-    if ((mayLackOnlyNemesis || this.#completions > 0) && !this.#isComplete) return;
+    const mayLackOnlyNemesis = this.#nemesis.length === 0 && this.#missing % 2 === 0;
+    const hasOpenOperation = this.#openRow.view().some((openRow) => openRow >= 0);
+    const mayBeSelection = (mayLackOnlyNemesis || this.isJepsen) && !hasOpenOperation;
+    if ((mayBeSelection || this.#completions > 0) && !this.#isComplete) return;
 
     const events = this.#missing === 1 ? "event" : "events";
     this.problems.add(
