@@ -272,7 +272,7 @@ export class HistoryReader {
     const found =
       transactions.count === 0 ? null : transactions.finish(table.columns(null, clients));
     translateWorkloads(table);
-    splitTuples(table, problems);
+    splitTuples(table, problems, records.hasCalls === true);
     const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
     if (assigned > 0) {
       assumed.push(

@@ -13,8 +13,8 @@ import { FAIL, OK, type OperationTable } from "./operation-columns.js";
 import type { Problems } from "./problems.js";
 import { NULL } from "./values.js";
 
-/** Moves the keys of tuples to the key column. */
-export function splitTuples(table: OperationTable, problems: Problems): void {
+/** Moves the keys of tuples to the key column. With `hasCalls`, records are whole operations. */
+export function splitTuples(table: OperationTable, problems: Problems, hasCalls: boolean): void {
   const { count, values, value, result, key, f, type, names, lines, invoked } = table;
   if (table.keys.names.length > 0 || table.transaction.length > 0) return;
 
@@ -31,17 +31,32 @@ export function splitTuples(table: OperationTable, problems: Problems): void {
 
   // Find a value that can only be a tuple. A cas from one list to another looks like a tuple with a
   // list as its key, so it does not count.
-  const evidenceRow = value.subarray(0, count).findIndex((code, row) => {
+  const suggestsTuples = (code: number, row: number): boolean => {
     if (takesRange[f[row]!] === true || !isTuple(code, row)) return false;
     // A history with scans must have keys, so there any pair counts as a tuple.
     if (takesRange.includes(true)) return true;
     return takesPair[f[row]!] === true
       ? values.lengthOf(values.member(code, 0)) === -1
       : isRead[f[row]!]! && values.member(code, 1) === NULL;
-  });
-  if (evidenceRow === -1) return;
+  };
+  const suggestingRow = value.subarray(0, count).findIndex(suggestsTuples);
+  if (suggestingRow === -1) return;
 
+  // The value of a whole read may be what it returned, and any register can hold a pair with null.
+  const mayBeResult = (row: number): boolean =>
+    hasCalls && isRead[f[row]!]! && type[row] === OK && value[row] === result[row];
+  const evidenceRow = value
+    .subarray(0, count)
+    .findIndex((code, row) => suggestsTuples(code, row) && !mayBeResult(row));
   const lineOf = (row: number): number => lines.buffer[invoked[row]!] ?? 0;
+  if (evidenceRow === -1) {
+    problems.add(
+      lineOf(suggestingRow),
+      `${values.text(value[suggestingRow]!)} is either one value, or a key and its value (expected a "key" in each operation)`,
+    );
+    return;
+  }
+
   const firstRow = findInitialRows(table.columns()) === null ? 0 : 1;
   for (let row = firstRow; row < count; row++) {
     if (takesRange[f[row]!] === true) continue;
