@@ -9,7 +9,12 @@
 
 import { memoize } from "./base/memoize.js";
 import type { ConsistencyName } from "./consistency/models.js";
-import { assumeEmptyAnswer, assumeNamedLocks, assumeOtherShape } from "./compare-values.js";
+import {
+  assumeEmptyAnswer,
+  assumeNamedLocks,
+  assumeOtherShape,
+  separateEmptyText,
+} from "./compare-values.js";
 import { assumeAbsentRows } from "./history/absent-rows.js";
 import type { FindReading } from "./history/search-readings.js";
 import { findUnusedAnswer, findUnusedCounts, findUnusedMember } from "./history/unused.js";
@@ -204,6 +209,7 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     judged = confirmViolation(asRead, { history: read.history, assumptions, judge });
   } else if (asRead.verdict.status === "valid") {
     judged = confirmValid(asRead, read, judge);
+    if (builtIn === "kv") judged = confirmEmptyTexts(judged, read, judge);
   }
   requireAllUsed(read, judged.verdict, builtIn);
 
@@ -446,6 +452,20 @@ function confirmValid(
   return leaveOpen(
     asRead,
     "the clock is too coarse to order the calls of each client, which may hide a violation: record finer times, or leave the clients out with --map",
+  );
+}
+
+/** A pass must not rest on two different answers that both stand for a missing key. */
+function confirmEmptyTexts(
+  judged: Judged,
+  { history }: ReadHistory,
+  judge: Readings["judge"],
+): Judged {
+  const strict = separateEmptyText(history, columnsOf(judged.history).initial);
+  if (strict === null || judge(strict, true).verdict.status === "valid") return judged;
+  return leaveOpen(
+    judged,
+    'the history is valid only if both null and "" stand for a missing key: if they do, replace "" by null with --map',
   );
 }
 

@@ -6,7 +6,7 @@
 import { isArray, type Json } from "./base/json.js";
 import { formatShort } from "./counterexample/counterexample.js";
 import { canonical } from "./history/canonical.js";
-import type { Operation } from "./history/operation.js";
+import type { History, Operation } from "./history/operation.js";
 import {
   columnsOf,
   OK,
@@ -26,6 +26,7 @@ import {
 } from "./model/signatures.js";
 import { parseMicroOps } from "./workload/written-once.js";
 import { isExactNumber } from "./base/numbers.js";
+import { parseRows } from "./model/predicate.js";
 
 interface ShapeOptions {
   /** Whether a read returns a list of the elements that were stored, instead of one value. */
@@ -185,3 +186,43 @@ export const assumeNamedLocks: FindReading = (history) => {
       "the values of acquire and release are either the names of several locks (make them keys with --map) or the owners of one lock (add --model lock)",
   };
 };
+
+/**
+ * The model `kv` lets a missing key read as "". If reads also return null, then null is how this
+ * store reports a missing key. Returns the history with an ordinary value in the place of "", or
+ * null if the question does not arise.
+ */
+export function separateEmptyText(
+  history: History,
+  initial: OperationColumns["initial"],
+): History | null {
+  const { names, f, type, result, values } = columnsOf(history);
+  const isRead = names.map(returnsValue);
+  const wasRead = (wanted: number): boolean =>
+    result.some((code, row) => code === wanted && type[row] === OK && isRead[f[row]!]!);
+  if (!wasRead(values.code("")) || !wasRead(NULL)) return null;
+
+  // No other value can stand for an empty text that is there from the start, or is appended to.
+  const listKeys = (isWanted: (op: Operation) => boolean) =>
+    new Set(history.operations.filter(isWanted).map(({ key }) => key));
+  const extended = listKeys((op) => op.f === "append");
+  const emptied = listKeys((op) => !returnsValue(op.f) && [op.value].flat().includes(""));
+  const replace = (key: string | null, value: Json): Json => {
+    if (initial.get(key) === "" || (extended.has(key) && emptied.has(key))) return value;
+    return value === "" ? "\0empty" : value;
+  };
+
+  return withChanges(history, (op) => {
+    if (op.f === "scan") {
+      return {
+        result: parseRows(op.result)?.map(([key, value]) => [key, replace(key, value)]) ?? null,
+      };
+    }
+    const isPair = op.f === "cas" || op.f.startsWith("versioned-");
+    const replaceIn = (value: Json): Json =>
+      isPair && isArray(value)
+        ? value.map((member) => replace(op.key, member))
+        : replace(op.key, value);
+    return { value: replaceIn(op.value), result: replaceIn(op.result) };
+  });
+}
