@@ -798,7 +798,7 @@ export class HistoryBuilder {
       this.#reportInvalid(record, `"key" is ${this.#quote(code)} (expected a string or a number)`);
       return NO_KEY;
     }
-    const number = this.table.keys.number(this.#values.text(code));
+    const number = this.table.numberKey(code);
     this.#keys.set(code, number);
     return number;
   }

@@ -144,3 +144,6 @@ export class HistoryRecord {
 }
 
 export const isTime = (field: number): boolean => field >= TIME && field <= END;
+
+/** Whether a field holds data of the workload: it is the key, the value or the result. */
+export const isData = (field: number): boolean => field >= KEY && field <= RESULT;

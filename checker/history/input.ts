@@ -4,6 +4,7 @@ import type { HistoryBuilder } from "./history-builder.js";
 import type { CallTable } from "./calls.js";
 import type { Json } from "./event.js";
 import type { MicroOperations } from "./micro-operations.js";
+import type { Notations } from "./notations.js";
 import type { Problems } from "./problems.js";
 import type { RecordReader } from "./record.js";
 import type { Scanner } from "./scanner.js";
@@ -15,7 +16,7 @@ export interface Input {
   readonly scanner: Scanner;
   readonly records: RecordReader;
   /** The user's function, which gets each record in place of `records`. */
-  readonly map: { take(record: Json, line: number): void } | null;
+  readonly map: { readonly notations: Notations; take(record: Json, line: number): void } | null;
   readonly calls: CallTable;
   readonly micro: MicroOperations;
   readonly operations: HistoryBuilder;

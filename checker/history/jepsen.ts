@@ -126,7 +126,7 @@ interface PolledLog {
  * skip a message that nobody has polled.
  */
 function unwrapLogs(table: OperationTable): void {
-  const { count, values, value, result, key, keys, f, names, type, process } = table;
+  const { count, values, value, result, key, f, names, type, process } = table;
   const microOperation = (code: number, name: string): readonly number[] => {
     const micro = values.lengthOf(code) === 1 ? values.itemsOf(values.member(code, 0)) : [];
     return micro.length > 0 && values.value(micro[0]!) === name ? [...micro] : [];
@@ -142,7 +142,7 @@ function unwrapLogs(table: OperationTable): void {
     const [, log, message] = microOperation(value[row]!, "send");
     if (log !== undefined && message !== undefined) {
       const [, , sent = message] = microOperation(result[row]!, "send");
-      key[row] = keys.number(values.text(log));
+      key[row] = table.numberKey(log);
       value[row] = message;
       result[row] = values.itemsOf(sent)[0] ?? result[row]!;
     }

@@ -106,7 +106,7 @@ export class LogFormat implements FormatReader {
     record.line = scanner.line;
 
     try {
-      scanner.within(text, () => {
+      scanner.within(`${text} `, () => {
         scanner.next();
         record.process = scanner.code();
         scanner.next();
@@ -114,6 +114,7 @@ export class LogFormat implements FormatReader {
         scanner.next();
         record.f = scanner.code();
         if (scanner.next() === 0) return;
+        if (record.process !== NEMESIS) scanner.notations = (map ?? records).notations;
         if (map === null) records.value();
         else record.value = scanner.code();
         // The rest is an error message, which may be truncated or not EDN.

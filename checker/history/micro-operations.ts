@@ -71,7 +71,7 @@ export class MicroOperations {
     if (isOpening(scanner.next())) {
       scanner.at++;
       const first = scanner.next();
-      if (first === QUOTE || first === COLON) name = scanner.code();
+      if (first === QUOTE || first === COLON) name = scanner.word();
     }
     scanner.at = at;
     return this.#isStep(name);
@@ -155,7 +155,7 @@ export class MicroOperations {
     scanner.at++;
     scanner.next();
 
-    const name = scanner.code();
+    const name = scanner.word();
     if (name === ADD) return false;
     if (!scanner.hasMore(close)) scanner.fail("a micro-operation has no key");
     const subject = scanner.code();

@@ -13,6 +13,7 @@ import { findLargest, groupRows } from "./int-columns.js";
 import { clientOf, copyOperation, type History, type Operation } from "./operation.js";
 import * as txn from "./transaction-columns.js";
 import { NULL, Values } from "./values.js";
+import { KeyNames } from "./notations.js";
 
 /** Codes in `type`. */
 export { OK, FAIL, INFO, TYPE_NAMES as TYPES } from "./transaction-columns.js";
@@ -302,6 +303,7 @@ export class OperationTable {
   readonly values: Values;
   readonly names = new Names();
   readonly keys = new Names();
+  readonly keyNames: KeyNames;
   readonly nodes = new Names();
   count = 0;
   process = new Int32Array(ROWS_MIN);
@@ -327,6 +329,12 @@ export class OperationTable {
 
   constructor(values: Values) {
     this.values = values;
+    this.keyNames = new KeyNames(values);
+  }
+
+  /** The number of the key with this code. */
+  numberKey(code: number): number {
+    return this.keys.number(this.keyNames.add(code));
   }
 
   /** Adds a row for an open operation. */

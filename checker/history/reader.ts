@@ -283,6 +283,12 @@ export class HistoryReader {
     if (unusedNames.length > 0) assumed.push(`not used: ${listFirst(unusedNames)}`);
 
     const history = historyOf(table.columns(found, clients), rest);
+    for (const { problem } of [table.keyNames, transactions.keyNames]) {
+      if (problem !== null) problems.add(0, problem);
+    }
+    for (const { notations } of map === null ? [records] : [map, records]) {
+      for (const { line, message } of notations.listProblems(history)) problems.add(line, message);
+    }
     if (this.#options.distinctValues === true) {
       for (const { line, message } of findRepeatedValues(columnsOf(history))) {
         problems.add(line, message);

@@ -7,6 +7,7 @@
 import type { FormatReader, Input } from "./input.js";
 import { CLOSE_LIST, COMMA, HASH, Incomplete, Malformed, OPEN_LIST, OPEN_MAP } from "./scanner.js";
 import { decodeUtf8 } from "./utf8.js";
+import { FIELD_NUMBERS, isData } from "./history-record.js";
 
 const OPEN_ROUND = 0x28;
 const CLOSE_ROUND = 0x29;
@@ -76,7 +77,12 @@ export class RecordFormat implements FormatReader {
 
       record.line = scanner.line;
       if (map !== null) {
-        map.take(scanner.values.value(scanner.code()), this.#recordLine);
+        // The function may take its data from any member that has no other meaning.
+        const code = scanner.record((name) => {
+          const field = FIELD_NUMBERS.get(name);
+          return field === undefined || isData(field) ? map.notations : null;
+        });
+        map.take(scanner.values.value(code), this.#recordLine);
         continue;
       }
 

@@ -4,6 +4,7 @@ import { isObject, type Json } from "../base/json.js";
 import { errorMessage, formatCount, formatNumber } from "../base/text.js";
 import type { Input } from "./input.js";
 import { Malformed } from "./scanner.js";
+import { Notations } from "./notations.js";
 
 /**
  * Says what a record of a file means. A record is an object of JSON, an operation of Jepsen, a row
@@ -18,6 +19,8 @@ import { Malformed } from "./scanner.js";
 export type RecordFunction = (record: never) => object | null;
 
 export class RecordMap {
+  /** How the file writes the values that the function gets. */
+  readonly notations: Notations;
   readonly #map: RecordFunction;
   readonly #input: Omit<Input, "map">;
   /** The number of records that the function has left out. */
@@ -28,6 +31,7 @@ export class RecordMap {
   constructor(map: RecordFunction, input: Omit<Input, "map">) {
     this.#map = map;
     this.#input = input;
+    this.notations = new Notations(input.scanner.values);
   }
 
   /** Maps the record of this line, and adds the result to the history or to its problems. */

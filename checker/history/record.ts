@@ -6,7 +6,7 @@
  * verifies the prediction by comparing the bytes that precede the value, such as `,"key":`.
  */
 
-import { FIELD_NUMBERS, isType, HistoryRecord, isTime } from "./history-record.js";
+import { FIELD_NUMBERS, isType, HistoryRecord, isTime, isData } from "./history-record.js";
 import type { MicroOperations } from "./micro-operations.js";
 import {
   ABSENT,
@@ -33,7 +33,8 @@ import {
   QUOTE as QUOTATION_MARK,
   type Scanner,
 } from "./scanner.js";
-import { NULL, TXN } from "./values.js";
+import { NULL, TXN, NEMESIS } from "./values.js";
+import { Notations } from "./notations.js";
 
 /** Larger times are dates: nanoseconds (or microseconds) since 1970. */
 const DATE_MIN = 1e15;
@@ -75,6 +76,7 @@ const UNKNOWN = new Member();
 
 export class RecordReader {
   readonly record = new HistoryRecord();
+  readonly notations: Notations;
   readonly #scanner: Scanner;
   readonly #micro: MicroOperations;
   /** The names that have no field, each with the line on which it first occurs. */
@@ -101,6 +103,7 @@ export class RecordReader {
   constructor(scanner: Scanner, micro: MicroOperations) {
     this.#scanner = scanner;
     this.#micro = micro;
+    this.notations = new Notations(scanner.values);
   }
 
   /**
@@ -126,7 +129,9 @@ export class RecordReader {
     if (this.#deferredAt !== -1) {
       const end = scanner.at;
       scanner.at = this.#deferredAt;
+      scanner.notations = this.notations;
       this.#readTransaction();
+      scanner.notations = null;
       scanner.at = end;
     }
     // Transactions of calls stay values, because their events are created later.
@@ -217,7 +222,11 @@ export class RecordReader {
         else end = -1;
       } else if (first === QUOTE && field < TIME) {
         scanner.at = at;
-        record.set(field, scanner.string());
+        const code = scanner.string();
+        record.set(field, code);
+        if (isData(field) && scanner.mayBeConfused(start)) {
+          this.notations.add(code, "text", record.line);
+        }
         at = scanner.at;
         end = bytes[at]! ^ ZERO;
       } else if (word === NULL_WORD && field < TIME && !scanner.isEdn) {
@@ -292,10 +301,12 @@ export class RecordReader {
     const scanner = this.#scanner;
     scanner.at = at;
     scanner.next();
+    if (isData(field) && this.record.process !== NEMESIS) scanner.notations = this.notations;
     if (field === VALUE) this.value();
     else if (isTime(field)) this.#readTime(field);
     else if (field === UNUSED) this.#hashUnused(name, scanner.code());
     else this.record.set(field, scanner.code());
+    scanner.notations = null;
     return scanner.at;
   }
 

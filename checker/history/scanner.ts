@@ -2,8 +2,9 @@
  * Reads JSON and EDN values from bytes directly to their codes, without creating objects.
  *
  * Both formats use the same scanner, so that they follow the same rules. EDN
- * (github.com/edn-format/edn) is converted to JSON: keywords, symbols and strings with the same
- * name are equal, sets are lists in a fixed order, and tags are ignored.
+ * (github.com/edn-format/edn) is converted to JSON: keywords and symbols become strings, sets
+ * become lists in a fixed order, and tags are dropped. `notations.ts` notices if that makes
+ * different values equal.
  */
 
 import { lookUp } from "../base/lists.js";
@@ -36,6 +37,7 @@ import {
   ZERO,
 } from "./scanner-constants.js";
 import { parseDecimal } from "../base/numbers.js";
+import { NOTATION_BY_BYTE, type Notations } from "./notations.js";
 
 export {
   QUOTE,
@@ -73,6 +75,10 @@ export class Scanner {
   /** The current line, from 1. */
   line = 1;
   isEdn = false;
+  /** Is told how each value is written. Null while the scanner reads anything but data. */
+  notations: Notations | null = null;
+  /** The notation of the latest form that began with `#`. */
+  #dispatched = "";
   /**
    * A cache of short strings. Each entry has three numbers: the first four bytes after the opening
    * quote, the next four bytes, and the code. Bytes after the closing quote are zero.
@@ -134,6 +140,7 @@ export class Scanner {
 
   /** Leaves all open lists after an exception. */
   reset(): void {
+    this.notations = null;
     this.#depth = 0;
     this.#memberStack.length = 0;
   }
@@ -157,7 +164,7 @@ export class Scanner {
           // `#_` discards the next form.
           this.at += 2;
           this.next();
-          this.code();
+          this.word();
         } else if (byte === COMMA) {
           this.at++;
         } else {
@@ -205,14 +212,55 @@ export class Scanner {
         this.at = at;
         return value;
       }
-      return this.#number();
     }
 
-    if (first === QUOTE) return this.string();
-    return this.#other(first);
+    const code = this.#form(first);
+    // A token at the end of the input may be incomplete, and is then read again.
+    if (
+      code < FALSE &&
+      this.notations !== null &&
+      this.at < this.end &&
+      this.mayBeConfused(start)
+    ) {
+      this.notations.add(code, this.#notationAt(start), this.line);
+    }
+    return code;
   }
 
-  /** Reads a value that begins with neither a digit nor a quote. */
+  /** Like `code`, for a value whose notation does not matter, such as the name of a step. */
+  word(): number {
+    const { notations } = this;
+    this.notations = null;
+    const code = this.code();
+    this.notations = notations;
+    return code;
+  }
+
+  /**
+   * Whether the value that has just been read from this position can have another notation. In JSON
+   * only a long number and its text can, which saves a lookup for nearly all values.
+   */
+  mayBeConfused(start: number): boolean {
+    if (this.isEdn) return true;
+    const first = this.bytes[start]!;
+    if (first !== QUOTE) return first <= NINE;
+    return this.at - start > EXACT_DIGITS && this.bytes[start + 1]! <= NINE;
+  }
+
+  /** The notation of the value that has just been read from this position. */
+  #notationAt(start: number): string {
+    const first = this.bytes[start]!;
+    return first === HASH ? this.#dispatched : NOTATION_BY_BYTE[first]!;
+  }
+
+  /** Reads the value that begins with this byte, and notes only the notations of its members. */
+  #form(first: number): number {
+    if (first === QUOTE) return this.string();
+    if (first === COLON && this.isEdn) return this.#keyword();
+    return first >= ZERO && first <= NINE ? this.#number() : this.#other(first);
+  }
+
+  /** Reads a value that is no string or keyword, and does not begin with a digit. */
   #other(first: number): number {
     if (
       !this.isEdn &&
@@ -244,7 +292,6 @@ export class Scanner {
     if (first === OPEN_ROUND) return this.#list(CLOSE_ROUND);
     if (first === HASH) return this.#dispatch();
     if (first === BACKSLASH) return this.#character();
-    if (first === COLON) return this.#keyword();
     return this.#symbol();
   }
 
@@ -324,6 +371,13 @@ export class Scanner {
   }
 
   #hasMoreAfterSpace(close: number): boolean {
+    // In EDN, usually a single space comes before the next number.
+    const following = this.bytes[this.at + 1]!;
+    if (this.isEdn && this.bytes[this.at] === 0x20 && following >= ZERO && following <= NINE) {
+      this.at++;
+      return true;
+    }
+
     let byte = this.next();
     if (byte === close) {
       this.at++;
@@ -364,7 +418,17 @@ export class Scanner {
     this.#depth--;
   }
 
-  #map(): number {
+  /** Reads a whole record. `notationsOf` gives the `notations` for each of its members. */
+  record(notationsOf: (name: string) => Notations | null): number {
+    if (this.bytes[this.at] === HASH) {
+      this.at++;
+      this.passTag();
+    }
+    return this.bytes[this.at] === OPEN_MAP ? this.#map(notationsOf) : this.code();
+  }
+
+  #map(notationsOf?: (name: string) => Notations | null): number {
+    const { notations } = this;
     if (++this.#depth > DEPTH_MAX) throw new Malformed(`nests deeper than ${DEPTH_MAX}`);
     const members: [string, number][] = [];
     const names = new Set<string>();
@@ -373,10 +437,15 @@ export class Scanner {
       this.at++;
     } else {
       do {
+        const { at } = this;
         const name = this.values.text(this.name());
+        if (this.isEdn) notations?.addName(name, this.#notationAt(at), this.line);
         if (names.has(name)) this.fail(`${name} is there twice`);
         names.add(name);
+
+        if (notationsOf !== undefined) this.notations = notationsOf(name);
         members.push([name, this.code()]);
+        this.notations = notations;
       } while (this.hasMore(CLOSE_MAP));
     }
     this.#depth--;
@@ -386,7 +455,7 @@ export class Scanner {
   /** Returns the code of an entry's name, and moves to its value. */
   name(): number {
     if (!this.isEdn && this.bytes[this.at] !== QUOTE) this.fail("expected a name in quotes");
-    const name = this.code();
+    const name = this.word();
     if (!this.isEdn) this.expect(COLON);
     const byte = this.next();
     if (byte === CLOSE_MAP || byte === 0) this.fail("a name has no value");
@@ -529,21 +598,31 @@ export class Scanner {
       this.#members(CLOSE_MAP);
       const members = this.#memberStack.buffer.slice(base, this.#memberStack.length).sort(byCode);
       this.#memberStack.length = base;
+      this.#dispatched = "set";
       return this.values.ofList(members, 0, members.length);
     }
-    if (this.bytes[this.at] === HASH) return this.values.code(`#${this.#token()}`);
-    this.passTag();
-    return this.code();
+    if (this.bytes[this.at] === HASH) {
+      this.#dispatched = "symbol";
+      return this.values.code(`#${this.#token()}`);
+    }
+
+    const tag = this.passTag();
+    const { at } = this;
+    const code = this.#form(this.bytes[at]!);
+    this.#dispatched = `#${tag} ${this.#notationAt(at)}`;
+    // No notation is noted for small integers, nil and booleans, so they keep their tag.
+    return code < FALSE ? code : this.values.code(`#${tag} ${this.values.text(code)}`);
   }
 
   /**
    * Skips a tag such as `#jepsen.history.Op` or `#:namespace` after its `#`, and moves to the
-   * tagged form.
+   * tagged form. Returns the tag.
    */
-  passTag(): void {
+  passTag(): string {
     const tag = this.#token();
     if (!/^:?[A-Za-z]/.test(tag)) this.fail(`#${tag} is not a tag`);
     if (this.next() === 0) this.fail("nothing follows the tag");
+    return tag;
   }
 
   #character(): number {

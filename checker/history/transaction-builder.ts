@@ -24,7 +24,8 @@ import {
   type TxnHistory,
   type TransactionWorkload,
 } from "./transaction-columns.js";
-import { isNumberText, NULL, type Values } from "./values.js";
+import { NULL, type Values } from "./values.js";
+import { KeyNames } from "./notations.js";
 
 const PROBLEMS_MAX = 100;
 
@@ -36,6 +37,8 @@ export class TransactionBuilder {
   readonly #keyCodes = new Ints();
   /** The key of each code. */
   readonly #keys = new CodeNumbers();
+  readonly #keysByName = new Map<string, number>();
+  readonly keyNames: KeyNames;
   readonly #elements = new Elements();
   readonly #lists = new Lists(this.#elements);
   readonly #predicates = new Map<number, Predicate>();
@@ -69,6 +72,7 @@ export class TransactionBuilder {
   constructor(values: Values, workload: TransactionWorkload | null) {
     this.values = values;
     this.workload = workload;
+    this.keyNames = new KeyNames(values);
   }
 
   get count(): number {
@@ -93,21 +97,26 @@ export class TransactionBuilder {
     this.#describedEnd = this.#storedEnd;
   }
 
-  /** The number of a key. 1 and "1" are the same key, as outside of transactions. */
+  /** The number of a key. */
   key(code: number): number {
     const known = this.#keys.get(code);
     return known === -1 ? this.#addKey(code) : known;
   }
 
   #addKey(code: number): number {
-    const name = this.values.value(code);
-    const plain = isNumberText(name) ? this.values.code(Number(name)) : code;
-    if (this.#keys.get(plain) === -1) {
-      this.#keys.set(plain, this.#keyCodes.length);
-      this.#keyCodes.push(code);
-    }
-    this.#keys.set(code, this.#keys.get(plain));
-    return this.#keys.get(code);
+    const key = this.#numberKey(this.keyNames.add(code), code);
+    this.#keys.set(code, key);
+    return key;
+  }
+
+  /** Keys are numbered by name, because the rows of a scan call the key 1 by the text "1". */
+  #numberKey(name: string, code: number): number {
+    const known = this.#keysByName.get(name);
+    if (known !== undefined) return known;
+
+    this.#keysByName.set(name, this.#keyCodes.length);
+    this.#keyCodes.push(code);
+    return this.#keyCodes.length - 1;
   }
 
   write(key: number, code: number): void {
@@ -139,7 +148,7 @@ export class TransactionBuilder {
 
     this.#describe(READ, step, NOTHING, rows.length);
     for (const [key, value] of rows) {
-      this.readRegister(this.key(this.values.code(key)), this.values.code(value));
+      this.readRegister(this.#numberKey(key, this.values.code(key)), this.values.code(value));
     }
   }
 
@@ -296,6 +305,8 @@ export class TransactionBuilder {
     if (this.workload === "list-append" && this.#repeats.size > 0) {
       this.#reportRepeatedAppends(txnType);
     }
+
+    if (this.keyNames.problem !== null) this.problem(0, "malformed", this.keyNames.problem);
 
     let byCompletion: Int32Array | undefined;
     return {

@@ -77,7 +77,7 @@ export function splitTuples(table: OperationTable, problems: Problems, hasCalls:
 
     // Split the argument. `[key from to]` leaves the pair `[from to]`.
     const keyCode = values.member(tuple, 0);
-    key[row] = table.keys.number(values.text(keyCode));
+    key[row] = table.numberKey(keyCode);
     if (tuple === argument) {
       value[row] =
         values.lengthOf(tuple) === 3

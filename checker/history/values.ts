@@ -54,16 +54,6 @@ const KNOWN = [
   "add",
 ].map((value) => encodeUtf8(JSON.stringify(value)));
 
-/**
- * Whether a value is the text of a number that is exact as a double, such as "15" or "1.50" but not
- * "015".
- */
-export const isNumberText = (value: Json): boolean =>
-  typeof value === "string" &&
-  value.length <= 16 &&
-  /^-?(?:0|[1-9]\d*)(?:\.\d+)?$/.test(value) &&
-  Math.abs(Number(value)) < 2 ** 53;
-
 /** Initial value of the hash (FNV-1a). */
 export const TEXT_HASH = 0x811c9dc5 | 0;
 

@@ -58,9 +58,13 @@ test.each<[what: string, text: string, verdict: string]>([
   [
     "a key as a number and as a text",
     inTurn("txn [[:w 1 5]]", 'txn [[:r "1" nil]] -> [[:r "1" 5]]'),
-    "valid",
+    expect.stringContaining('the keys 1 and "1" differ'),
   ],
-  ["a stale read of its text", inTurn("txn [[:w 1 5]]", 'txn [[:r "1" nil]]'), "invalid"],
+  [
+    "a stale read of its text",
+    inTurn("txn [[:w 1 5]]", 'txn [[:r "1" nil]]'),
+    expect.stringContaining('the keys 1 and "1" differ'),
+  ],
   [
     "infinity, and a map with a namespace",
     inTurn("write #:a{:b ##Inf}", "read nil -> #:a{:b ##-Inf}"),

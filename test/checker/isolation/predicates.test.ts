@@ -335,7 +335,7 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
               step.includes("delete")
                 ? [
                     step.replace(/delete (:.)/, "w $1 nil"),
-                    step.replace(/delete :(.)/, 'scan ["$1" "$1!"] {}'),
+                    step.replace(/delete :(.)/, "scan [:$1 :$1!] {}"),
                   ]
                 : [step],
             ),
