@@ -42,7 +42,8 @@ import { type CheckableWorkload, checkerForWorkload, checkWorkload } from "./wor
 import { checkCompletion } from "./run/completion.js";
 import { readRunRecord } from "./run/run-record.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
-import { formatCount } from "./base/text.js";
+import { formatCount, errorMessage } from "./base/text.js";
+import { formatRecord } from "./history/from-code.js";
 
 type Expected = CheckName | ConsistencyName | LevelName;
 
@@ -105,7 +106,7 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
   // Callers in JavaScript may pass anything.
   if (typeof given !== "object" || given === null) throw refuseInput();
   if (Symbol.iterator in given) {
-    return loadHistory(Array.from(given, (event) => JSON.stringify(event)).join("\n"), options);
+    return loadHistory(Array.from(given, formatLine).join("\n"), options);
   }
   if ("ok" in given && "history" in given) return given;
   if (!("operations" in given && "faults" in given)) throw refuseInput();
@@ -124,6 +125,14 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
     foreign: null,
     test: { startsEmpty: true },
   };
+}
+
+function formatLine(event: object, position: number): string {
+  try {
+    return formatRecord(event);
+  } catch (error) {
+    throw new HistoryError([{ line: position + 1, message: errorMessage(error) }]);
+  }
 }
 
 const refuseInput = (): HistoryError =>

@@ -7,10 +7,11 @@
  */
 
 import { isCount } from "../base/json.js";
-import { formatList } from "../base/text.js";
+import { formatList, errorMessage } from "../base/text.js";
 import type { FaultEvent, HistoryEvent, Json, OpEvent, RunEvent } from "./event.js";
 import { isOpEvent } from "./event.js";
 import { countClients, type History, isDump, type Operation } from "./operation.js";
+import { toJson } from "./from-code.js";
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 
@@ -39,7 +40,13 @@ export class Pairing {
     this.#events = event.index + 1;
 
     if (isOpEvent(event)) {
-      return event.type === "invoke" ? this.#invoke(event) : this.#complete(event);
+      let value: Json;
+      try {
+        value = toJson(event.value);
+      } catch (error) {
+        return errorMessage(error);
+      }
+      return event.type === "invoke" ? this.#invoke(event, value) : this.#complete(event, value);
     }
 
     if (event.phase === "run") this.#run.push(event);
@@ -60,7 +67,7 @@ export class Pairing {
     };
   }
 
-  #invoke(event: OpEvent): string | null {
+  #invoke(event: OpEvent, value: Json): string | null {
     const standing = this.#processes.get(event.process);
     if (standing === "retired") {
       return `process ${event.process} invokes ${event.f} after an operation with an unknown outcome (info), which ends a process`;
@@ -75,7 +82,7 @@ export class Pairing {
       f: event.f,
       key: event.key ?? null,
       type: "info",
-      value: event.value ?? null,
+      value,
       result: null,
       invoked: event.index,
       completed: null,
@@ -91,7 +98,7 @@ export class Pairing {
     return null;
   }
 
-  #complete(event: OpEvent): string | null {
+  #complete(event: OpEvent, result: Json): string | null {
     const open = this.#processes.get(event.process);
     if (open === undefined || open === "idle" || open === "retired") {
       return `process ${event.process} completes ${event.f} (${event.type}) without having invoked it`;
@@ -103,7 +110,7 @@ export class Pairing {
 
     // `add` handles invocations separately, so only the three completion types remain.
     open.type = event.type === "invoke" ? "info" : event.type;
-    open.result = event.value ?? null;
+    open.result = result;
     open.completed = event.index;
     open.completedTime = event.time;
     open.error = event.error ?? null;

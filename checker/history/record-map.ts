@@ -5,6 +5,7 @@ import { errorMessage, formatCount, formatNumber } from "../base/text.js";
 import type { Input } from "./input.js";
 import { Malformed } from "./scanner.js";
 import { Notations } from "./notations.js";
+import { formatRecord } from "./from-code.js";
 
 /**
  * Says what a record of a file means. A record is an object of JSON, an operation of Jepsen, a row
@@ -97,8 +98,5 @@ function formatOperation(operation: unknown): string {
     throw new TypeError('"type" is undefined (expected ok, fail or info)');
   }
 
-  return JSON.stringify(operation, (name, value: unknown) => {
-    if (Number.isNaN(value)) throw new TypeError(`"${name}" is NaN (expected a value of JSON)`);
-    return typeof value === "bigint" ? String(value) : value;
-  });
+  return formatRecord(operation);
 }

@@ -13,6 +13,7 @@ import { Bytes, Ints } from "./growable.js";
 import { appendUtf8, decodeUtf8, encodeUtf8 } from "./utf8.js";
 import { isArray } from "../base/json.js";
 import { NULL } from "./value-constants.js";
+import { isPlainObject, toJson } from "./from-code.js";
 
 export {
   NULL,
@@ -106,6 +107,8 @@ export class Values {
       const codes = value.map((member) => this.code(member));
       return this.ofList(codes, 0, codes.length);
     }
+    // Callers in JavaScript may pass any object, such as a Date, whose content is in no member.
+    if (!isPlainObject(value)) return this.code(toJson(value));
     const members = Object.entries(value).map(([name, member]): [string, number] => [
       name,
       this.code(member),

@@ -186,8 +186,19 @@ export class AdapterClient implements Client {
       if (isNestedTooDeeply(value)) {
         throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
       }
-      if (operations !== undefined) checkResult(op.f, result, isRead);
-      return { type: "ok", value, node: home, ...(result === undefined && { hasNoResult: true }) };
+      const isForeign = this.#options.isOwn !== true;
+      if (isForeign || operations !== undefined) checkResult(op.f, result, isRead);
+      // The checkers must see what the file will hold, also for a Date or a row of a driver.
+      const recorded =
+        isForeign && typeof value === "object"
+          ? (JSON.parse(JSON.stringify(value)) as Json)
+          : value;
+      return {
+        type: "ok",
+        value: recorded,
+        node: home,
+        ...(result === undefined && { hasNoResult: true }),
+      };
     } catch (error) {
       // A probe is not part of the history, so it only fails.
       if (error instanceof ClientMistake && operation !== undefined) throw error;

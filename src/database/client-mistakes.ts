@@ -15,7 +15,7 @@ export class ClientMistake extends UsageError {
 }
 
 /**
- * Checks the result of an operation of a custom workload. A write need not have a result.
+ * Checks the result of an operation. A write need not have a result.
  * @throws ClientMistake
  */
 export function checkResult(f: string, result: unknown, isRead: boolean): void {

@@ -56,8 +56,7 @@ function load(given: unknown, options: MatcherOptions): ReadHistory {
   if (given !== null && typeof given === "object" && Symbol.iterator in given) {
     // The events pass through the reader of JSON lines, which checks them and fills in `index`,
     // `time` and `key`.
-    const lines = Array.from(given as Iterable<unknown>, (event) => JSON.stringify(event));
-    return loadHistory(lines.join("\n"), options);
+    return loadHistory(given as Iterable<object>, options);
   }
   throw new TypeError(
     `invalid history: expected text, events or paired operations, got ${typeof given}`,
