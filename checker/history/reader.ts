@@ -29,6 +29,7 @@ import type { TxnHistory, TransactionWorkload } from "./transaction-columns.js";
 import { splitTuples } from "./tuples.js";
 import { decodeLatin1, encodeUtf8 } from "./utf8.js";
 import { Values } from "./values.js";
+import type { Json } from "../base/json.js";
 import { formatCount } from "../base/text.js";
 
 export const FORMATS = {
@@ -176,7 +177,7 @@ export class HistoryReader {
   }
 
   /** Reads a row of a table that the caller has parsed, in place of `push`. It needs `map`. */
-  pushRow(cells: { readonly [column: string]: string }, line: number): void {
+  pushRow(cells: Json, line: number): void {
     if (this.#format === null) this.#begin("table");
     this.#input.map?.take(cells, line);
   }
@@ -242,6 +243,8 @@ export class HistoryReader {
         problemCount: 1,
       };
     }
+
+    map?.end();
 
     // Jepsen's clients may add any member to an operation. Elsewhere it may be a key or an outcome.
     const unusedNames = [...records.unusedNames.keys()];

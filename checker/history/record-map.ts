@@ -17,7 +17,16 @@ import { formatRecord } from "./from-code.js";
  *
  * Only the caller knows the type of the records, so the function declares that of its parameter.
  */
-export type RecordFunction = (record: never) => object | null;
+export interface RecordFunction {
+  (record: never): object | null;
+  /** Is called after the last record, and returns what the function has held back. */
+  readonly end?: () => object | null;
+  /**
+   * Whether the first line of a table names its columns. If not, each row is a list. Default: it
+   * does, unless it has a number or a date.
+   */
+  readonly header?: boolean;
+}
 
 export class RecordMap {
   /** How the file writes the values that the function gets. */
@@ -29,6 +38,9 @@ export class RecordMap {
   /** How many of these name each operation, in files that have `f` or `op`. */
   readonly #leftOutByName = new Map<string, number>();
 
+  /** The line of the latest record. */
+  #line = 0;
+
   constructor(map: RecordFunction, input: Omit<Input, "map">) {
     this.#map = map;
     this.#input = input;
@@ -37,14 +49,28 @@ export class RecordMap {
 
   /** Maps the record of this line, and adds the result to the history or to its problems. */
   take(source: Json, line: number): void {
+    this.#line = line;
+    this.#read(() => {
+      // The function gets a copy, because equal values are shared among records.
+      const mapped = this.#map(JSON.parse(JSON.stringify(source)) as never);
+      if (mapped === null || [mapped].flat().length === 0) this.#leaveOut(source);
+      return mapped;
+    });
+  }
+
+  /** Adds what the function has held back until the end of the file. */
+  end(): void {
+    if (this.#map.end !== undefined) this.#read(this.#map.end);
+  }
+
+  #read(produce: () => object | null): void {
+    const line = this.#line;
     const { scanner, records, operations, calls } = this.#input;
     const { isEdn } = scanner;
     scanner.isEdn = false;
     records.record.line = line;
     try {
-      const texts = this.#apply(source);
-      if (texts.length === 0) this.#leaveOut(source);
-      for (const text of texts) {
+      for (const text of this.#apply(produce)) {
         scanner.within(text, () => records.read());
         (records.hasCalls === true ? calls : operations).take(records.record);
       }
@@ -68,10 +94,9 @@ export class RecordMap {
   }
 
   /** Returns the operations of a record as JSON. */
-  #apply(source: Json): readonly string[] {
+  #apply(produce: () => object | null): readonly string[] {
     try {
-      // The function gets a copy, because equal values are shared among records.
-      const mapped = this.#map(JSON.parse(JSON.stringify(source)) as never);
+      const mapped = produce();
       return mapped === null ? [] : [mapped].flat().map(formatOperation);
     } catch (error) {
       throw new Malformed(errorMessage(error));

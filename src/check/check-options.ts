@@ -127,9 +127,16 @@ export async function loadMap(
 
   let why = "expected a file such as map.mjs, with a function as its default export";
   try {
-    const exported = existsSync(file) ? await importUserModule(file) : null;
-    // The cast is safe, because the result of the function is checked for every record.
-    if (typeof exported === "function") return exported as RecordFunction;
+    const all: unknown = existsSync(file) ? await importUserModule(file, "all") : null;
+    const { default: map = all, end, header }: { [name: string]: unknown } = Object(all);
+    if (end !== undefined && typeof end !== "function") {
+      why = `its export "end" is ${JSON.stringify(end)}, expected a function`;
+    } else if (header !== undefined && typeof header !== "boolean") {
+      why = `its export "header" is ${JSON.stringify(header)}, expected true or false`;
+    } else if (typeof map === "function") {
+      // The cast is safe, because every result of the functions is checked.
+      return Object.assign((record: never) => map(record), { end, header }) as RecordFunction;
+    }
   } catch (error) {
     why = errorMessage(error).split("\n")[0]!;
   }

@@ -3,7 +3,7 @@
  * every meaning to the user: it gives no verdict until it has been filled in.
  */
 
-import { isObject, type Json } from "../../checker/base/json.js";
+import { isArray, isObject, type Json } from "../../checker/base/json.js";
 import { formatNumber } from "../../checker/base/text.js";
 import { readHistoryFile } from "../directory/history-file.js";
 
@@ -37,7 +37,9 @@ export async function draftMap(path: string, kept: Uint8Array[]): Promise<readon
   const map = (record: Json): null => {
     // Lines of text that differ only in their numbers are of one kind.
     if (typeof record === "string") countValue(survey, "record", record.replaceAll(/\d+/g, "0"));
-    else if (isObject(record) && record["process"] !== "nemesis") {
+    else if (isArray(record)) {
+      for (const [column, cell] of record.entries()) countValue(survey, `record[${column}]`, cell);
+    } else if (isObject(record) && record["process"] !== "nemesis") {
       countValue(survey, "record", record);
     }
     return null;
@@ -95,6 +97,7 @@ function describeField([field, counts]: readonly [string, ReadonlyMap<string, nu
 }
 
 const describeLines = (survey: Survey): readonly string[] => [
+  "// If an operation spans several lines, also export a function end() that returns the last one.",
   "// Each record is a line. The first kinds of lines, with 0 for any number:",
   ...Array.from(survey.get("record")!.keys(), (line) => `//   ${shorten(line)}`),
 ];

@@ -6,8 +6,11 @@ import { fileURLToPath } from "node:url";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { recordInput } from "./inputs.js";
 
-/** The default export of the file. Rejects with whatever loading it throws. */
-export async function importUserModule(file: string): Promise<unknown> {
+/** The default export of the file, or all its exports. Rejects with whatever loading it throws. */
+export async function importUserModule(
+  file: string,
+  wanted: "default" | "all" = "default",
+): Promise<unknown> {
   recordInput(file);
   recordInput(listLoadedScripts);
   // Imported here, because every command that accepts such a file would otherwise start 50 ms
@@ -20,9 +23,10 @@ export async function importUserModule(file: string): Promise<unknown> {
     "kvtest/checker": packageFile("dist/checker/index.js"),
     "kvtest/nemesis": packageFile("dist/nemesis/index.js"),
   };
-  return createJiti(import.meta.url, { alias, moduleCache: false }).import(resolve(file), {
-    default: true,
-  });
+  return createJiti(import.meta.url, { alias, moduleCache: false }).import(
+    resolve(file),
+    wanted === "all" ? {} : { default: true },
+  );
 }
 
 /**

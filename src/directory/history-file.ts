@@ -9,6 +9,7 @@ import { isDirectory } from "./files.js";
 import { findStoredTest } from "./store-folder.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { recordInput } from "../core/inputs.js";
+import { addTo } from "../../checker/base/lists.js";
 
 /**
  * A file is read in chunks of this size. Larger chunks would push the tables of the reader out of
@@ -49,8 +50,9 @@ export async function readHistoryFile(
   try {
     const table = /\.(csv|tsv)(?:\.gz|\.zst)?$/i.exec(path)?.[1]?.toLowerCase();
     if (table !== undefined) {
-      await readTable(path, table === "tsv" ? "\t" : ",", reader);
-    } else if (kept.length > 0) {
+      return await readTable(path, table === "tsv" ? "\t" : ",", options);
+    }
+    if (kept.length > 0) {
       for (const chunk of kept) reader.push(chunk);
     } else if (path !== "-" && isPlain(path)) {
       reader = new HistoryReader({ ...options, bytes: statSync(path).size });
@@ -69,23 +71,67 @@ export async function readHistoryFile(
   return reader.end();
 }
 
-/** Gives the rows of a table to the reader. The first line has the names of the columns. */
-async function readTable(path: string, delimiter: string, reader: HistoryReader): Promise<void> {
+/** A number, a date or a time. */
+const FIGURE = /^\s*-?\d[-+\d.,:/ eETZ]*$/;
+
+/**
+ * Reads a table. Unless the module of `--map` says whether there is a header, a first line with a
+ * figure is a row, and one whose words return in their columns is refused, so that no row is lost.
+ */
+async function readTable(
+  path: string,
+  delimiter: string,
+  options: ReadOptions,
+): Promise<ReadResult> {
   const { parse } = await import("csv-parse");
   const parser = parse({
     delimiter,
-    columns: true,
-    group_columns_by_name: true,
     bom: true,
     skip_empty_lines: true,
     relax_quotes: true,
     info: true,
   });
 
-  type Row = { readonly record: { [column: string]: string }; readonly info: { lines: number } };
+  const reader = new HistoryReader(options);
+  const declared = options.map?.header;
+  /** Undefined before the first line, and null if the table has no header. */
+  let names: readonly string[] | null | undefined;
+  let repeatedName: string | undefined;
+
+  type Row = { readonly record: readonly string[]; readonly info: { lines: number } };
   await pipeline(unpacked(chunksOf(path)), parser, async (rows: AsyncIterable<Row>) => {
-    for await (const { record, info } of rows) reader.pushRow(record, info.lines);
+    for await (const { record: cells, info } of rows) {
+      if (names === undefined) {
+        const isHeader = declared ?? !cells.some((cell) => FIGURE.test(cell));
+        names = isHeader ? cells : null;
+        if (isHeader) continue;
+      }
+      repeatedName ??= names?.find((name, column) => name !== "" && name === cells[column]);
+      reader.pushRow(names === null ? cells : nameCells(names, cells), info.lines);
+    }
   });
+
+  const read = reader.end();
+  if (declared !== undefined || options.map === undefined) return read;
+  if (repeatedName !== undefined) {
+    throw new Error(
+      `the first line may be a header or a row, because ${JSON.stringify(repeatedName)} occurs again in its column (expected "export const header = true" or "export const header = false" in the module of --map)`,
+    );
+  }
+  const note =
+    names === null
+      ? 'the first line was read as a row, so rows are lists ("export const header = true" changes that)'
+      : 'the first line was read as the header ("export const header = false" changes that)';
+  return { ...read, notes: [note, ...(read.notes ?? [])] };
+}
+
+/** The cells of a row by the names of their columns. Columns with the same name form a list. */
+function nameCells(names: readonly string[], cells: readonly string[]) {
+  const byName = new Map<string, string[]>();
+  for (const [column, name] of names.entries()) addTo(byName, name, cells[column]!);
+  return Object.fromEntries(
+    Array.from(byName, ([name, all]) => [name, all.length === 1 ? all[0]! : all] as const),
+  );
 }
 
 const begins = (bytes: Uint8Array, magic: readonly number[]): boolean =>
