@@ -25,6 +25,8 @@ export interface EdgeCase {
   readonly isPaddedAtEnd?: boolean;
   /** The share of its keys that get the edge case. Default: all. */
   readonly share?: number;
+  /** The keys that get the edge case whatever they draw. */
+  readonly keys?: readonly string[];
 }
 
 /** A text of at least this length with the number at both ends, so that truncation is noticed. */
@@ -60,7 +62,21 @@ export const EDGE_CASES = {
   "keys with combining accents": { pads: ["ae\u0301", "a\u00e9"] },
   "keys with percent-encoding": { pads: ["a%41", "aA"] },
   "keys that end in a space": { pads: [" ", ""], isPaddedAtEnd: true },
+  // A double rounds each of these odd numbers to a different even one. The smoke test allows that,
+  // so only a run can find a store that begins to round later. Its keys are written once, early.
+  "integers beyond 53 bits": {
+    first: String(2n ** 53n + 1n),
+    value: (n) => String(2n ** 53n + 5n + 4n * BigInt(n)),
+    keys: ["o0", "o1"],
+  },
 } as const satisfies { readonly [name: string]: EdgeCase };
+
+/**
+ * Whether a value is one of the "integers beyond 53 bits". They are held as texts, but a request in
+ * JSON carries them as numbers.
+ */
+export const isUnusualInteger = (value: Json): boolean =>
+  typeof value === "string" && /^9007199\d{9}$/.test(value);
 
 /** The name of an edge case. */
 export type EdgeCaseName = keyof typeof EDGE_CASES;
@@ -69,12 +85,26 @@ export type EdgeCaseName = keyof typeof EDGE_CASES;
 export const EDGE_CASE_NAMES = Object.keys(EDGE_CASES) as readonly EdgeCaseName[];
 
 /**
+ * Each key draws one of so many positions, some of which lie beyond the end of the list. Another
+ * number would give the keys of recorded runs other edge cases than they had.
+ */
+const POSITIONS = 30;
+const BY_KEY = new Map(
+  EDGE_CASE_NAMES.flatMap((name) => {
+    const { keys = [] }: EdgeCase = EDGE_CASES[name];
+    return keys.map((key) => [key, name] as const);
+  }),
+);
+
+/**
  * The edge case of a key in a run that uses these edge cases. Null: it is sent as it is, like at
- * least a fifth of all keys.
+ * least a sixth of all keys.
  */
 export function findEdgeCase(key: string, used: readonly string[]): EdgeCaseName | null {
-  // A fifth of the positions lie beyond the end of the list.
-  const name = EDGE_CASE_NAMES[uniformIndex(draw(0, 0, key), 1.25 * EDGE_CASE_NAMES.length)];
+  const fixed = BY_KEY.get(key);
+  if (fixed !== undefined && used.includes(fixed)) return fixed;
+
+  const name = EDGE_CASE_NAMES[uniformIndex(draw(0, 0, key), POSITIONS)];
   if (name === undefined || !used.includes(name)) return null;
   const { share = 1 }: EdgeCase = EDGE_CASES[name];
   return draw(0, 1, key) < share ? name : null;

@@ -9,7 +9,12 @@
 
 import type { Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
-import { type EdgeCase, type EdgeCaseName, EDGE_CASES } from "../../../checker/edge-cases.js";
+import {
+  type EdgeCase,
+  type EdgeCaseName,
+  EDGE_CASES,
+  isUnusualInteger,
+} from "../../../checker/edge-cases.js";
 import { sleep } from "../../../nemesis/timeout.js";
 import { shorten } from "../../core/exchange-text.js";
 import { formatText, previewValue } from "../encoding.js";
@@ -81,7 +86,8 @@ export async function tryEdgeCases(sender: Sender, survey: Survey): Promise<Trie
 
     // A plain sample of the same type is tried first, as a control. A store that converts every
     // text or boolean simply does not have this type, which is no defect.
-    const type = typeof sampleOf(edgeCase);
+    const sample = sampleOf(edgeCase);
+    const type = survey.templates !== null && isUnusualInteger(sample) ? "number" : typeof sample;
     const control: EdgeCase =
       type === "number" ? { pads: ["a", "b"] } : { first: type === "string" ? "v" : true };
     if (!controls.has(type)) controls.set(type, tryTwice(control, writer));
@@ -382,6 +388,9 @@ function explainRead(
   // A client of the user may have changed the key or the value itself.
   const source = templates === null ? `the client of ${node}` : node;
   const why = `${previewValue(sent)} was written${to}, but ${source} returned ${value === null ? "nothing" : returned}`;
+
+  // A store may limit the precision of numbers. If it keeps these now, it must keep them later.
+  if (isUnusualInteger(sent)) return untested(`${why}, which JSON allows`);
 
   const places = new Set(templates && listPlaces(templates, "key"));
   let isUndecided: boolean;

@@ -26,6 +26,7 @@ import {
   type ReplyRules,
   type Requests,
 } from "./template.js";
+import { parseDecimal, parseExactJson } from "../../../checker/base/numbers.js";
 
 const requestFields = {
   /** The service and the method, such as kv.Store/Get. */
@@ -206,7 +207,7 @@ async function call(
   const input = method.resolvedRequestType!;
   const output = method.resolvedResponseType!;
   // The smoke test has checked that the body is JSON.
-  const message = encode(input, toMessage(input, JSON.parse(request.body) as Json));
+  const message = encode(input, toMessage(input, parseExactJson(request.body) as Json));
   const answer = await sendUnary(client, { ...request, message }, signal);
 
   signal.throwIfAborted();
@@ -216,18 +217,22 @@ async function call(
 
   const fields = output.toObject(output.decode(answer), {
     defaults: true,
-    longs: Number,
     enums: String,
   });
   const text = JSON.stringify(
     fields,
     function (this: { readonly [name: string]: unknown }, name, value: unknown) {
       const held = this[name];
+      if (isLong(held)) return parseDecimal(held.toString());
       return held instanceof Uint8Array ? Buffer.from(held).toString() : value;
     },
   );
   return { status: 200, code: "", text, isJson: true };
 }
+
+/** Whether this is a 64-bit integer of protobufjs. */
+const isLong = (value: unknown): value is { readonly __isLong__: true; toString(): string } =>
+  typeof value === "object" && value !== null && "__isLong__" in value;
 
 /** The serializer for gRPC calls, whose messages are already encoded as bytes. */
 const keep = (bytes: Buffer): Buffer => bytes;

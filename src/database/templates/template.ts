@@ -13,6 +13,7 @@ import type { Output, Parsed } from "../../core/fields.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../../core/nesting.js";
 import { fillTemplate } from "../database-client.js";
 import type { TlsSettings } from "../tls.js";
+import { isUnusualInteger } from "../../../checker/edge-cases.js";
 
 const httpStatus = z.int().min(100).max(599);
 const replyPattern = z.union(
@@ -275,7 +276,9 @@ export function fillJson(body: string, operands: { readonly [name: string]: Json
   const encodeAll = (encode: (value: Json) => string) =>
     Object.fromEntries(Object.entries(operands).map(([name, value]) => [name, encode(value)]));
   const inString = encodeAll((value) => JSON.stringify(toText(value)).slice(1, -1));
-  const bare = encodeAll((value) => JSON.stringify(value));
+  const bare = encodeAll((value) =>
+    isUnusualInteger(value) ? toText(value) : JSON.stringify(value),
+  );
   return body.replace(/"(?:[^"\\]|\\.)*"|\{\w+\}/g, (part) =>
     fillTemplate(part, part[0] === '"' ? inString : bare),
   );
