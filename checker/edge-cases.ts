@@ -9,6 +9,7 @@ import { draw, uniformIndex } from "./base/random.js";
 import type { History, Operation } from "./history/operation.js";
 import { readRunRecord } from "./run/run-record.js";
 import type { Verdict } from "./verdict.js";
+import { columnsOf } from "./history/operation-columns.js";
 
 /** How a key, and the numbers that are written to it, are sent to the database. */
 export interface EdgeCase {
@@ -111,15 +112,26 @@ export function findEdgeCase(key: string, used: readonly string[]): EdgeCaseName
 }
 
 /**
+ * What a read returns if its reply was a success, but stands for no value that was written.
+ */
+export type UnexpectedReply = { readonly unexpectedReply: string };
+
+export const isUnexpectedReply = (value: Json): value is UnexpectedReply =>
+  isObject(value) && typeof value["unexpectedReply"] === "string";
+
+/**
  * Finds keys and values that the database has changed: in the probes before the run, or in a read
  * of a key with an edge case. Where a client received something that was never sent, the history
  * has a text instead of a number. No consistency model allows that, so the verdict is invalid.
- * Returns null if nothing was changed.
+ * The same holds for an unexpected reply about any key. Returns null if nothing was changed.
  */
 export function checkIntact(
   history: History,
 ): Verdict<{ readonly edgeCases: readonly string[] }> | null {
-  const { edgeCases = [], changed = [] } = readRunRecord(history) ?? {};
+  const record = readRunRecord(history);
+  if (record === null) return null;
+
+  const { edgeCases = [], changed = [], replyAdvice } = record;
   const found = new Map(changed.map(({ what, why }) => [what, why]));
   const witness: number[] = [];
 
@@ -139,9 +151,25 @@ export function checkIntact(
       inspect(dump, key, [held].flat()[0]);
     }
   }
-  if (found.size === 0) return null;
 
-  const because = `${[...found].map(([name, why]) => `${name}: ${why}`).join("; ")}.`;
+  const findings = Array.from(found, ([name, why]) => `${name}: ${why}`);
+  const columns = columnsOf(history);
+  const { values } = columns;
+  const row = columns.result.findIndex(
+    (code) => values.lengthOf(code) === -1 && isUnexpectedReply(values.value(code)),
+  );
+  const read = row === -1 ? null : columns.operation(row);
+  if (read !== null && isUnexpectedReply(read.result)) {
+    const { node, key, invoked, result } = read;
+    const advice = replyAdvice ? `. ${replyAdvice}` : "";
+    findings.push(
+      `${node ?? "the database"} answered a read of ${key ?? "a key"} (#${invoked}) with ${result.unexpectedReply}, which is not how it returns a written value or a missing key${advice}`,
+    );
+    witness.push(invoked);
+  }
+  if (findings.length === 0) return null;
+
+  const because = `${findings.join("; ")}.`;
   return {
     checker: "intact",
     status: "invalid",

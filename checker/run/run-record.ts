@@ -219,6 +219,8 @@ const dataCoverage = z.object({
   harmful: z.optional(remarks),
   /** How to correct the definition, should it mistake another reply for a refused cas. */
   refusalAdvice: maybe(z.string()),
+  /** How the definition can declare what an unexpected reply to a read means. */
+  replyAdvice: maybe(z.string()),
 });
 
 /** What the clients are asked to do in the trials. */

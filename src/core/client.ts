@@ -66,6 +66,8 @@ export interface Reply {
   readonly code?: string;
   /** Whether the text is always JSON, and never a bare value. */
   readonly isJson?: boolean;
+  /** Whether only the end of the connection ended the text, which a crash of the node does too. */
+  readonly mayBeCut?: boolean;
   readonly text: string;
 }
 

@@ -66,6 +66,7 @@ import { lacksAddress } from "./templates/shell.js";
 import { addSubscribers } from "./subscribers.js";
 import { hideSecrets } from "../core/secrets.js";
 import { toMilliseconds } from "../option.js";
+import { ReplyForms } from "./reply-forms.js";
 
 export function createDatabase(source: DefinitionSource, name: string): Database {
   const options = typeof source.definition === "function" ? source.definition.options : {};
@@ -331,8 +332,10 @@ export async function connectClients(
   }
 
   const encoding = new Encoding(keyPrefix, unusual.edgeCases);
+  const forms = survey?.forms ?? new ReplyForms();
+  forms.isLearning = false;
   const direct = {
-    ...describeClients(context, cluster, { definition, cwd, encoding }),
+    ...describeClients(context, cluster, { definition, cwd, encoding, forms }),
     unreadable: survey?.unreadable,
     // Other workloads read with other methods than the smoke test.
     knownReaders: hasEdgeCases ? survey?.describeReaders(test.timeoutMs) : undefined,
@@ -342,7 +345,7 @@ export async function connectClients(
     test,
     writers: survey?.writers ?? [],
     time,
-    openAt: describeClients(context, cluster, { definition, cwd, encoding }, false).open,
+    openAt: describeClients(context, cluster, { definition, cwd, encoding, forms }, false).open,
     findLeader: async () =>
       typeof definition.leader === "string"
         ? definition.leader
@@ -361,6 +364,7 @@ export async function connectClients(
     ...unusual,
     untested: [...unread, ...(unusual.untested ?? []), ...untested],
     refusalAdvice,
+    replyAdvice: adviseOnReplies(definition),
   };
 
   if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients, harm };
@@ -378,6 +382,12 @@ export async function connectClients(
     harm,
     clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }),
   };
+}
+
+function adviseOnReplies(definition: DatabaseDefinition): string | undefined {
+  const protocol = findTemplates(definition)?.name;
+  if (protocol === undefined) return undefined;
+  return `If this reply reports an error, list it in ${protocol}.read.notDone, and if it means a missing key, in ${protocol}.read.absent, as { reply: "its text" }`;
 }
 
 const UNREAD_NODES: Remark = { what: "reads at each node", why: "the client chooses its node" };
@@ -489,7 +499,11 @@ function describeClients(
     definition,
     cwd,
     encoding,
-  }: Pick<ChosenDatabase, "definition" | "cwd"> & { readonly encoding: Encoding },
+    forms,
+  }: Pick<ChosenDatabase, "definition" | "cwd"> & {
+    readonly encoding: Encoding;
+    readonly forms: ReplyForms;
+  },
   followsRedirects = true,
 ): ClusterClients {
   const { clientNodes = test.nodes, copies = "all" } = definition;
@@ -523,6 +537,7 @@ function describeClients(
             processes: programs.find(({ target }) => target.name === name),
             pools: cluster.pools,
             hasSession,
+            forms,
           }),
         timeoutMs: test.timeoutMs,
         time: cluster.time,

@@ -15,6 +15,7 @@ import { type ClientFiles, OPERATIONS } from "./templates/template.js";
 import type { TlsSettings } from "./tls.js";
 import { decodeValues, WrittenValues } from "./written-values.js";
 import { type ClientProgram, createProgramClient, type ProgramContext } from "./program-client.js";
+import type { ReplyForms } from "./reply-forms.js";
 
 export type {
   AttachConfig,
@@ -73,6 +74,8 @@ export function defineDatabase(
 }
 
 interface ClientContext extends ClientFiles, Omit<ProgramContext, "nodes"> {
+  /** The forms in which the cluster returns values. Default: any form is accepted. */
+  readonly forms?: ReplyForms;
   /** The endpoints of all nodes. */
   readonly endpoints: readonly Endpoint[];
   readonly findEndpoint?: FindEndpoint;
@@ -85,7 +88,7 @@ interface ClientContext extends ClientFiles, Omit<ProgramContext, "nodes"> {
 export function createDatabaseClient(
   definition: DatabaseDefinition,
   node: string,
-  { endpoints, cwd, boundary, findEndpoint, ...ofProgram }: ClientContext,
+  { endpoints, cwd, boundary, findEndpoint, forms, ...ofProgram }: ClientContext,
 ): DatabaseClient {
   const { name, client, url, tls } = definition;
   const nodes =
@@ -96,7 +99,7 @@ export function createDatabaseClient(
 
   const templates = findTemplates(definition);
   if (templates !== null) {
-    return createTemplateClient(templates, at, { cwd, boundary, nodes, tls, findEndpoint });
+    return createTemplateClient(templates, at, { cwd, boundary, nodes, tls, findEndpoint, forms });
   }
 
   if (client === undefined) {
@@ -106,7 +109,7 @@ export function createDatabaseClient(
     typeof client === "function"
       ? client(at, nodes)
       : createProgramClient({ cwd, ...client }, at, { ...ofProgram, nodes, boundary });
-  return decodeValues(WrittenValues.of(client), created);
+  return decodeValues(WrittenValues.of(client), created, forms);
 }
 
 /**

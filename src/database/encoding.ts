@@ -8,7 +8,12 @@
 
 import type { Json } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
-import { findEdgeCase, type EdgeCase, EDGE_CASES } from "../../checker/edge-cases.js";
+import {
+  findEdgeCase,
+  type EdgeCase,
+  EDGE_CASES,
+  isUnexpectedReply,
+} from "../../checker/edge-cases.js";
 import { PROBE_PREFIX } from "../run/prober.js";
 import { hideSecrets } from "../core/secrets.js";
 
@@ -104,6 +109,7 @@ export class Encoding {
    * checker finds no write that explains it.
    */
   decodeValue(key: string, value: Json): Json {
+    if (isUnexpectedReply(value)) return value;
     const unusual = this.#find(key);
     if (unusual === null || unusual.edgeCase.pads !== undefined || value === null) {
       return this.#avoidZero(value);

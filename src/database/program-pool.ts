@@ -5,7 +5,7 @@
 
 import { createInterface } from "node:readline";
 import { execa, type Subprocess } from "execa";
-import { isObject, type Json, parseJson } from "../../checker/base/json.js";
+import { isObject, type Json, parseData } from "../../checker/base/json.js";
 import { ERRORS } from "../../checker/history/outcome.js";
 import { describeEnd, killChild } from "../../nemesis/host/run-program.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
@@ -277,8 +277,7 @@ export class RunningProgram {
   #receive(line: string): void {
     if (this.#pending === null) return;
 
-    // The cast is safe, because `JSON.parse` gives only JSON values.
-    const result = parseJson(line) as Json | undefined;
+    const result = parseData(line);
     const { type, value = null, error = "" } = isObject(result) ? result : {};
     if (type !== "ok" && type !== "fail" && type !== "info") {
       // The true result may follow, and would be taken for that of the next request.

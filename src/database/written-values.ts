@@ -3,13 +3,34 @@
  * as "5".
  */
 
-import { isArray, isObject, type Json, parseJson } from "../../checker/base/json.js";
+import { isArray, isObject, type Json, parseData } from "../../checker/base/json.js";
 import type { DatabaseClient } from "./database-client.js";
+import type { ReplyForms } from "./reply-forms.js";
+import {
+  isUnexpectedReply,
+  type UnexpectedReply,
+  shortenFiller,
+} from "../../checker/edge-cases.js";
+import { shorten } from "../core/exchange-text.js";
+import { hideSecrets } from "../core/secrets.js";
 
 /** Parses a string that holds JSON. Any other value is returned as it is. */
 export const decodeText = (value: Json): Json =>
-  // The cast is safe, because `JSON.parse` gives only JSON values.
-  typeof value === "string" ? ((parseJson(value) as Json | undefined) ?? value) : value;
+  typeof value === "string" ? (parseData(value) ?? value) : value;
+
+const SHOWN_LENGTH = 120;
+
+/** Makes a value of a reply that stands for nothing that was written, for the checkers to see. */
+export const markUnexpected = (reply: Json, status = ""): UnexpectedReply => ({
+  unexpectedReply:
+    status + shorten(shortenFiller(hideSecrets(JSON.stringify(reply))), SHOWN_LENGTH),
+});
+
+/** Parses a value that a client has stored as JSON. Damage to it is a finding, and not an error. */
+export function parseStored(text: string): Json {
+  const value = parseData(text);
+  return value === undefined ? markUnexpected(text) : value;
+}
 
 const VALUES_BY_OWNER = new WeakMap<object, WrittenValues>();
 
@@ -43,6 +64,13 @@ export class WrittenValues {
     return this.#texts.get(key)?.has(text) === true;
   }
 
+  /** Whether a text that was written begins like this, with or without its quotes. */
+  hasBeginning(key: string, beginning: string): boolean {
+    return [...(this.#texts.get(key) ?? [])].some(
+      (text) => text.startsWith(beginning) || JSON.stringify(text).startsWith(beginning),
+    );
+  }
+
   /** Turns what was found into what was written. A text written as JSON comes back in quotes. */
   restore(key: string, found: Json): Json {
     if (typeof found !== "string" || this.hasText(key, found)) return found;
@@ -55,11 +83,12 @@ export class WrittenValues {
 
 /**
  * Wraps a client so that its results are restored. A malformed result stays as it is, for the
- * caller to report.
+ * caller to report. With `forms`, reads must keep the form in which they return values.
  */
 export function decodeValues<Client extends DatabaseClient>(
   values: WrittenValues,
   client: Client,
+  forms?: ReplyForms,
 ): Client {
   const restoreAll = (state: Json): Json =>
     isObject(state)
@@ -71,13 +100,21 @@ export function decodeValues<Client extends DatabaseClient>(
     Array.isArray(list) ? list.map(change) : list;
 
   const methods: DatabaseClient = {
-    read: async (key, options) => values.restore(key, await client.read!(key, options)),
+    async read(key, options) {
+      const found = await client.read!(key, options);
+      const value = values.restore(key, found);
+      if (forms === undefined || isUnexpectedReply(found)) return value;
+      return forms.accept(key, value, value === found ? "plain" : "in a text")
+        ? value
+        : markUnexpected(found);
+    },
     write(key, value, options) {
       values.add(key, value);
       return client.write!(key, value, options);
     },
     cas(key, from, to, options) {
       values.add(key, to);
+      forms?.addOtherChange(key, to);
       return client.cas!(key, from, to, options);
     },
     dump: async (options) =>

@@ -13,6 +13,7 @@ import {
 } from "../definition.js";
 import { setting } from "../../option.js";
 import { MOSTLY_THREE, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
+import { parseStored } from "../written-values.js";
 
 const PEER_PORT = 2380;
 /**
@@ -213,8 +214,7 @@ interface TxnResponse {
 
 const encode = (text: string): string => Buffer.from(text).toString("base64");
 const decode = (text: string): string => Buffer.from(text, "base64").toString();
-// The cast is safe, because this client wrote the value.
-const valueOf = ({ value }: Entry): Json => JSON.parse(decode(value)) as Json;
+const valueOf = ({ value }: Entry): Json => parseStored(decode(value));
 /** The range of the keys that begin with the prefix. It relies on kvtest's keys being ASCII. */
 const rangeOf = (prefix: string) => ({
   key: encode(prefix || "\0"),

@@ -16,6 +16,7 @@ import {
 import { setting } from "../../option.js";
 import { MOSTLY_THREE, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
+import { parseStored } from "../written-values.js";
 
 const ROUTE_PORT = 6222;
 const BUCKET = "kvtest";
@@ -236,8 +237,7 @@ class BucketConnection {
     const { message, error } = reply.json<MessageReply>();
     if (error?.err_code === NO_MESSAGE) return null;
     if (message === undefined) throw new Error(error?.description);
-    // The cast is safe, because this client wrote the message.
-    return [message.seq, JSON.parse(Buffer.from(message.data, "base64").toString()) as Json];
+    return [message.seq, parseStored(Buffer.from(message.data, "base64").toString())];
   }
 
   get usable(): boolean {

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import type { ChannelModel, ConfirmChannel } from "amqplib";
 import { replaceFile } from "../../../nemesis/host/files.js";
 import { errorMessage } from "../../../checker/base/text.js";
-import type { Json } from "../../../checker/history/event.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import { OWN_PREFIX } from "../../core/client.js";
 import type { Address } from "../../core/endpoint.js";
@@ -14,6 +13,7 @@ import { findProgram } from "../../cluster/installed-program.js";
 import { setting } from "../../option.js";
 import { defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
+import { parseStored } from "../written-values.js";
 
 const API_PORT = 15_672;
 /** The ports of the port mapper and of the connections between nodes. */
@@ -249,8 +249,7 @@ function createClient(at: Address, type: string): DatabaseClient {
       const channel = await openQueue(queue);
       if (f === "pop") {
         const message = await channel.get(queue, { noAck: true });
-        // The cast is safe, because this client wrote the message.
-        const value = message === false ? null : (JSON.parse(message.content.toString()) as Json);
+        const value = message === false ? null : parseStored(message.content.toString());
         return [[f, queue, value]];
       }
 

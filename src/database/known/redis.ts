@@ -25,6 +25,7 @@ import { isReadOnlyTxn, type MicroOp } from "../../../checker/base/micro-op.js";
 import { MOSTLY_THREE, Password, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { loadRedisClient, RedisConnection, type RedisReply } from "./redis-connection.js";
 import { ReusedConnection } from "./reused-connection.js";
+import { parseStored } from "../written-values.js";
 
 const SENTINEL_PORT = 26_379;
 const REQUEST_TIMEOUT_MS = 1_000;
@@ -334,9 +335,8 @@ const RELEASE =
   "if redis.call('GET', KEYS[1]) ~= ARGV[1] then return 0 end return redis.call('DEL', KEYS[1])";
 const WAIT_TIMEOUT_MS = 500;
 
-// The cast is safe, because this client wrote the value.
 const parseValue = (reply: RedisReply | undefined): Json =>
-  typeof reply === "string" ? (JSON.parse(reply) as Json) : null;
+  typeof reply === "string" ? parseStored(reply) : null;
 
 function createClient(
   open: () => Promise<RedisConnection>,

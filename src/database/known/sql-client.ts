@@ -11,6 +11,7 @@ import {
 } from "../definition.js";
 import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
 import { ReusedConnection } from "./reused-connection.js";
+import { parseStored } from "../written-values.js";
 
 interface SqlResult {
   readonly rows: readonly { readonly [column: string]: unknown }[];
@@ -64,8 +65,7 @@ const encode = (value: Json): string =>
 function decode(text: unknown): Json {
   if (typeof text !== "string") return null;
   const isList = text === "" || text.startsWith(",");
-  // The cast is safe, because this client wrote the value.
-  return JSON.parse(isList ? `[${text.slice(1)}]` : text) as Json;
+  return parseStored(isList ? `[${text.slice(1)}]` : text);
 }
 
 const toValues = ({ rows }: SqlResult) =>

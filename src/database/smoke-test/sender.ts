@@ -166,6 +166,7 @@ export class Sender {
             cwd: options.cwd,
             boundary: cluster.boundary,
             pools: cluster.pools,
+            forms: survey.forms,
             findEndpoint: (url) => findEndpoint(cluster, definition, url),
           });
           close = () => run(reject, () => client.close?.());

@@ -21,6 +21,7 @@ import {
   shows,
 } from "./attempt.js";
 import { toMilliseconds } from "../../option.js";
+import { ReplyForms } from "../reply-forms.js";
 
 /** The result of each probe, by its name. `probes.ts` says what the probe sends. */
 export interface Results {
@@ -110,6 +111,8 @@ const WAIT_MS = 15_000;
 
 /** What is known about a store: its definition, and the results of the probes that have run. */
 export class Survey {
+  /** The forms in which the reads have returned values and missing keys. */
+  readonly forms = new ReplyForms();
   readonly results: Partial<Results> = {};
   /** The nodes that have exited since the first probe began. */
   readonly exits: NodeExit[] = [];

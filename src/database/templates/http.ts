@@ -65,6 +65,7 @@ export const httpTemplate: z.ZodType<HttpTemplate> = z.strictObject({
   ...templateFields,
 });
 
+const NO_CONTENT = 204;
 const FORM = "application/x-www-form-urlencoded";
 /** The statuses of redirects. 303 is left out, because it follows a request that was executed. */
 const REDIRECTS = [301, 302, 307, 308];
@@ -195,11 +196,13 @@ function sendRequest(
       response.on("end", () => {
         const {
           statusCode: status = 0,
-          headers: { location },
+          headers: { location, "content-length": stated, "transfer-encoding": chunked },
         } = response;
+        const hasKnownEnd = stated !== undefined || chunked !== undefined || status === NO_CONTENT;
         resolve({
           status,
           text: Buffer.concat(chunks).toString(),
+          ...(!hasKnownEnd && { mayBeCut: true }),
           ...(REDIRECTS.includes(status) && { location }),
         });
       });

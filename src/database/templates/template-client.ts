@@ -10,7 +10,7 @@ import type { Exchange, Reply } from "../../core/client.js";
 import type { Address, Endpoint } from "../../core/endpoint.js";
 import { formatReply, shorten } from "../../core/exchange-text.js";
 import { type DatabaseClient, DefiniteError, type OperationOptions } from "../database-client.js";
-import { decodeValues, WrittenValues } from "../written-values.js";
+import { decodeValues, WrittenValues, markUnexpected } from "../written-values.js";
 import { fetchReply, type HttpRequest } from "./http.js";
 import type { Templates } from "./protocols.js";
 import {
@@ -30,7 +30,9 @@ import {
   parseReply,
   readReply,
   type ReplyRules,
+  extractValue,
 } from "./template.js";
+import type { ReplyForms } from "../reply-forms.js";
 
 /** Finds the node that a redirect leads to. Returns null if it is not in the cluster. */
 export type FindEndpoint = (url: URL) => Endpoint | null;
@@ -71,7 +73,14 @@ interface Context extends ClientFiles {
 export function createTemplateClient(
   templates: Templates,
   at: Endpoint,
-  { cwd = ".", boundary, nodes, tls, findEndpoint = () => null }: Partial<Context> = {},
+  {
+    cwd = ".",
+    boundary,
+    nodes,
+    tls,
+    findEndpoint = () => null,
+    forms,
+  }: Partial<Context> & { readonly forms?: ReplyForms } = {},
 ): DatabaseClient & Required<Pick<DatabaseClient, "read" | "write" | "close">> {
   const connections = new Connections(templates, at, { cwd, boundary, nodes, tls, findEndpoint });
   const send = connections.send.bind(connections);
@@ -91,6 +100,7 @@ export function createTemplateClient(
   return decodeValues(values, {
     async read(key: string, options: OperationOptions) {
       const reply = await send("read", { key }, options);
+      if (matches(read.notDone ?? [], reply, key)) throw new Error(describe(reply));
       if (matches(read.absentOrFailed ?? [], reply, key)) {
         if (values.existing.has(key)) {
           throw new AbsentOrFailed(`no value, or a failure: ${describe(reply)}`);
@@ -98,17 +108,18 @@ export function createTemplateClient(
         return null;
       }
 
-      const extracted = readValue(read, reply, key, (text) => values.hasText(key, text));
-      const found = extracted === undefined ? requireValue(read, reply, key) : extracted;
+      const found = interpretRead(read, reply, { key, values, forms });
       if (found !== null) values.existing.add(key);
       return limit(found);
     },
     async write(key: string, value: Json, options: OperationOptions) {
+      if (value === null) forms?.addOtherChange(key, null);
       requireOk(write, await send("write", { key, value }, options), key);
       values.existing.add(key);
     },
     ...(remove && {
       async delete(key: string, options: OperationOptions) {
+        forms?.addOtherChange(key, null);
         const reply = await send("delete", { key }, options);
         // The patterns of the read may describe a success without a value. Outside of HTTP the
         // defaults are too vague.
@@ -121,6 +132,7 @@ export function createTemplateClient(
     }),
     ...(cas && {
       async cas(key: string, from: Json, to: Json, options: OperationOptions) {
+        forms?.addOtherChange(key, to);
         const reply = await send("cas", { key, from, to }, options);
         const isUsualRefusal =
           (cas.mismatch === undefined && matches(MISMATCH, reply, key)) ||
@@ -170,6 +182,63 @@ function requireOk(spec: ReplyRules, reply: ParsedReply, key: string): void {
 
 export const isMismatch = (error: unknown): boolean =>
   error instanceof DefiniteError && error.error === "mismatch";
+
+/**
+ * Returns what a read has found. Once the forms are learnt, every complete success is a value, even
+ * if nobody wrote it. Before that, a reply without a value throws, because the definition may be
+ * wrong.
+ */
+function interpretRead(
+  spec: ReplyRules,
+  reply: ParsedReply,
+  { key, values, forms }: { key: string; values: WrittenValues; forms?: ReplyForms },
+): Json {
+  const found = readValue(spec, reply, key, (text) => values.hasText(key, text));
+  if (found === undefined) {
+    if (forms?.isLearning !== false || !claimsSuccess(spec, reply, key)) {
+      return requireValue(spec, reply, key);
+    }
+  } else {
+    const value = values.restore(key, found);
+    const extracted = extractValue(spec.value, reply, key);
+    const isStated = found === null && isAbsent(spec, reply, key);
+    // A form consists of the steps that lead from the reply to the value.
+    const steps = [
+      reply.text.trim() === "" && found === null,
+      extracted === found,
+      found === value,
+    ];
+    const isKnownForm = forms?.accept(key, value, isStated ? "stated" : steps.join()) ?? true;
+    if (isKnownForm || isStated) return found;
+  }
+
+  const lacksItsEnd =
+    spec.value?.includes("{value}") === true
+      ? found === undefined
+      : isOpenJson(reply.text) || values.hasBeginning(key, reply.text);
+  if (reply.mayBeCut === true && (reply.text === "" || lacksItsEnd)) {
+    throw new Error(`the connection ended before the reply was complete: ${describe(reply)}`);
+  }
+  return markUnexpected(reply.text, reply.code === undefined ? `HTTP ${reply.status} ` : "");
+}
+
+/**
+ * Whether a reply without a value presents itself as a success. In a protocol without statuses,
+ * only `ok` or the words and members around the value can say so, if the definition has any.
+ */
+function claimsSuccess(spec: ReplyRules, reply: ParsedReply, key: string): boolean {
+  if (readReply(spec, reply, key).kind === "error" || FOLLOWER.test(reply.text)) return false;
+  return reply.code === undefined || spec.ok !== undefined || spec.value === undefined;
+}
+
+/** Whether a text opens more objects and lists of JSON than it closes. */
+function isOpenJson(text: string): boolean {
+  const outsideStrings = text.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"?/g, "");
+  return (
+    /^\s*[[{]/.test(text) &&
+    outsideStrings.split(/[[{]/).length > outsideStrings.split(/[\]}]/).length
+  );
+}
 
 /**
  * Reads the value in a reply, or returns undefined if it has none. A text that was written may come

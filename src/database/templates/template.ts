@@ -5,7 +5,7 @@
  */
 
 import * as z from "zod";
-import { isArray, isObject, type Json, parseJson } from "../../../checker/base/json.js";
+import { isArray, isObject, type Json, parseData, parseJson } from "../../../checker/base/json.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
@@ -70,8 +70,8 @@ export const replyRules = {
    */
   ok: replies,
   /**
-   * Replies that mean that the key does not exist. Default: 404 and { found: false }. So do null,
-   * and "" unless it was written.
+   * Replies that mean that the key does not exist. Default: 404 and { found: false }. So do null
+   * and "", if the store gave them for a missing key in the smoke test.
    */
   absent: replies,
   /**
@@ -86,8 +86,8 @@ export const replyRules = {
    */
   mismatch: replies,
   /**
-   * Replies that guarantee that the request had no effect, on any node, and never will. Default:
-   * none.
+   * Replies that guarantee that the request had no effect, on any node, and never will. For a
+   * read, they are errors whatever their status. Default: none.
    */
   notDone: replies,
   /**
@@ -290,8 +290,7 @@ export interface ParsedReply extends Reply {
 }
 
 export function parseReply(reply: Reply): ParsedReply {
-  // The cast is safe, because `JSON.parse` gives only JSON values.
-  const json = parseJson(reply.text) as Json | undefined;
+  const json = parseData(reply.text);
   if (json !== undefined && isNestedTooDeeply(json)) {
     throw new Error(`the reply is nested more than ${NESTING_MAX} levels deep`);
   }

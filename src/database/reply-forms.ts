@@ -1,0 +1,53 @@
+/**
+ * Learns in which form a store returns values and missing keys, and then holds it to that.
+ *
+ * One store returns the number 5 as 5 and another as "5". One answers 404 for a missing key, and
+ * another sends an empty body. All of these are right, but a store that changes from one form to
+ * the other has changed its data.
+ */
+
+import type { Json } from "../../checker/base/json.js";
+import { isUnusualInteger } from "../../checker/edge-cases.js";
+
+/** The forms of one cluster, which all its clients share. */
+export class ReplyForms {
+  /** While the smoke test runs, every form is accepted, because nodes may differ by their roles. */
+  isLearning = true;
+  /** The forms of each kind of answer, such as "string" or "missing". */
+  readonly #forms = new Map<string, Set<string>>();
+  /** The keys and values that a delete or a compare-and-set may have left, as JSON. */
+  readonly #otherwiseStored = new Set<string>();
+
+  /**
+   * Notes a delete, whose value is null, or a compare-and-set. A tombstone may look different from
+   * a key that never existed, and a compare-and-set may send its value differently from a write.
+   */
+  addOtherChange(key: string, value: Json): void {
+    this.#otherwiseStored.add(JSON.stringify([key, value]));
+  }
+
+  /**
+   * Whether the store may return this value in this form. For a kind of answer that the smoke test
+   * has not seen, the first form counts.
+   */
+  accept(key: string, value: Json, form: string): boolean {
+    const usualKind = nameKind(value);
+    if (!this.isLearning && this.#forms.get(usualKind)?.has(form) === true) return true;
+
+    const isOther = this.#otherwiseStored.has(JSON.stringify([key, value]));
+    // Until the usual form is known, it cannot be told from the other one.
+    if (isOther && !this.#forms.has(usualKind)) return true;
+
+    const kind = isOther ? `other ${usualKind}` : usualKind;
+    const forms = this.#forms.get(kind) ?? new Set([form]);
+    this.#forms.set(kind, forms);
+    if (this.isLearning) forms.add(form);
+    return forms.has(form);
+  }
+}
+
+function nameKind(value: Json): string {
+  if (value === null) return "missing";
+  if (isUnusualInteger(value)) return "long integer";
+  return typeof value === "number" || typeof value === "boolean" ? "scalar" : typeof value;
+}
