@@ -86,3 +86,35 @@ test("--map takes only a module", async () => {
   const { stderr } = await kvtestHere(["check", save("log.csv", TABLE), "--map", "key=path"]);
   expect(stderr).toContain('invalid value for --map: "key=path" (expected a file such as map.mjs');
 });
+
+test("a table without a header keeps its first row", async () => {
+  const file = save("log.csv", "put,7,1,2\nget,,3,4\nput,8,5,6\nget,8,7,8\n");
+  expect(await readDraft(file)).toContain('// record[0]: "put" (2 times), "get" (2 times)');
+  const module =
+    "export default ([op, value, start, end]) => ({ op, value: value || null, start, end })";
+  expect((await checkWith(file, module)).exitCode).toBe(1);
+});
+
+test("the module must say whether a first line of words is a row, if its words return", async () => {
+  const file = save("log.csv", "invoke,put,a\nok,put,a\ninvoke,get,\nok,get,a\n");
+  const module = "export default ([type, f, value]) => ({ process: 0, type, f, value });";
+  expect((await checkWith(file, module)).stderr).toContain("may be a header or a row");
+  expect((await checkWith(file, `${module} export const header = false;`)).exitCode).toBe(0);
+  expect((await checkWith(file, `${module} export const header = 0;`)).stderr).toContain(
+    '"header" is 0, expected true or false',
+  );
+});
+
+test("a module finishes its last record in end", async () => {
+  const module = `
+    let held = null;
+    export const end = () => held;
+    export default (line) => {
+      const previous = held;
+      const [op, value, start] = line.split(" ");
+      held = { op, value, start, end: start };
+      return previous;
+    };`;
+  const file = save("log.txt", "put a 1\nget a 2\nput b 3\nget a 4\n");
+  expect((await checkWith(file, module)).exitCode).toBe(1);
+});
