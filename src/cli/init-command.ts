@@ -10,7 +10,7 @@ import { invalidValue, formatDuration } from "../../checker/base/text.js";
 import { withOptions } from "../config/loaded-test.js";
 import { requirePlan } from "../config/plan.js";
 import { describeRunError } from "../config/worker.js";
-import { findComposeFile } from "../database/compose/compose.js";
+import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
 import { SlowStart } from "../cluster/node.js";
 import { listMissing } from "../cluster/packages.js";
 import { HAS_PRIVATE_NETWORK } from "../cluster/private-network.js";
@@ -185,9 +185,8 @@ async function completeFlags(dir: string, givenFlags: InitFlags) {
     ]);
   }
 
-  const composeFile = givenFlags.start === undefined ? findComposeFile(dir) : null;
   const compose =
-    givenFlags.compose ?? (composeFile === null ? undefined : relative(dir, composeFile));
+    givenFlags.compose ?? (givenFlags.start === undefined ? chooseComposeFile(dir) : undefined);
   const flags = {
     ...givenFlags,
     compose,
@@ -197,6 +196,21 @@ async function completeFlags(dir: string, givenFlags: InitFlags) {
   const problems = findFlagProblems(flags);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return flags;
+}
+
+/**
+ * The Compose file of the folder, or else the only one in its subfolders, relative to the folder.
+ * @throws UsageError if the subfolders have several
+ */
+function chooseComposeFile(dir: string): string | undefined {
+  const own = findComposeFile(dir);
+  const files = own === null ? listNestedComposeFiles(dir) : [own];
+  if (files.length > 1) {
+    throw new UsageError("invalid options:", [
+      `found several Compose files (${files.join(", ")}): name one, as in kvtest init ${files[0]}, or add --start`,
+    ]);
+  }
+  return files.map((file) => relative(dir, file))[0];
 }
 
 function findFlagProblems(flags: InitFlags): string[] {
@@ -295,7 +309,9 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     flags.expect?.replace(/^converges$/, "converges,durable") ??
     "linearizable (--expect, or promises in the file, changes that)";
   const shellLimits = tried.shell === undefined ? [] : listShellLimits(tried.shell);
-  const lines = [...describeSmokeTest(survey), "", ...facts, ...shellLimits];
+  const origin =
+    flags.compose === undefined ? [] : [`the nodes are the services of ${flags.compose}`];
+  const lines = [...describeSmokeTest(survey), "", ...origin, ...facts, ...shellLimits];
   process.stdout.write(`${lines.join("\n")}\nruns will expect: ${expected}\n\n`);
   if (open !== null) {
     process.stdout.write(`One thing is open: ${describeOpen(open).join("\n")}\n\n`);

@@ -38,6 +38,25 @@ const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docke
 export const findComposeFile = (folder: string): string | null =>
   FILE_NAMES.map((name) => join(folder, name)).find(existsSync) ?? null;
 
+/** The Compose files in the subfolders of a project, down to a place such as deploy/local. */
+export function listNestedComposeFiles(folder: string, depth = 2): readonly string[] {
+  if (depth === 0) return [];
+
+  let entries;
+  try {
+    entries = readdirSync(folder, { withFileTypes: true });
+  } catch {
+    // A folder that a container has written often belongs to another user.
+    return [];
+  }
+  return entries
+    .filter((entry) => entry.isDirectory() && !/^\.|^(?:node_modules|vendor)$/.test(entry.name))
+    .map(({ name }) => join(folder, name))
+    .flatMap((inner) =>
+      [findComposeFile(inner) ?? [], listNestedComposeFiles(inner, depth - 1)].flat(),
+    );
+}
+
 export interface ComposeService {
   readonly name: string;
   readonly role: NodeRole;
