@@ -187,3 +187,13 @@ test("keys and values are sent in base64, and a value that is read is decoded", 
   expect(await client.read("foo", options)).toBe(5);
   expect(seen).toEqual(['/Zm9v "NQ=="', '/foo {"from":"NQ==","to":"Ng=="}', "/Zm9v "]);
 });
+
+test("a dump may have a version beside each value", async () => {
+  const cells = { a: { version: 7, value: 5 }, b: { version: 8 } };
+  const dump = { path: "/all", value: "/cells/{key}/value" };
+  const client = createHttpClient(
+    { read: PLAIN, write: PLAIN, dump },
+    await serve(() => [200, { cells }]),
+  );
+  expect(await client.dump!({ ...options, prefix: "" })).toEqual({ a: 5, b: { version: 8 } });
+});

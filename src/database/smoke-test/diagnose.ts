@@ -154,12 +154,13 @@ const RULES: {
     const dump = dumps.find(hasValue) ?? dumps.find(({ node, of }) => node === of.writer)!;
     if (!isAnswered(dump)) return warn("a dump failed", dump);
 
-    // The dump is the object that has the key as a member.
-    const pointer = survey.templates && locateValue(dump)?.match(/^(.*)\/\{key\}$/)?.[1];
+    // The dump is the object that has the key as a member. The value may lie within that member.
+    const place = survey.templates && locateValue(dump);
+    const pointer = /\/\{key\}(?:\/|$)/.test(place ?? "") ? place!.replace(/\/\{key\}$/, "") : null;
     return {
       ...blame(survey, dump, "value"),
       problem: `the dump is not an object in which ${dump.of.key} is ${VALUES.second}`,
-      ...correctOr(pointer ?? null, "check the path, or remove dump: kvtest then reads every key"),
+      ...correctOr(pointer, "check the path, or remove dump: kvtest then reads every key"),
     };
   },
 

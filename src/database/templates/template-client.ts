@@ -31,6 +31,7 @@ import {
   readReply,
   type ReplyRules,
   extractValue,
+  followPointer,
 } from "./template.js";
 import type { ReplyForms } from "../reply-forms.js";
 
@@ -149,11 +150,18 @@ export function createTemplateClient(
     ...(dump && {
       async dump(options: OperationOptions) {
         const reply = await send("dump", {}, options);
-        const state = requireValue({ ...dump, absent: [] }, reply, "");
+        const [place, inEntry = ""] = dump.value?.split("/{key}") ?? [];
+        const state = requireValue({ ...dump, value: place || undefined, absent: [] }, reply, "");
         if (!isObject(state)) {
           throw new Error(`invalid dump (expected an object, key -> value): ${describe(reply)}`);
         }
-        return Object.fromEntries(Object.entries(state).map(([key, value]) => [key, limit(value)]));
+
+        // An entry without the member stays as it is, so that it cannot pass for a missing key.
+        const entries = Object.entries(state).map(([key, entry]) => {
+          const value = followPointer(entry, inEntry, key);
+          return [key, limit(value === undefined ? entry : value)] as const;
+        });
+        return Object.fromEntries(entries);
       },
     }),
     close: () => connections.close(),

@@ -124,7 +124,10 @@ export const requestsOf = <Request extends z.ZodType>(template: Request) => ({
   write: template,
   delete: template.exactOptional(),
   cas: template.exactOptional(),
-  /** Returns the local state of the node as an object, key -> value. */
+  /**
+   * Returns the local state of the node as an object, key -> value. If each key has more than its
+   * value, `value` says where that is, as in /data/{key}/value.
+   */
   dump: template.exactOptional(),
 });
 
@@ -300,7 +303,11 @@ export function parseReply(reply: Reply): ParsedReply {
 export const isSuccess = (status: number): boolean => status >= 200 && status < 300;
 
 /** Follows a JSON pointer (RFC 6901) with {key} in any segment. Undefined means no such member. */
-function followPointer(json: Json | undefined, pointer: string, key: string): Json | undefined {
+export function followPointer(
+  json: Json | undefined,
+  pointer: string,
+  key: string,
+): Json | undefined {
   let member = json;
   for (const segment of pointer.split("/").slice(1)) {
     const name = fillTemplate(segment.replaceAll("~1", "/").replaceAll("~0", "~"), { key });
