@@ -364,6 +364,7 @@ async function learnFailover(
     );
 
     const ms = await measureFailoverOf(loaded.value, shutdown.signal);
+    shutdown.signal.throwIfAborted();
     if (ms === undefined) {
       return say("not measured, because the trial ended early; kvtest ci measures it");
     }
@@ -374,6 +375,7 @@ async function learnFailover(
     say(`the other nodes served every key within ${formatDuration(ms)}`);
     return `${ms / 1000}s`;
   } catch (error) {
+    if (shutdown.signal.aborted) throw new UsageError("interrupted, so no file was written", []);
     // What has been learned about the requests is still worth writing down.
     return say(`not measured: ${describeRunError(error)}`);
   } finally {

@@ -52,12 +52,17 @@ export async function tryDatabase<T>(
     recordMessages: false,
   };
 
+  // A second signal ends the process at once.
+  const removeFiles = (): void => rmSync(dir, { recursive: true, force: true });
+  process.once("exit", removeFiles);
+
   let count = 0;
   try {
     const started = await database.start({
       ...context,
       observer: SILENT_OBSERVER,
       skipsSmokeTest: true,
+      cancelStart: signal,
     });
     // The cluster of a definition has endpoints.
     const cluster = started.cluster as ReachableCluster;
@@ -88,7 +93,7 @@ export async function tryDatabase<T>(
       await cluster.stop();
     }
     await database.removeKeys?.(keyPrefix);
-    rmSync(dir, { recursive: true, force: true });
+    removeFiles();
     return result;
   } catch (error) {
     hideSecretsInLogs(dir);
@@ -98,6 +103,8 @@ export async function tryDatabase<T>(
     if (!(error instanceof NodeStartError)) throw error;
     const refusal = new UsageError(`${database.info.name} does not start:`, [error.message]);
     throw Object.assign(refusal, { cause: error });
+  } finally {
+    process.off("exit", removeFiles);
   }
 }
 
