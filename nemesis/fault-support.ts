@@ -39,6 +39,8 @@ export interface FaultSupport extends FaultLimits {
    * options.
    */
   readonly kinds: readonly FaultKind[];
+  /** Whether the network can hold messages after a number of them. Default: false. */
+  readonly countsMessages?: boolean;
   /** The kinds that can hit a single client. Default: none. */
   readonly clientKinds?: readonly FaultKind[];
   /** Why a kind is missing. Without an entry, a general reason is given. */

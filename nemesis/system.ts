@@ -40,9 +40,12 @@ export type NodeSelector = readonly NodeName[] | "leader";
  *
  * - drop: no traffic. Bytes and handshakes are held until the heal.
  * - reset: open connections are reset at both ends, new ones as soon as they are accepted.
+ *
+ * A network that has both a firewall and a relay drops in the firewall. With the further mode
+ * "hold" it uses the relay, which is much quicker to cut and to heal. Elsewhere that is a drop.
  */
 export const CUT_MODES = ["drop", "reset"] as const;
-export type CutMode = (typeof CUT_MODES)[number];
+export type CutMode = (typeof CUT_MODES)[number] | "hold";
 
 /**
  * The distribution of the delay of a chunk of bytes, in ms:
@@ -167,6 +170,13 @@ export interface LinkDelay {
   readonly distribution?: Distribution;
 }
 
+/** How many more messages may pass between the nodes. */
+export interface MessageLimit {
+  readonly count: number;
+  /** The count begins with a message between two nodes that were silent for so long. Default: 0. */
+  readonly silenceMs?: number;
+}
+
 /** Controls directed links. Null removes an effect. All methods are idempotent. */
 export interface Network {
   /** Supported cut modes besides drop. */
@@ -186,6 +196,12 @@ export interface Network {
   /** Effects that `packet` supports. Default: all. */
   readonly packetEffects?: readonly (keyof PacketEffects)[];
   packet?(from: NodeName, to: NodeName, effects: PacketEffects | null): Promise<void>;
+  /**
+   * Releases the messages that an earlier call holds, lets those of `limit` pass, and holds all
+   * further ones between nodes. Resolves with true when the holding begins, or with false at the
+   * next call. With null it only releases.
+   */
+  holdAfter?(limit: MessageLimit | null): Promise<boolean>;
   /** Counters that are not `wanted` may be zero, if that is quicker. Default: all are wanted. */
   counters(wanted?: readonly (keyof LinkCounters)[]): Promise<readonly LinkCounters[]>;
 }

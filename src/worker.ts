@@ -1,42 +1,68 @@
 /** The program of a `TestWorker`: runs the tests that another process of kvtest sends. */
 
 import { errorMessage } from "../checker/base/text.js";
+import { shareGuardian } from "./cluster/local-host.js";
+import type { Guardian } from "./cluster/guardian.js";
 import { NodeStartError } from "./cluster/node.js";
 import { runTest } from "./config/run-test.js";
 import {
+  ALL_JOBS,
+  type Numbered,
   type MessageFromWorker,
   type MessageToWorker,
   unpackTest,
   type WorkerJob,
 } from "./config/worker.js";
-import type { PickTrial } from "./core/trial.js";
+import type { PickTrial, Trial } from "./core/trial.js";
 import { isUsageError } from "./core/usage-error.js";
 import { isForeignCode } from "./core/foreign-code.js";
 import { ClusterKeeper } from "./run/cluster-session.js";
 
 const keeper = new ClusterKeeper();
-let aborted = new AbortController();
-let onPicked: (index: number | null) => void;
+/** The guardian of all clusters, if this worker runs several at once. */
+let guardian: Guardian | undefined;
 
-process.on("message", (message: MessageToWorker) => {
-  if (message.kind === "abort") aborted.abort();
-  else if (message.kind === "picked") onPicked(message.index);
-  else if (message.kind === "job") work(message.job, message.picksTrials).catch(fail);
-  else void keeper.release().finally(() => process.exit());
+/** How the other process reaches a job that runs. */
+interface JobControls {
+  readonly aborted: AbortController;
+  onPicked?: (picked: Trial | null) => void;
+}
+const jobs = new Map<number, JobControls>();
+
+process.on("message", (message: Numbered<MessageToWorker>) => {
+  const { id } = message;
+  if (message.kind === "abort") jobs.get(id)?.aborted.abort();
+  else if (message.kind === "picked") jobs.get(id)?.onPicked?.(message.picked);
+  else if (message.kind === "job") {
+    work(id, message.job, message.picksTrials)
+      .finally(() => jobs.delete(id))
+      .catch((error: unknown) => fail(message.job.sharesWorker === true ? id : ALL_JOBS, error));
+  } else void Promise.all([keeper.release(), guardian?.close()]).finally(() => process.exit());
 });
 process.on("uncaughtException", (error) => {
-  if (!isForeignCode()) fail(error);
+  if (!isForeignCode()) fail(ALL_JOBS, error);
 });
 // The other process has ended, perhaps by SIGKILL.
 process.on("disconnect", () => process.exit());
 
 /** Runs one job and sends its result. Then the process exits, unless it can take another job. */
 async function work(
-  { test, options, evaluation, keepsCluster, needsNewCluster }: WorkerJob,
+  id: number,
+  { test, options, evaluation, keepsCluster, needsNewCluster, sharesWorker = false }: WorkerJob,
   picksTrials: boolean,
 ): Promise<void> {
-  aborted = new AbortController();
-  const { signal } = aborted;
+  const controls: JobControls = { aborted: new AbortController() };
+  jobs.set(id, controls);
+  if (sharesWorker) guardian ??= shareGuardian(process.argv[2] ?? "");
+
+  const { signal } = controls.aborted;
+  const observer = forwardEvents(id);
+  const pickTrial: PickTrial = (measured) =>
+    new Promise((resolve) => {
+      controls.onPicked = resolve;
+      send({ id, kind: "pick", measured });
+    });
+
   const planned = await unpackTest(test);
   if (needsNewCluster === true) await keeper.release();
 
@@ -51,22 +77,25 @@ async function work(
     result = await evaluateTest(planned, runOptions, evaluation);
   }
 
-  const takesMore = test.test.simulated === true || keeper.hasCluster;
-  send({ kind: "done", result, takesMore }, () => {
+  const takesMore = sharesWorker || test.test.simulated === true || keeper.hasCluster;
+  send({ id, kind: "done", result, takesMore }, () => {
     if (!takesMore) process.exit();
   });
 }
 
-function fail(error: unknown): void {
+function fail(id: number, error: unknown): void {
   let type: "start" | "usage" | "defect" = "defect";
   if (error instanceof NodeStartError) type = "start";
   else if (isUsageError(error)) type = "usage";
 
   const stack = error instanceof Error ? error.stack : undefined;
-  send({ kind: "failed", type, message: errorMessage(error), stack }, () => process.exit());
+  const takesMore = id !== ALL_JOBS;
+  send({ id, kind: "failed", type, message: errorMessage(error), stack, takesMore }, () => {
+    if (!takesMore) process.exit();
+  });
 }
 
-function send(message: MessageFromWorker, onSent?: () => void): void {
+function send(message: Numbered<MessageFromWorker>, onSent?: () => void): void {
   process.send?.(message, () => onSent?.());
 }
 
@@ -80,18 +109,14 @@ const FORWARDED = [
   "note",
   "learned",
   "waiting",
+  "lateness",
   "progress",
 ] as const;
 
-const observer = Object.fromEntries(
-  FORWARDED.map((name) => [
-    name,
-    (...args: readonly unknown[]) => send({ kind: "event", name, args }),
-  ]),
-);
-
-const pickTrial: PickTrial = (trials) =>
-  new Promise((resolve) => {
-    onPicked = resolve;
-    send({ kind: "pick", trials });
-  });
+const forwardEvents = (id: number) =>
+  Object.fromEntries(
+    FORWARDED.map((name) => [
+      name,
+      (...args: readonly unknown[]) => send({ id, kind: "event", name, args }),
+    ]),
+  );

@@ -34,7 +34,9 @@ export type RunEventValues = {
   readonly back: { readonly fault: string };
   /** What the trials have found out about the failover. */
   readonly measured: Failover;
-  /** On purpose, the clients send no writes, or nothing, for a while. */
+  /** So many messages have passed between the nodes. All others are held until the next step. */
+  readonly held: { readonly messages: number };
+  /** On purpose, the clients send nothing, or only single requests, for a while. */
   readonly quiet: null;
   /**
    * The time of a trial is over and its faults are reverted. The clients go on until the database
@@ -187,6 +189,8 @@ const trialStart = z.object({
    * name of the trial itself.
    */
   family: maybe(z.string()),
+  /** Set if the trial has no load, so that it measures neither latency nor availability. */
+  isWalk: maybe(z.boolean()),
   /** The ids of the faults that must begin for the run to pass. */
   faults: texts,
   /** The ids of the situations that the trial is meant to bring about (see `situations.ts`). */
@@ -584,5 +588,5 @@ export const markLoad = memoize((history: History): Uint8Array => {
   return isLoad;
 });
 
-/** The name of the trial in which short outages follow each other. */
-export const CHURN = "churn";
+/** The name of the trials in which short outages follow each other, with a few requests for each. */
+export const WALK = "walk";

@@ -59,7 +59,12 @@ export const classifyOperations = memoize((history: History): Samples => {
   const columns = columnsOf(history);
   const { count, completed, invokedTime, completedTime } = columns;
   const record = readRunRecord(history);
-  const isLoad = markLoad(history);
+
+  // The few requests of a walk say nothing about latency or availability.
+  const isLoad = markLoad(history).slice();
+  for (const { from, to } of listTrials(history).filter(({ isWalk }) => isWalk)) {
+    isLoad.fill(0, countBelow(columns.invoked, from), countBelow(columns.invoked, to));
+  }
 
   const rows = { read: [] as number[], write: [] as number[] };
   const isWrite = new Uint8Array(count);
@@ -93,6 +98,7 @@ export const classifyOperations = memoize((history: History): Samples => {
   const beginMs = hasStartUp ? readyMs : firstMs;
 
   const periods = listTrials(history)
+    .filter(({ isWalk }) => !isWalk)
     .map(({ fromMs, toMs }) => ({
       fromMs: Math.max(fromMs, beginMs),
       toMs: toMs === Infinity ? lastMs : toMs,

@@ -65,7 +65,7 @@ const fields = {
     [z.literal("isolate-leader"), GRUDGE],
     '"isolate-leader" or { receiver: [sender, ...] }',
   ),
-  mode: MODES.schema.exactOptional(),
+  mode: oneOf([...CUT_MODES, "hold"]).exactOptional(),
   flap: FLAP.exactOptional(),
 };
 type PartitionSubject = Pick<Values<typeof fields>, "pattern" | "grudge">;
@@ -76,7 +76,7 @@ export const PARTITION: FaultDefinition<typeof fields> = {
     network === undefined ? "the system has no network to inject faults into" : null,
   findUnsupportedOption: ({ hasLeader, cutModes }, { grudge, mode = "drop" }) => {
     if (grudge === "isolate-leader" && !hasLeader) return "the system does not report its leader";
-    return mode === "drop" || cutModes?.includes(mode) === true
+    return mode !== "reset" || cutModes?.includes(mode) === true
       ? null
       : `the network does not support cut mode "${mode}"`;
   },
@@ -103,7 +103,7 @@ export const PARTITION: FaultDefinition<typeof fields> = {
       grudge === "isolate-leader"
         ? "cut the leader off from everyone"
         : prefix + describeCutLinks(grudge);
-    return what + (mode === "drop" ? "" : ` (by ${mode})`);
+    return what + (mode === "reset" ? ` (by ${mode})` : "");
   },
 };
 
@@ -258,7 +258,7 @@ async function cutLinks(
       pattern,
       grudge: actual,
       ...(actual === planned ? {} : { redrawn: "the drawn partition cut no link with traffic" }),
-      ...(mode === "drop" ? {} : { mode }),
+      ...(mode === "reset" && { mode }),
       ...(flap && { flap }),
       ...(leader === undefined ? {} : { leader }),
     },

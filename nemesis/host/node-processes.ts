@@ -13,9 +13,16 @@
  * a network namespace can be shared with anybody.
  */
 
-import { readFileSync, readlinkSync } from "node:fs";
+import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import type { ProcessId } from "../system.js";
-import { addDescendants, hasEnded, isAlive, listProcesses, type ProcessInfo } from "./processes.js";
+import {
+  addDescendants,
+  hasEnded,
+  isAlive,
+  listProcesses,
+  type ProcessInfo,
+  readProcesses,
+} from "./processes.js";
 
 /** Environment variable that the processes of a node inherit. */
 export const NODE_MARKER = "KVTEST_NODE";
@@ -102,18 +109,50 @@ export class NodeProcesses {
 
 /** The processes in the PID namespace of this init process, and in namespaces below it. */
 async function listInside(init: ProcessId): Promise<readonly ProcessInfo[]> {
-  const candidates = (await listProcesses()).filter(
+  const namespace = readPidNamespace(init.pid);
+  if (namespace === null) return [];
+
+  const known = findAllInNamespace(init.pid, namespace);
+  const candidates = (await (known === null ? listProcesses() : readProcesses(known))).filter(
     (candidate) => candidate.startTicks >= init.startTicks && candidate.pid !== init.pid,
   );
-  const namespace = readPidNamespace(init.pid);
   const members = new Set(
     candidates.flatMap(({ pid }) => (readPidNamespace(pid) === namespace ? [pid] : [])),
   );
   // The init process is checked last, because after its end the name of its namespace may be given
   // to another namespace.
-  if (namespace === null || !(await isAlive(init))) return [];
+  if (!(await isAlive(init))) return [];
   addDescendants(members, candidates);
   return candidates.filter((candidate) => members.has(candidate.pid) && !hasEnded(candidate));
+}
+
+/**
+ * Reading every process of the machine is slow beside many clusters. The /proc of a sandbox says how
+ * many it has, and their numbers mostly follow that of its init process. Returns null if not all of
+ * them are in its own namespace, or if they changed meanwhile.
+ */
+function findAllInNamespace(init: number, namespace: string): readonly number[] | null {
+  const ownProc = `/proc/${init}/root/proc`;
+  const inside = listNumbers(ownProc);
+  const found: number[] = [];
+  for (const pid of listNumbers("/proc").filter((number) => number >= init)) {
+    if (found.length < inside.length && readPidNamespace(pid) === namespace) found.push(pid);
+  }
+
+  const isComplete = found.length > 0 && found.length === inside.length;
+  return isComplete && inside.join() === listNumbers(ownProc).join() ? found : null;
+}
+
+/** The numbers of the processes in a /proc, ascending. Empty if it cannot be read. */
+function listNumbers(proc: string): readonly number[] {
+  try {
+    return readdirSync(proc)
+      .map(Number)
+      .filter(Number.isInteger)
+      .toSorted((a, b) => a - b);
+  } catch {
+    return [];
+  }
 }
 
 /** Returns null if the process has ended or belongs to another user. */

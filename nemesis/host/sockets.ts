@@ -57,7 +57,7 @@ export function readSocketTable(
  */
 export async function listListeners(pid: number): Promise<readonly Address[]> {
   const tables = (["", "6"] as const).map(async (version) =>
-    /^TCP6?: inuse 0\b/m.test(await readNetFile(pid, `sockstat${version}`))
+    /^TCP6?: inuse 0\b/m.test(readText(`/proc/${pid}/net/sockstat${version}`))
       ? []
       : readTcpTable(pid, version),
   );
@@ -74,6 +74,11 @@ export const readTcpTable = async (
   version: "" | "6",
 ): Promise<readonly TableEntry[]> =>
   splitTable(await readNetFile(pid, `tcp${version}`)).map((line) => parseSocket("TCP", line));
+
+/** Whether a program in the network namespace of a process has ever received a UDP datagram. */
+export const hasReceivedDatagrams = (pid: number): boolean =>
+  // The first number of this line is InDatagrams.
+  !readTable(`/proc/${pid}/net/snmp`).some((line) => line.startsWith("Udp: 0 "));
 
 const readNetFile = (pid: number, name: string): Promise<string> =>
   readFile(`/proc/${pid}/net/${name}`, "utf8").catch(() => "");
@@ -92,12 +97,14 @@ function parseSocket(protocol: SocketInfo["protocol"], line: string): TableEntry
 /** The lines after the heading. */
 const splitTable = (text: string): readonly string[] => text.trimEnd().split("\n").slice(1);
 
-function readTable(path: string): readonly string[] {
+const readTable = (path: string): readonly string[] => splitTable(readText(path));
+
+function readText(path: string): string {
   try {
-    return splitTable(readFileSync(path, "utf8"));
+    return readFileSync(path, "utf8");
   } catch {
     // No /proc, or no IPv6.
-    return [];
+    return "";
   }
 }
 

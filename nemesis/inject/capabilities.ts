@@ -22,6 +22,7 @@ export function describeSupport(system: System): FaultSupport {
   return {
     kinds: BUILT_IN_KINDS.filter((kind) => !(kind in reasons)),
     ...describeLimits(system),
+    ...(system.network?.holdAfter && { countsMessages: true }),
     reasons,
   };
 }

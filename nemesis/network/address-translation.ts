@@ -31,6 +31,8 @@ const LOOPBACK = "127.0.0.1";
 const STARTING_INTERVAL_MS = 20;
 /** How often listeners are looked for once the node has opened its own port. */
 const STARTED_INTERVAL_MS = 250;
+/** A node that restarts mostly opens the listeners that it had before, whose rules are still there. */
+const RESTARTED_INTERVAL_MS = 1000;
 /**
  * How long listeners are looked for after a node has opened its own port. The watch must end,
  * because looking takes time from the clients.
@@ -71,6 +73,7 @@ export class AddressTranslation {
     const index = nodes.findIndex((node) => node.name === name);
     const listeners = this.#listeners.get(name)!;
     let remainingMs = WATCH_MS;
+    const intervalMs = this.#watches.has(name) ? RESTARTED_INTERVAL_MS : STARTED_INTERVAL_MS;
     const isCurrent = (): boolean => !this.#isClosed && this.#watches.get(name) === look;
     const look = async (): Promise<void> => {
       while (remainingMs > 0 && isCurrent()) {
@@ -81,8 +84,8 @@ export class AddressTranslation {
         if (isCurrent()) this.#update().catch(() => undefined);
 
         const hasStarted = listeners.has(ports[index]!);
-        if (hasStarted) remainingMs -= STARTED_INTERVAL_MS;
-        await sleep(hasStarted ? STARTED_INTERVAL_MS : STARTING_INTERVAL_MS, undefined, {
+        if (hasStarted) remainingMs -= intervalMs;
+        await sleep(hasStarted ? intervalMs : STARTING_INTERVAL_MS, undefined, {
           ref: false,
         });
       }

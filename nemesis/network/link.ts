@@ -42,7 +42,7 @@ export class Link {
   readonly to: NodeName;
   readonly count = zeroCounters();
   /**
-   * Only `set` writes `state` and the three flags below. They are plain fields, because they are
+   * Only `set` and `stop` write `state` and the three flags below. They are plain fields, because they are
    * read for every chunk.
    */
   state: LinkState = NO_FAULTS;
@@ -54,6 +54,10 @@ export class Link {
   isAltering = false;
   /** When the bandwidth limit allows the next byte. */
   #freeAtMs = 0;
+  /** Whether all messages between nodes are held, whatever the state is. */
+  #isStopped = false;
+  /** Called after each chunk that has passed. */
+  onPassed: (() => void) | null = null;
   readonly #observers = new Set<LinkObserver>();
 
   constructor(from: NodeName, to: NodeName) {
@@ -69,10 +73,20 @@ export class Link {
     this.#observers.delete(observer);
   }
 
+  /** Holds all bytes, or ends that. A pipe may call this while it delivers. */
+  stop(isStopped: boolean): void {
+    if (isStopped === this.#isStopped) return;
+
+    this.#isStopped = isStopped;
+    if (!isStopped) return this.set({});
+    this.isHolding = true;
+    this.isUnaffected = false;
+  }
+
   set(change: Partial<LinkState>): void {
     const state = { ...this.state, ...change };
     this.state = state;
-    this.isHolding = state.cut === "drop";
+    this.isHolding = state.cut === "drop" || state.cut === "hold" || this.#isStopped;
     this.isAltering = state.packet !== null;
     this.isUnaffected =
       !this.isHolding &&

@@ -1,41 +1,55 @@
-/** Worker thread that runs the relay and executes requests of `openLinks`. */
+/** Worker thread that runs the relays and executes requests of `openLinks`. */
 
-import { parentPort, workerData } from "node:worker_threads";
+import { type MessagePort, parentPort } from "node:worker_threads";
 import type { LinkCounters } from "../system.js";
 import type { WorkerReply, WorkerRequest } from "./worker-protocol.js";
 import { type LinksOptions, openRelay, type Relay } from "./relay.js";
 import { errorMessage } from "../../checker/base/text.js";
 
-const port = parentPort;
-if (port === null) throw new Error("links-worker.js is started by openLinks, as a worker thread");
-
-const reply = (what: WorkerReply): void => port.postMessage(what);
-
-try {
-  // Only openLinks starts this worker, and it passes LinksOptions.
-  const relay = await openRelay(workerData as LinksOptions);
-  port.on("message", (request: WorkerRequest) => void handleRequest(relay, request));
-  reply({ kind: "open", addresses: relay.addresses() });
-} catch (error) {
-  reply({ kind: "failed", why: errorMessage(error) });
+if (parentPort === null) {
+  throw new Error("links-worker.js is started by openLinks, as a worker thread");
 }
 
-async function handleRequest(relay: Relay, request: WorkerRequest): Promise<void> {
+// Each message opens a relay, which has a port of its own from then on.
+parentPort.on(
+  "message",
+  ({ options, port }: { options: LinksOptions; port: MessagePort }) =>
+    void serveRelay(options, port),
+);
+
+async function serveRelay(options: LinksOptions, port: MessagePort): Promise<void> {
+  const reply = (what: WorkerReply): void => port.postMessage(what);
+  try {
+    const relay = await openRelay(options);
+    port.on("message", (request: WorkerRequest) => void handleRequest(relay, request, reply));
+    reply({ kind: "open", addresses: relay.addresses() });
+  } catch (error) {
+    reply({ kind: "failed", why: errorMessage(error) });
+    port.close();
+  }
+}
+
+async function handleRequest(
+  relay: Relay,
+  request: WorkerRequest,
+  reply: (what: WorkerReply) => void,
+): Promise<void> {
   try {
     if (request.call === "messages") {
       reply({ kind: "messages", id: request.id, messages: await relay.messages(request.sinceMs) });
+    } else if (request.call === "holdAfter") {
+      reply({ kind: "counted", id: request.id, isHolding: await relay.holdAfter(request.limit) });
     } else {
       reply({ kind: "done", id: request.id, counters: await applyRequest(relay, request) });
     }
   } catch (error) {
     reply({ kind: "wrong", id: request.id, why: errorMessage(error) });
   }
-  if (request.call === "close") port?.close();
 }
 
 async function applyRequest(
   relay: Relay,
-  request: Exclude<WorkerRequest, { readonly call: "messages" }>,
+  request: Exclude<WorkerRequest, { readonly call: "messages" | "holdAfter" }>,
 ): Promise<readonly LinkCounters[]> {
   if (request.call === "counters") return relay.counters();
   if (request.call === "set") await relay.set(request.from, request.to, request.change);

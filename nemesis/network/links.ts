@@ -1,10 +1,11 @@
 /**
  * Links of a cluster, relayed in a worker thread, so that a busy client does not slow down the
- * network. The thread ends with its process, so links cannot outlive the harness.
+ * network. The thread ends with its process, so links cannot outlive the harness. All links of a
+ * process share the thread, because each further one would compile the relay again.
  */
 
-import { Worker } from "node:worker_threads";
-import type { LinkCounters, NodeName } from "../system.js";
+import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
+import type { LinkCounters, MessageLimit, NodeName } from "../system.js";
 import type { WorkerReply, WorkerCall, LinkAddress } from "./worker-protocol.js";
 import type { Address } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
@@ -22,17 +23,31 @@ import { packageFile } from "../host/package-file.js";
 export async function openLinks(options: LinksOptions): Promise<Links> {
   // Throws for invalid names before a thread is started.
   listPairs(options.nodes);
-  const worker = new Worker(packageFile("dist/nemesis/network/links-worker.js"), {
-    workerData: options,
-    execArgv: [],
-    stderr: false,
-  });
-  const links = new WorkerLinks(worker, options);
+  const { port1, port2 } = new MessageChannel();
+  // The ports of open links keep the process alive, so the thread need not.
+  thread ??= startThread();
+  thread.unref();
+  thread.postMessage({ options, port: port2 }, [port2]);
+
+  const links = new WorkerLinks(port1, options);
   await links.opened;
   return links;
 }
 
-type SuccessReply = Extract<WorkerReply, { readonly kind: "done" | "messages" }>;
+let thread: Worker | null = null;
+/** Why the latest thread has ended, if it failed. */
+let threadError: Error | null = null;
+
+function startThread(): Worker {
+  threadError = null;
+  const worker = new Worker(packageFile("dist/nemesis/network/links-worker.js"), { execArgv: [] });
+  return worker.once("error", (error) => {
+    threadError = new Error(`the link worker failed: ${error.message}`, { cause: error });
+    thread = null;
+  });
+}
+
+type SuccessReply = Extract<WorkerReply, { readonly kind: "done" | "messages" | "counted" }>;
 
 interface PendingRequest {
   readonly resolve: (reply: SuccessReply) => void;
@@ -41,7 +56,7 @@ interface PendingRequest {
 
 class WorkerLinks extends LinkEffects implements Links {
   readonly opened: Promise<void>;
-  readonly #worker: Worker;
+  readonly #port: MessagePort;
   readonly #pending = new Map<number, PendingRequest>();
   #addresses: readonly LinkAddress[] = [];
   #nextId = 0;
@@ -49,11 +64,11 @@ class WorkerLinks extends LinkEffects implements Links {
   #ended: Error | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(worker: Worker, { framing }: LinksOptions) {
+  constructor(port: MessagePort, { framing }: LinksOptions) {
     super(framing ?? null);
-    this.#worker = worker;
+    this.#port = port;
     this.opened = new Promise<void>((resolve, reject) => {
-      worker.on("message", (reply: WorkerReply) => {
+      port.on("message", (reply: WorkerReply) => {
         if (reply.kind === "open") {
           this.#addresses = reply.addresses;
           resolve();
@@ -63,12 +78,8 @@ class WorkerLinks extends LinkEffects implements Links {
           this.#settle(reply);
         }
       });
-      worker.once("error", (error) =>
-        this.#fail(new Error(`the link worker failed: ${error.message}`, { cause: error })),
-      );
-      worker.once("error", reject);
-      worker.once("exit", () => {
-        const closed = new Error("the links are closed");
+      port.once("close", () => {
+        const closed = threadError ?? new Error("the links are closed");
         this.#fail(closed);
         reject(closed);
       });
@@ -91,6 +102,11 @@ class WorkerLinks extends LinkEffects implements Links {
     await this.#request({ call: "set", from, to, change });
   }
 
+  async holdAfter(limit: MessageLimit | null): Promise<boolean> {
+    const reply = await this.#request({ call: "holdAfter", limit });
+    return reply.kind === "counted" && reply.isHolding;
+  }
+
   async counters(): Promise<readonly LinkCounters[]> {
     const reply = await this.#request({ call: "counters" });
     return reply.kind === "done" ? reply.counters : [];
@@ -108,7 +124,8 @@ class WorkerLinks extends LinkEffects implements Links {
 
   async #close(): Promise<void> {
     if (this.#ended === null) await this.#request({ call: "close" }).catch(() => null);
-    await this.#worker.terminate();
+    this.#port.close();
+    this.#fail(new Error("the links are closed"));
   }
 
   #request(call: WorkerCall): Promise<SuccessReply> {
@@ -121,11 +138,11 @@ class WorkerLinks extends LinkEffects implements Links {
       this.#pending.set(id, { resolve, reject });
       // A thread is no window, so it has no origin.
       // oxlint-disable-next-line unicorn/require-post-message-target-origin
-      this.#worker.postMessage({ ...call, id });
+      this.#port.postMessage({ ...call, id });
     });
   }
 
-  #settle(reply: Extract<WorkerReply, { readonly kind: "done" | "messages" | "wrong" }>): void {
+  #settle(reply: Extract<WorkerReply, { readonly id: number }>): void {
     const open = this.#pending.get(reply.id);
     this.#pending.delete(reply.id);
     if (reply.kind === "wrong") open?.reject(new Error(reply.why));

@@ -18,8 +18,10 @@ import { networkInterfaces } from "node:os";
 import { execa, type ResultPromise } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
 import { findExecutable, quoteFailure, runSystemTool } from "../host/run-program.js";
+import { hasReceivedDatagrams } from "../host/sockets.js";
 import { CLIENTS, type Network, type NodeName } from "../system.js";
 import { AddressTranslation } from "./address-translation.js";
+import { combineNetworks } from "./combined-network.js";
 import { formatUserRules } from "./firewall.js";
 import { KernelNetwork } from "./kernel-network.js";
 import { openLinks } from "./links.js";
@@ -34,6 +36,8 @@ export interface NamespacesOptions {
    * links. Default: none.
    */
   readonly distributions?: readonly string[];
+  /** Whether TCP between the nodes is relayed in any case, to count messages. Default: false. */
+  readonly isRelayed?: boolean;
   /**
    * For programs that expect to share 127.0.0.1 with the other nodes: the port of each node. See
    * `AddressTranslation`. Default: programs use the addresses of the nodes.
@@ -82,6 +86,7 @@ const formatSubnet = (n: number): string => `198.${18 + Math.floor(n / 256)}.${n
 const subnetsInUse = new Set<string>();
 /** The number of networks that this process has opened, which goes into the names of devices. */
 let opened = 0;
+const toLetter = (n: number): string => String.fromCodePoint(97 + (Math.floor(n) % 26));
 
 /** The address of the node with this index in the first network of a process with `isPrivate`. */
 export const privateHostOf = (index: number): string => `${formatSubnet(0)}.${index + 1}`;
@@ -136,7 +141,13 @@ export async function openNamespaces(options: NamespacesOptions): Promise<Namesp
 }
 
 async function connectNodes(
-  { nodes, distributions = [], loopbackPorts, isPrivate = false }: NamespacesOptions,
+  {
+    nodes,
+    distributions = [],
+    isRelayed = false,
+    loopbackPorts,
+    isPrivate = false,
+  }: NamespacesOptions,
   subnet: string,
   onClose: (closer: () => unknown) => void,
 ): Promise<Omit<Namespaces, "close">> {
@@ -180,7 +191,7 @@ async function connectNodes(
     (distribution) =>
       noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === distribution),
   );
-  const links = needsLinks ? await openLinks({ nodes, intercepted }) : null;
+  const links = isRelayed || needsLinks ? await openLinks({ nodes, intercepted }) : null;
   onClose(() => links?.close());
 
   if (!isPrivate) {
@@ -216,7 +227,10 @@ async function connectNodes(
   await Promise.all([kernel.open(), translation.open()]);
 
   return {
-    faults: links === null ? kernel : combineNetworks(kernel, links),
+    faults:
+      links === null
+        ? kernel
+        : combineNetworks(kernel, links, () => pids.some(hasReceivedDatagrams)),
     hostOf: (node) => layout.hostOf(node),
     commandPrefix: (node) => layout.enter(node),
     links,
@@ -293,7 +307,7 @@ class Layout {
   /** A process in the namespace of each node. */
   readonly #pids: readonly number[];
   /** The beginning of the names of devices and tables in the namespace of the clients. */
-  readonly prefix = `kvt${process.pid}${String.fromCodePoint(97 + (opened++ % 26))}`;
+  readonly prefix = `kvt${process.pid}${toLetter(opened / 26)}${toLetter(opened++)}`;
 
   constructor(nodes: readonly NodeName[], subnet: string, pids: readonly number[]) {
     this.#nodes = nodes;
@@ -385,32 +399,3 @@ function findFreeSubnet(first: number): string {
   }
   throw new Error("no free subnet for network namespaces in 198.18.0.0/15");
 }
-
-/**
- * The kernel cuts and loses packets of all protocols. The links delay and limit TCP connections.
- */
-const combineNetworks = (kernel: KernelNetwork, links: Links): Network => ({
-  cutModes: kernel.cutModes,
-  packetEffects: kernel.packetEffects,
-  unaffected: "only TCP was affected, not UDP",
-  cut: (...args) => kernel.cut(...args),
-  heal: (...args) => kernel.heal(...args),
-  packet: (...args) => kernel.packet(...args),
-  delay: (...args) => links.delay(...args),
-  bandwidth: (...args) => links.bandwidth(...args),
-  counters: async (wanted) => {
-    // The kernel is not asked if the links have all wanted counters, because asking it starts a
-    // program for each node.
-    if (wanted?.every((counter) => counter === "delayedBytes" || counter === "throttledBytes")) {
-      return links.counters();
-    }
-
-    const [filtered, relayed] = await Promise.all([kernel.counters(), links.counters()]);
-    return filtered.map((own) => {
-      const { delayedBytes, throttledBytes } = relayed.find(
-        ({ from, to }) => from === own.from && to === own.to,
-      )!;
-      return { ...own, delayedBytes, throttledBytes };
-    });
-  },
-});

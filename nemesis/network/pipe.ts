@@ -229,6 +229,7 @@ export class Pipe implements LinkObserver {
 
   #write(sink: LinkEndpoint, bytes: Buffer): void {
     this.#link.count.passedBytes += bytes.length;
+    this.#link.onPassed?.();
     if (!sink.write(bytes)) {
       this.#isSinkFull = true;
       this.#updateFlowControl();

@@ -9,13 +9,20 @@
 
 import { randomUUID } from "node:crypto";
 import type { Socket } from "node:net";
-import { CLIENTS, type LinkCounters, type Network, type NodeName } from "../system.js";
+import {
+  CLIENTS,
+  type LinkCounters,
+  type MessageLimit,
+  type Network,
+  type NodeName,
+} from "../system.js";
 import { Connection } from "./connection.js";
 import { Destinations } from "./destinations.js";
 import { PortListener } from "./listener.js";
 import { type Address, LinkEndpoint } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
 import { Link, type LinkState } from "./link.js";
+import { MessageCounter } from "./message-counter.js";
 import type { Framing } from "./message-faults.js";
 import { type LinkMessage, MessageLog, type MessageLogOptions } from "./message-log.js";
 
@@ -106,6 +113,7 @@ export class Relay extends LinkEffects implements Links {
   readonly #upstreams = new Map<NodeName, Address>();
   readonly #connections = new Set<Connection>();
   readonly #destinations: ReadonlyMap<NodeName, Destinations>;
+  readonly #counter: MessageCounter;
   #isClosed = false;
 
   constructor(options: LinksOptions) {
@@ -127,6 +135,17 @@ export class Relay extends LinkEffects implements Links {
     for (const [from, to] of listPairs(options.nodes, options.clients)) {
       this.#links.set(linkKey(from, to), new Link(from, to));
     }
+
+    const ofNodes = [...this.#links.values()].filter(
+      ({ from, to }) => options.nodes.includes(from) && options.nodes.includes(to),
+    );
+    this.#counter = new MessageCounter(
+      () => performance.now(),
+      (isHolding) => {
+        for (const link of ofNodes) link.stop(isHolding);
+      },
+    );
+    for (const link of ofNodes) link.onPassed = () => this.#counter.count(link.from, link.to);
   }
 
   async listen(): Promise<void> {
@@ -152,6 +171,10 @@ export class Relay extends LinkEffects implements Links {
     if (!this.#options.nodes.includes(node)) throw new Error(`unknown node "${node}"`);
     if (upstream === null) this.#upstreams.delete(node);
     else this.#upstreams.set(node, upstream);
+  }
+
+  holdAfter(limit: MessageLimit | null): Promise<boolean> {
+    return this.#counter.holdAfter(limit);
   }
 
   async counters(): Promise<readonly LinkCounters[]> {

@@ -1,10 +1,11 @@
 /**
  * Runs the tests of suites, sweeps and campaigns side by side, each in a worker process.
  * Simulations share workers, because a process for each would spend most of its time on loading
- * code. Real runs share a worker only if they share a cluster. If a worker dies, only its current
- * run is lost.
+ * code. So do the many clusters of a search, unless they need code of the user. If a worker dies,
+ * only its current runs are lost.
  */
 
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
 import { keepProof } from "../config/keep-proof.js";
@@ -20,6 +21,7 @@ import {
   type WorkerJob,
 } from "../config/worker.js";
 import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
+import { REFERENCE } from "../reference/reference.js";
 import type { RunResult } from "../run/result.js";
 import {
   type EndedRun,
@@ -46,6 +48,7 @@ export interface RunRequest extends Pick<WorkerJob, "needsNewCluster"> {
   readonly usesLearned?: boolean;
   /** Called if the run only waits for its database, and a second cluster would not disturb it. */
   readonly onWaiting?: () => void;
+  readonly onLateness?: RunObserver["lateness"];
 }
 
 interface RunnerOptions {
@@ -72,6 +75,17 @@ export async function withRunner<T>(
   }
 }
 
+/** One thread can drive about so many clusters. A large machine gets several workers. */
+const CLUSTERS_PER_WORKER = 16;
+
+/** A worker that runs several clusters at once. */
+interface SharedWorker {
+  readonly worker: Promise<TestWorker>;
+  /** The programs that it has (see `identifyPrograms`). */
+  readonly programs: string;
+  jobs: number;
+}
+
 export class Runner {
   readonly #options: RunnerOptions;
   /** Kills the workers if this process is killed. Each run has its own guardian for its nodes. */
@@ -79,6 +93,7 @@ export class Runner {
   readonly #workers = new Set<TestWorker>();
   /** The workers without a job, each with the cluster that it keeps (see `identifyCluster`). */
   readonly #idle = new Map<TestWorker, string | null>();
+  readonly #shared = new Set<SharedWorker>();
 
   /** The failover that runs have measured for each database (see `identifyDatabase`). */
   readonly #failovers = new Map<string, Learned["failover"]>();
@@ -99,7 +114,7 @@ export class Runner {
     const send = (watching: RunObserver) =>
       this.#send(
         test,
-        { options },
+        { options, sharesWorker: pickTrial !== undefined && canShareWorker(test) },
         { signal, observer: watching, pickTrial },
       ) as Promise<RunResult>;
     return keepProof(test, { observer }, send);
@@ -117,6 +132,7 @@ export class Runner {
       needsNewCluster,
       usesLearned = false,
       onWaiting,
+      onLateness: lateness = () => undefined,
     }: RunRequest,
     evaluation: Name,
     stop?: AbortSignal,
@@ -151,7 +167,7 @@ export class Runner {
           { signal: stop, observer: watching },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
       const waiting = onWaiting && (await isPrivate(test)) ? onWaiting : () => undefined;
-      const observer = { ...completeObserver(this.#options.observer), learned, waiting };
+      const observer = { ...completeObserver(this.#options.observer), learned, waiting, lateness };
       const ended = await keepProof(test, { observer }, send);
       if (ended === null || "result" in ended) return ended;
 
@@ -174,8 +190,15 @@ export class Runner {
     }
   }
 
+  /** Ends the workers without a job, and their clusters. */
+  async closeIdle(): Promise<void> {
+    const idle = [...this.#idle.keys()];
+    this.#idle.clear();
+    await Promise.all(idle.map((worker) => worker.close()));
+  }
+
   async close(): Promise<void> {
-    await Promise.all([...this.#idle.keys()].map((worker) => worker.close()));
+    await this.closeIdle();
     for (const { child } of this.#workers) killChild(child);
     await Promise.all([...this.#workers].map(({ ended }) => ended));
     await this.#guardian.close();
@@ -186,17 +209,45 @@ export class Runner {
     job: Omit<WorkerJob, "test">,
     controls: Controls,
   ): Promise<unknown> {
-    const packed = packTest(test);
-    const cluster = identifyCluster(test, job);
-    const worker = (await this.#takeIdle(cluster)) ?? (await this.#start(test));
-
+    const packed = { ...job, test: packTest(test) };
     const signal =
       controls.signal === undefined
         ? this.#options.signal
         : AbortSignal.any([this.#options.signal, controls.signal]);
-    const result = await worker.run({ ...job, test: packed }, { ...controls, signal });
+    if (job.sharesWorker === true) {
+      return this.#withSharedWorker(test, (worker) => worker.run(packed, { ...controls, signal }));
+    }
+
+    const cluster = identifyCluster(test, job);
+    const worker = (await this.#takeIdle(cluster)) ?? (await this.#start(test));
+    const result = await worker.run(packed, { ...controls, signal });
     if (this.#workers.has(worker)) this.#idle.set(worker, cluster);
     return result;
+  }
+
+  /** A shared worker ends with its last job. */
+  async #withSharedWorker<T>(
+    test: PlannedTest,
+    work: (worker: TestWorker) => Promise<T>,
+  ): Promise<T> {
+    const programs = identifyPrograms(test);
+    const shared = [...this.#shared].find(
+      (one) => one.programs === programs && one.jobs < CLUSTERS_PER_WORKER,
+    ) ?? { programs, jobs: 0, worker: this.#start(test) };
+    this.#shared.add(shared);
+    shared.jobs++;
+
+    let worker: TestWorker | undefined;
+    try {
+      worker = await shared.worker;
+      return await work(worker);
+    } finally {
+      shared.jobs--;
+      if (shared.jobs === 0 || worker?.child.connected !== true) {
+        this.#shared.delete(shared);
+        await worker?.close();
+      }
+    }
   }
 
   /**
@@ -234,6 +285,22 @@ export class Runner {
   }
 }
 
+/**
+ * Code of the user may keep state in its module, which the clusters would then share. Disks for power
+ * failures are mounted in the namespace of the worker, where they would disturb other sandboxes.
+ */
+function canShareWorker({ test, database }: PlannedTest): boolean {
+  const mountsDisks = test.nemesis.faults.includes("damage") && explainNoDataDisk() === null;
+  return database.canShareProcess === true && !hasOwnCode(test) && !mountsDisks;
+}
+
+/**
+ * Whether any number of clusters can run side by side. Without namespaces, two clusters of an unknown
+ * store might find each other, or use the same files.
+ */
+export const isContained = async (planned: PlannedTest): Promise<boolean> =>
+  planned.test.database.name === REFERENCE || isPrivate(planned);
+
 /** Whether each cluster of the test has a network of its own. */
 const isPrivate = async ({ test }: PlannedTest): Promise<boolean> =>
   (await chooseNetwork(test, null, () => undefined)) === "outside";
@@ -250,9 +317,10 @@ function identifyCluster(
   return keepsCluster === true ? identifyDatabase(planned) : null;
 }
 
-/** Returns the same text for tests with the same programs, settings and nodes. */
-function identifyDatabase({ test, loaded }: PlannedTest): string {
-  const { database, nodes, network, datacenters } = test;
-  const { dbBin, dbImage } = loaded.options;
-  return JSON.stringify([loaded.origin, dbBin, dbImage, database, nodes, network, datacenters]);
-}
+/** Returns the same text for tests with the same programs and kind of network. */
+const identifyPrograms = ({ test, loaded: { origin, options } }: PlannedTest): string =>
+  JSON.stringify([origin, options["dbBin"], options["dbImage"], test.network]);
+
+/** Returns the same text for tests that also have the same settings and nodes. */
+const identifyDatabase = (planned: PlannedTest): string =>
+  JSON.stringify([identifyPrograms(planned), planned.test.database, planned.test.nodes]);

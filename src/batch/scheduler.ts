@@ -15,7 +15,7 @@ import { join } from "node:path";
 export class Scheduler {
   /** Aborted by `stop` and by an interruption. No job begins then, and running ones should end. */
   readonly signal: AbortSignal;
-  /** How many jobs may run at once. Use `growTo` to change it. */
+  /** How many jobs may run at once. Use `resize` to change it. */
   places: number;
   readonly #stopped = new AbortController();
   /** Makes `run` look again whether it can begin a job, or is done. */
@@ -26,9 +26,9 @@ export class Scheduler {
     this.signal = AbortSignal.any([interruption, this.#stopped.signal]);
   }
 
-  /** Raises the number of places. It is never lowered. */
-  growTo(places: number): void {
-    if (places > this.places) this.places = places;
+  /** Changes the number of places. The jobs that run go on. */
+  resize(places: number): void {
+    this.places = Math.max(1, places);
     this.#wake();
   }
 

@@ -27,6 +27,7 @@ import { type CheckOptions, createJudgeOptions } from "./judge-options.js";
 import { judgeWithoutLimits } from "./limits.js";
 import { readNodeLogs } from "../directory/node-logs.js";
 import { readConfig, type StoredVerdict } from "../directory/run-directory.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
 import type { RecordedActivity } from "../directory/activity.js";
 import { traceViolation } from "../directory/trace.js";
 
@@ -46,6 +47,8 @@ export type MessageRetention = "around" | "all" | "none";
 export interface JudgeRunOptions extends CheckOptions {
   /** Default: around. */
   readonly messages?: MessageRetention;
+  /** Whether the report is left out if the run is valid or was stopped. Default: no. */
+  readonly isAdditional?: boolean;
   readonly observer: Pick<RunObserver, "warning">;
 }
 
@@ -134,10 +137,14 @@ export async function judgeRun(
     ],
   ];
 
+  const wasStopped =
+    verdict.status === "unknown" && readRunRecord(read.history)?.end === "interrupted";
+  const needsReport = !options.isAdditional || (verdict.status !== "valid" && !wasStopped);
+
   // The verdict is known, so a full disk or a defect in the report must not hide it.
   for (const [name, write] of steps) {
     try {
-      await write();
+      if (name !== RUN_FILES.report || needsReport) await write();
     } catch (error) {
       // A run must not pass without leaving its verdict.
       if (name === RUN_FILES.verdict && verdict.status === "valid") throw error;

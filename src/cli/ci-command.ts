@@ -7,18 +7,20 @@
  */
 
 import { appendFileSync, mkdirSync } from "node:fs";
-import { basename, dirname, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { Command } from "commander";
 import { SUITE_FILES } from "../config/read-file.js";
 import { createPlan } from "../config/choose-plan.js";
 import { requirePlan } from "../config/plan.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
 import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
-import { listSharedTrials, type Trial, dropRepeated } from "../core/trial.js";
-import { integer, parseValue } from "../option.js";
-import { writeOutput } from "../directory/create-run.js";
+import { type Trial, dropRepeated } from "../core/trial.js";
+import { duration, integer, parseValue } from "../option.js";
+import { createDirectory, formatRunId, writeOutput } from "../directory/create-run.js";
+import { CLUSTERS_DIR } from "../directory/files.js";
 import type { Part } from "../batch/campaign/campaign-file.js";
 import { readPart } from "../batch/campaign/campaign-part.js";
+import { divideScripts } from "../batch/ci/divide-scripts.js";
 import { judgeSuite } from "../batch/ci/policy.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
@@ -45,6 +47,7 @@ interface Flags {
   readonly out: string;
   readonly only?: string;
   readonly runs: string;
+  readonly for: string;
   readonly jobs?: string;
   readonly shard?: string;
   readonly failFast?: boolean;
@@ -66,6 +69,7 @@ export function ciCommand(): Command {
       "--only <text>",
       "run only the test or trial with this name, or all whose names contain this text",
     )
+    .option("--for <time>", "how long each test tries further walks", "1m")
     .option("--runs <n>", "run every test n times", "1")
     .option(
       "--jobs <n>",
@@ -124,7 +128,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
   const suite = await loadSuite(path, seed);
   requireNoInput(flags.junit);
   const { file } = suite;
-  const { repeat, part, jobs } = parseSelection(flags);
+  const { repeat, part, jobs, forMs } = parseSelection(flags);
 
   const allTests = suite.tests.map((test, index) => ({ index, test }));
   const named = withFlags(selectTests(allTests, flags.only), flags);
@@ -188,6 +192,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
       tests.map(({ test }) => test.planned),
       (text) => progressLine.note(text),
     );
+    const dir = join(flags.out, createDirectory(flags.out, formatRunId(startedAt, ["suite"])));
     const results = await runSuite({
       tests: runs,
       failFast: flags.failFast === true,
@@ -195,8 +200,10 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
       out: flags.out,
       signal: shutdown.signal,
       jobs,
-      onProgress: (progress, clusters) => {
-        progressLine.summarize(describeTrials(progress, clusters));
+      forMs,
+      clustersDir: join(dir, CLUSTERS_DIR),
+      onProgress: (progress) => {
+        progressLine.summarize(describeTrials(progress));
         // A trial that was cut short has ended too, but has not tested what it should.
         if (shutdown.signal.aborted) return;
         remaining[ended.length] = progress.remaining;
@@ -236,7 +243,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
     else writeFiles(results, file, flags, unfinished);
 
     const page = writeSuitePage(
-      flags.out,
+      dir,
       { file, startedAt, seed, tests, results, interrupted },
       { warning: warn },
     );
@@ -252,29 +259,24 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
 type Indexed = Omit<SelectedTest, "isWanted">;
 
 /**
- * Selects the tests and trials of this part. The trials of a test are divided among all parts,
- * and tests that cannot be divided go to the parts in turn.
+ * Selects the tests and trials of this part. Every part has walks of its own, and scripts of about
+ * the same length. Tests that cannot be divided go to the parts in turn.
  *
- * Trials are divided by family, such as all trials that kill one node. Their names would not do: a
+ * Scripts are divided by family, such as all trials that kill one node. Their names would not do: a
  * trial is named after a node or after a role, depending on whether the cluster turns out to have a
- * leader. If a trial is skipped whenever another family runs (see `repeatedIn`), it goes to the
- * part of that family.
+ * leader.
  */
 function selectPart(tests: readonly Indexed[], part: Part): readonly SelectedTest[] {
   return tests.flatMap(({ index, test }) => {
-    const isOwn = (place: number): boolean => (index + place) % part.count === part.index;
-    const plan = canShareTrials(test.planned) ? createPlan(test.planned) : null;
-    // No cluster runs yet, so a leader is assumed in order to learn the values of `repeatedIn`.
-    const withLeader = plan?.arrange?.({ leader: "leader" }).trials ?? [];
-    const nameFamily = ({ name, family = name }: Trial): string =>
-      withLeader.find((trial) => (trial.family ?? trial.name) === family)?.repeatedIn ?? family;
+    const parts = Array.from({ length: part.count }, (_, i) => (index + i) % part.count);
+    const arrange = canShareTrials(test.planned) ? createPlan(test.planned).arrange : undefined;
+    const { partOf, hasWork } = divideScripts(arrange, parts);
+    if (!hasWork(part.index)) return [];
 
-    const shared = listSharedTrials(plan?.known ?? []).filter((trial) => !trial.measuresFailover);
-    // A test that cannot be divided counts as a single family.
-    const families = shared.length > 0 ? [...new Set(shared.map(nameFamily))].sort() : [""];
-    const foreignFamilies = families.filter((_, place) => !isOwn(place));
-    const isWanted = (trial: Trial): boolean => !foreignFamilies.includes(nameFamily(trial));
-    return foreignFamilies.length === families.length ? [] : { index, test, isWanted };
+    // The seed draws the walks.
+    const seed = (test.planned.test.seed + part.index * SEEDS_PER_PART) % 2 ** 32;
+    const isWanted = (trial: Trial): boolean => trial.isWalk ?? partOf(trial) === part.index;
+    return { index, test: arrange ? withSeed(test, seed) : test, isWanted };
   });
 }
 
@@ -314,7 +316,7 @@ const listTrials = (
     : [...new Set(select(createPlan(planned).known).map(({ name }) => name))].sort();
 
 const listWantedTrials = ({ test, isWanted }: SelectedTest): readonly string[] =>
-  listTrials(test, (trials) => dropRepeated(trials.filter(isWanted)));
+  listTrials(test, (trials) => dropRepeated(trials).filter(isWanted));
 
 /**
  * If --only selects one test, --seed replaces the seed of that test. With the whole name of the test
@@ -347,6 +349,8 @@ const withSeed = (test: SuiteTest, seed: number): SuiteTest => ({
  * retry has the seed of the next repetition.
  */
 const SEEDS_PER_REPETITION = 101;
+/** Likewise, this exceeds the seeds of all repetitions. */
+const SEEDS_PER_PART = 1_000_003;
 
 function parseSelection(flags: Flags) {
   const problems: string[] = [];
@@ -355,6 +359,7 @@ function parseSelection(flags: Flags) {
     // The part is not read from the environment, because a CI server that numbers its jobs may use
     // them for other things than this suite.
     part: readPart(flags.shard, {}, problems),
+    forMs: parseValue("--for", flags.for, duration({ min: 0, max: 86_400 }, "s"), problems) ?? 0,
     jobs: parseValue("--jobs", flags.jobs, integer({ min: 1, max: 64 }), problems) ?? null,
   };
   if (problems.length > 0) throw new UsageError("invalid options:", problems);

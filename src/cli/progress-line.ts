@@ -26,7 +26,9 @@ const PHASES = {
 
 type Counts = Parameters<RunObserver["progress"]>[0];
 
-export class ProgressLine implements Omit<RunObserver, "cluster" | "learned" | "waiting"> {
+export class ProgressLine
+  implements Omit<RunObserver, "cluster" | "learned" | "lateness" | "waiting">
+{
   readonly #out: NodeJS.WriteStream;
   readonly #quiet: boolean;
   readonly #verbose: boolean;

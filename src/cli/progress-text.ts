@@ -2,7 +2,7 @@
 
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import type { TrialProgress } from "../batch/ci/trial-queue.js";
+import type { SharedProgress } from "../batch/ci/share-trials.js";
 import type { FinishedTask } from "../batch/sweep/sweep-plan.js";
 
 /** Estimates the remaining time from the runs so far. */
@@ -28,17 +28,20 @@ export class TimeEstimate {
   }
 }
 
-/** Such as `12 of 31 trials done, about 40 s left; running: leader down, churn`. */
-export function describeTrials(
-  { done, all, leftMs, running }: TrialProgress,
-  clusters: number,
-): string {
-  const left =
-    leftMs === null || done === all
-      ? ""
-      : `, about ${formatRoughly(leftMs / Math.min(clusters, all - done))} left`;
+/** Such as `12 of 16 trials done, 31 walks, 9 clusters, about 40 s left; running: majority lost`. */
+export function describeTrials(progress: SharedProgress): string {
+  const { done, all, leftMs, running, clusters, walks, walkingMs } = progress;
+  const trialsMs = leftMs === null || done === all ? 0 : leftMs / Math.min(clusters, all - done);
+
+  const parts = [`${done} of ${formatCount(all, "trial")} done`];
+  if (walks > 0) parts.push(formatCount(walks, "walk"));
+  if (clusters > 1) parts.push(formatCount(clusters, "cluster"));
+  if (trialsMs + walkingMs > 0) {
+    parts.push(`about ${formatRoughly(Math.max(trialsMs, walkingMs))} left`);
+  }
+
   const names = running.length === 0 ? "" : `; running: ${[...new Set(running)].join(", ")}`;
-  return `${done} of ${formatCount(all, "trial")} done${left}${names}`;
+  return parts.join(", ") + names;
 }
 
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";

@@ -38,6 +38,7 @@ const RESTARTS = ["kill", "crash-loop", "rolling"] as const;
 const PROXIES: PartSupport = {
   kinds: ["partition", "delay", "bandwidth", "packet"],
   cutModes: CUT_MODES,
+  countsMessages: true,
 };
 
 const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {

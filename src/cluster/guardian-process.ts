@@ -3,31 +3,30 @@
  * imports only what it needs, because it starts with every cluster.
  */
 
-import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { NodeProcesses } from "../../nemesis/host/node-processes.js";
 import { listGroupProcesses } from "../../nemesis/host/processes.js";
 import { killProcesses } from "../../nemesis/host/signal.js";
 import type { GuardianMessage, Watched } from "./guardian.js";
-import { removePrivateKeys } from "./private-keys.js";
+import { removeKeysOfRun } from "./private-keys.js";
 
+const [place, hostDir = ""] = process.argv.slice(4);
+const localDirs = new Set(place === "local" ? [hostDir] : []);
 const watchedByPid = new Map<number, Watched>();
 for await (const line of createInterface({ input: process.stdin })) {
   const message = parseMessage(line);
   if (message === null) continue;
-  if (message.watched === null) watchedByPid.delete(message.pid);
+  if ("dir" in message) {
+    if (message.isWatched) localDirs.add(message.dir);
+    else localDirs.delete(message.dir);
+  } else if (message.watched === null) watchedByPid.delete(message.pid);
   else watchedByPid.set(message.pid, message.watched);
 }
 
 // The input has closed, so kvtest has ended or is done with its nodes.
 await Promise.allSettled([...watchedByPid.values()].map(killWatched));
-const [place, hostDir = ""] = process.argv.slice(4);
-if (place === "local") {
-  // These folders have all that nodes and clients write (see `node-files.ts`).
-  removePrivateKeys(join(hostDir, "data"));
-  removePrivateKeys(join(hostDir, ".clients"));
-  removePrivateKeys(join(hostDir, "logs"), Number.POSITIVE_INFINITY);
-} else if (place === "remote") {
+for (const dir of localDirs) removeKeysOfRun(dir);
+if (place === "remote") {
   const { cleanUpHostDirectory } = await import("./host-directory.js");
   await cleanUpHostDirectory(hostDir);
 }

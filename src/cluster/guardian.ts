@@ -18,10 +18,9 @@ export type Watched = NodeIdentity | { readonly group: number };
  * One line of JSON on the guardian's stdin. `watched` is null when the process with this number has
  * ended.
  */
-export interface GuardianMessage {
-  readonly pid: number;
-  readonly watched: Watched | null;
-}
+export type GuardianMessage =
+  | { readonly pid: number; readonly watched: Watched | null }
+  | { readonly dir: string; readonly isWatched: boolean };
 
 export class Guardian {
   readonly #process: ResultPromise;
@@ -49,6 +48,11 @@ export class Guardian {
    */
   forget(pid: number): void {
     this.#send({ pid, watched: null });
+  }
+
+  /** Adds a further directory of this machine that has the files of nodes, or takes it back. */
+  watchDirectory(dir: string, isWatched: boolean): void {
+    this.#send({ dir, isWatched });
   }
 
   /**

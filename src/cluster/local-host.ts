@@ -25,6 +25,7 @@ import { HostError } from "../core/usage-error.js";
 import { labelCommand } from "./commands.js";
 import { Guardian } from "./guardian.js";
 import type { LaunchCommand } from "./launch.js";
+import { removeKeysOfRun } from "./private-keys.js";
 import { limitLog } from "./log-limit.js";
 import type { ReadyLine } from "./node-hardware.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
@@ -127,11 +128,20 @@ interface LocalHostOptions {
   readonly isRemote?: boolean;
 }
 
+let sharedGuardian: Guardian | null = null;
+
+/** From now on, one guardian watches all clusters of this process. The caller must close it. */
+export function shareGuardian(label: string): Guardian {
+  sharedGuardian = new Guardian(label);
+  return sharedGuardian;
+}
+
 export function openLocalHost(
   dir: string,
   { journal = NO_UNDO_JOURNAL, isRemote = false }: LocalHostOptions = {},
 ): Host {
-  const guardian = new Guardian(dir, { dir, isRemote });
+  const guardian = sharedGuardian ?? new Guardian(dir, { dir, isRemote });
+  sharedGuardian?.watchDirectory(dir, true);
   mkdirSync(join(dir, "logs"), { recursive: true });
   return {
     replica: {
@@ -151,7 +161,11 @@ export function openLocalHost(
         seed,
       }),
     killNow: () => guardian.killAll(),
-    close: () => guardian.close(),
+    async close() {
+      if (guardian !== sharedGuardian) return guardian.close();
+      removeKeysOfRun(dir);
+      guardian.watchDirectory(dir, false);
+    },
   };
 }
 

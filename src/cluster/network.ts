@@ -124,6 +124,7 @@ function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
       delay: async (from, to, delay) => choose(from, to).delay?.(from, to, delay),
       bandwidth: async (from, to, limit) => choose(from, to).bandwidth?.(from, to, limit),
       packet: shared?.packet?.bind(shared),
+      holdAfter: shared?.holdAfter?.bind(shared),
       counters: async (wanted) =>
         (await Promise.all([shared?.counters(wanted) ?? [], links.counters()])).flat(),
     },
@@ -184,6 +185,7 @@ async function openNamespaceNetwork({
   const network = await openNamespaces({
     nodes,
     distributions: needs.distributions,
+    isRelayed: needs.isRelayed,
     loopbackPorts,
     isPrivate: HAS_PRIVATE_NETWORK,
   }).catch((error: unknown) => {

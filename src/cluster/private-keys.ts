@@ -30,3 +30,10 @@ export function removePrivateKeys(path: string, bytesMax = KEY_FILE_BYTES_MAX): 
     // A file that is gone or closed to this user must not keep the others from being searched.
   }
 }
+
+/** These folders of a run have all that its nodes and clients write (see `node-files.ts`). */
+export function removeKeysOfRun(dir: string): void {
+  removePrivateKeys(join(dir, "data"));
+  removePrivateKeys(join(dir, ".clients"));
+  removePrivateKeys(join(dir, "logs"), Number.POSITIVE_INFINITY);
+}

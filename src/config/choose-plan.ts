@@ -28,8 +28,7 @@ import {
   listUsualPatterns,
   findKinds,
 } from "../plan/drawn-faults.js";
-import { createRandomPlan, type RandomInput, RANDOM_TRIALS } from "../plan/random-plan.js";
-import { createStandardPlan } from "../plan/standard-plan.js";
+import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
 
 /**
@@ -161,11 +160,10 @@ const LINK_KINDS = DRAWN_KINDS.filter(
 /**
  * Creates the plan that the options ask for. `findPlanProblems` tells whether that plan can run.
  */
-export function createPlan(input: RandomInput & ScheduledTest, problems: string[] = []): Plan {
+export function createPlan(input: PlanInput & ScheduledTest, problems: string[] = []): Plan {
   const { nemesis, timeLimitMs } = input.test;
   if (input.written !== null) return createWrittenPlan(input.written);
-  if (nemesis.random === true) return createRandomPlan(input);
-  if (nemesis.trials !== undefined) return createStandardPlan(input, problems);
+  if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);
   if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);
   if (nemesis.intervalMs !== undefined) {
     return createWrittenPlan([drawIntervals(input, nemesis.intervalMs)]);
@@ -174,7 +172,7 @@ export function createPlan(input: RandomInput & ScheduledTest, problems: string[
 }
 
 /** Why the plan of this test cannot run on its database and with its clients. */
-export function findPlanProblems(input: RandomInput & ScheduledTest): readonly string[] {
+export function findPlanProblems(input: PlanInput & ScheduledTest): readonly string[] {
   const { nemesis, concurrency } = input.test;
   const problems = input.written === null ? findUnsupportedKinds(input) : [];
   if (problems.length > 0) return problems;

@@ -19,7 +19,7 @@ import {
   mergeOptions,
 } from "./options.js";
 import { PLANNED_KINDS } from "../plan/scripts.js";
-import { RANDOM_TRIALS } from "../plan/random-plan.js";
+import { RANDOM_TRIALS } from "../plan/standard-plan.js";
 
 /**
  * The faults of each hazard. A hazard is something that a correct database need not survive. It

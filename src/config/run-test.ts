@@ -39,6 +39,7 @@ const OPTION_NAMES = [
   "informational",
   "pickTrial",
   "learned",
+  "isAdditional",
   "keeper",
   "earlierCommands",
 ];

@@ -130,6 +130,7 @@ const ownParts = z.object({
       readBack: code.optional(),
       final: code.optional(),
       fill: code.optional(),
+      walk: code.optional(),
       writesOf: code.optional(),
       probe: z.looseObject({ write: code, read: code, unwrap: code.optional() }).optional(),
       checkers,

@@ -12,7 +12,7 @@ import { startInPrivateNetwork } from "../cluster/private-network.js";
 import type { PreparedPrograms } from "../core/database.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ScheduledTest } from "../core/test-spec.js";
-import type { Trial } from "../core/trial.js";
+import type { Measured, Trial } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import type { PlannedTest, Origin } from "./loaded-test.js";
@@ -40,11 +40,19 @@ export interface WorkerJob {
    * default the cluster stays too.
    */
   readonly needsNewCluster?: boolean;
+  /** Whether the worker has other jobs at the same time, and stays until it is closed. Default: no. */
+  readonly sharesWorker?: boolean;
 }
+
+/** Each message has the number of the job that it is about. */
+export type Numbered<Message> = Message & { readonly id: number };
+
+/** The number in a message that is about all jobs. */
+export const ALL_JOBS = 0;
 
 export type MessageToWorker =
   | { readonly kind: "job"; readonly job: WorkerJob; readonly picksTrials: boolean }
-  | { readonly kind: "picked"; readonly index: number | null }
+  | { readonly kind: "picked"; readonly picked: Trial | null }
   | { readonly kind: "abort" | "close" };
 
 export type MessageFromWorker =
@@ -53,7 +61,7 @@ export type MessageFromWorker =
       readonly name: Exclude<keyof RunObserver, "cluster">;
       readonly args: readonly unknown[];
     }
-  | { readonly kind: "pick"; readonly trials: readonly Trial[] }
+  | { readonly kind: "pick"; readonly measured: Measured }
   | LastMessage;
 
 type LastMessage =
@@ -63,6 +71,7 @@ type LastMessage =
       readonly type: "usage" | "start" | "defect";
       readonly message: string;
       readonly stack?: string;
+      readonly takesMore: boolean;
     };
 
 interface WorkerOptions {
@@ -78,13 +87,14 @@ interface WorkerOptions {
 }
 
 /**
- * A process that runs tests. It takes another job after a simulation, or if it keeps a cluster.
- * Otherwise it ends, and with it whatever a client has left open.
+ * A process that runs tests. It takes another job after a simulation, if it keeps a cluster, or if
+ * it is shared. Otherwise it ends, and with it whatever a client has left open.
  */
 export class TestWorker {
   readonly child: Subprocess;
   /** Resolves with the reason why the process has ended. */
   readonly ended: Promise<string>;
+  #lastJob = ALL_JOBS;
 
   constructor({ privateNetwork, output, label = "" }: WorkerOptions) {
     const args = [packageFile("dist/src/worker.js"), label];
@@ -92,6 +102,8 @@ export class TestWorker {
       privateNetwork === null
         ? startDetached(process.execPath, args, { stdio: output, ipc: true })
         : startInPrivateNetwork(args, privateNetwork, output);
+    // Each job adds a listener.
+    child.setMaxListeners(0);
     this.child = child;
     this.ended = child.then(describeEnd);
   }
@@ -99,19 +111,24 @@ export class TestWorker {
   /** @throws what the run throws, or an Error if the process ends without a result */
   async run(job: WorkerJob, { signal, observer: given, pickTrial }: Controls): Promise<unknown> {
     const observer = completeObserver(given);
+    const id = ++this.#lastJob;
     // A run in memory has nothing to revert, and does not read its messages.
     const abort = (): void =>
-      job.options === null ? killChild(this.child) : this.#send({ kind: "abort" });
-    this.#send({ kind: "job", job, picksTrials: pickTrial !== undefined });
+      job.options === null ? killChild(this.child) : this.#send({ id, kind: "abort" });
+    this.#send({ id, kind: "job", job, picksTrials: pickTrial !== undefined });
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
 
     const last = await new Promise<LastMessage | string>((resolve) => {
-      const onMessage = (message: MessageFromWorker): void => {
+      const onMessage = (message: Numbered<MessageFromWorker>): void => {
+        if (message.id !== id && message.id !== ALL_JOBS) return;
+
         if (message.kind === "event") {
           Reflect.apply(observer[message.name], observer, message.args);
         } else if (message.kind === "pick") {
-          void pickTrial?.(message.trials).then((index) => this.#send({ kind: "picked", index }));
+          void pickTrial?.(message.measured).then((picked) =>
+            this.#send({ id, kind: "picked", picked }),
+          );
         } else {
           this.child.off("message", onMessage);
           resolve(message);
@@ -125,7 +142,7 @@ export class TestWorker {
     if (typeof last === "string") {
       throw new Error(`the process of the run ended without a result (${last})`);
     }
-    if (last.kind === "failed" || !last.takesMore) await this.ended;
+    if (!last.takesMore) await this.ended;
     if (last.kind === "done") return last.result;
     const { type, message, stack } = last;
     if (type === "defect") throw Object.assign(new Error(message), { stack });
@@ -134,12 +151,12 @@ export class TestWorker {
 
   /** Ends a worker that has no job, and its cluster. */
   async close(): Promise<void> {
-    this.#send({ kind: "close" });
+    this.#send({ id: ALL_JOBS, kind: "close" });
     await this.ended;
   }
 
   /** Ignores errors of sending, because `ended` reports a process that has ended. */
-  #send(message: MessageToWorker): void {
+  #send(message: Numbered<MessageToWorker>): void {
     if (this.child.connected) this.child.send(message, () => undefined);
   }
 }

@@ -82,6 +82,11 @@ export interface ConfiguredDatabase {
   readonly faultIntervalMs?: number;
   /** Whether a cluster from `start` can serve several runs. Default: no. */
   readonly canReconnect?: boolean;
+  /**
+   * Whether one process can run several clusters. Their clients then share a network, in which a
+   * name such as n1 or a fixed port of 127.0.0.1 may lead to another cluster. Default: no.
+   */
+  readonly canShareProcess?: boolean;
   /** Regular expressions for the lines of a log that fail the run. Default: none. */
   readonly failOnLog?: readonly string[];
   /** What the settings of the database rule out, even under these kinds of faults. */
@@ -278,6 +283,8 @@ export interface StartContext {
    * The edge cases to leave out, because an earlier cluster has failed with them.
    */
   readonly failedEdgeCases?: readonly string[];
+  /** The edge cases to use without trying them first, because an earlier cluster has done so. */
+  readonly intactEdgeCases?: readonly string[];
   /** Set by callers that run the smoke test of a definition themselves. */
   readonly skipsSmokeTest?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */

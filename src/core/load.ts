@@ -30,11 +30,20 @@ export function createLoad(
     generateOps(parameters.seed, (_, random) => ({
       f: names[uniformIndex(random("f"), names.length)]!,
     }));
+  return fitToDatabase(main, workload, support);
+}
 
-  // A workload that was created without knowing the database may have cas, which then becomes a
-  // write of the new value.
-  if (support.operations.includes("cas") || !isRegister(workload)) return main;
-  return replaceOps(main, ({ f, value }) =>
+/**
+ * A workload that was created without knowing the database may have cas, which then becomes a write
+ * of the new value.
+ */
+export function fitToDatabase(
+  ops: Generator,
+  workload: Workload,
+  support: DatabaseSupport,
+): Generator {
+  if (support.operations.includes("cas") || !isRegister(workload)) return ops;
+  return replaceOps(ops, ({ f, value }) =>
     f === "cas" && Array.isArray(value) ? { f: "write", value: value[1] } : null,
   );
 }

@@ -1,6 +1,6 @@
 /** Receives the progress of a run. */
 
-import type { Failover } from "../../checker/run/run-record.js";
+import type { Baseline, Failover } from "../../checker/run/run-record.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { TestCluster } from "./test-cluster.js";
 
@@ -8,6 +8,10 @@ import type { TestCluster } from "./test-cluster.js";
 export interface Learned {
   /** Whether and how soon the database replaces its leader. */
   readonly failover?: Failover;
+  /** What the first cluster has measured while it had the machine to itself. */
+  readonly baseline?: Pick<Baseline, "rate" | "leader">;
+  /** The edge cases that the database has kept intact, so that they need not be tried again. */
+  readonly edgeCases?: readonly string[];
   /**
    * The edge cases that the database was reported to change, or to be harmed by.
    * While a run looks for the edge case that did harm, all edge cases are listed.
@@ -41,6 +45,8 @@ export interface RunObserver {
   note(this: void, text: string): void;
   /** The run has been waiting for the database for a long time, so the machine has room for another. */
   waiting(): void;
+  /** How late the timers of the run have been in the last seconds, on average. */
+  lateness(ms: number): void;
   /** A fact that later clusters of the same database need not find out again. */
   learned(facts: Learned): void;
   /** The completed operations so far, several times a second. */
@@ -60,6 +66,7 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   warning: (text) => given.warning?.(text),
   note: (text) => given.note?.(text),
   waiting: () => given.waiting?.(),
+  lateness: (ms) => given.lateness?.(ms),
   learned: (facts) => given.learned?.(facts),
   progress: (counts) => given.progress?.(counts),
   cluster: (cluster) => given.cluster?.(cluster),

@@ -10,6 +10,7 @@ import { oneOf } from "../../nemesis/schedule/fault-params.js";
 import { describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS } from "../../nemesis/system.js";
 import { SITUATION_IDS } from "../../checker/run/situations.js";
+import { REQUEST_KINDS } from "../workload/generator.js";
 import type { Outage } from "../../checker/run/outages.js";
 
 export const DAY_MS = 86_400_000;
@@ -59,6 +60,10 @@ export function describeTrial(names: readonly string[]) {
        * trials. By default only one cluster runs a trial.
        */
       isOnEveryCluster: z.literal(true, "true").exactOptional(),
+      /** Set if the trial is a walk: it has no load, and nothing that it must bring about. */
+      isWalk: z.literal(true, "true").exactOptional(),
+      /** After this time the remaining actions are left out. Default: no limit. */
+      limitMs: milliseconds.exactOptional(),
       /** Set if the trial measures the failover. The rest of the plan depends on its result. */
       measuresFailover: z.literal(true, "true").exactOptional(),
       /** The situations that the trial is to bring about. Default: none. */
@@ -70,8 +75,14 @@ export function describeTrial(names: readonly string[]) {
 
 export type Action =
   | Injection
-  /** Reverts the fault with this name, or "all" faults. */
-  | { readonly revert: string }
+  /**
+   * Reverts the fault with this name, or "all" faults. After `limitMs` the next action follows,
+   * even if a node is still starting.
+   */
+  | { readonly revert: string; readonly limitMs?: number }
+  | Sending
+  | Repetition
+  | Passing
   | Wait
   /** Replaces the load. A trial begins with `{}`, which is the load of the test. */
   | { readonly load: Load };
@@ -79,7 +90,10 @@ export type Action =
 function describeAction(names: readonly string[]) {
   const byVerb = {
     inject: describeInjection(names),
-    revert: z.strictObject({ revert: faultName }),
+    revert: z.strictObject({ revert: faultName, limitMs: milliseconds.exactOptional() }),
+    send: describeSending(names),
+    repeat: describeRepetition(names),
+    pass: passing,
     until: wait,
     load: z.strictObject({ load: describeLoad(names) }),
   };
@@ -111,17 +125,52 @@ const describeInjection = (names: readonly string[]) =>
     withinMs: milliseconds.exactOptional(),
   });
 
+const positiveCount = z.int("a count").min(1, "a count").max(1000, "at most 1000");
+
+const describeNodes = (names: readonly string[]) =>
+  z.array(oneOf(names), "a list of nodes").min(1, "a list of nodes").readonly();
+
+/** Sends `count` requests of the workload, to the nodes in turn. */
+export type Sending = Described<typeof describeSending>;
+
+const describeSending = (names: readonly string[]) =>
+  z.strictObject({
+    send: oneOf(REQUEST_KINDS),
+    to: describeNodes(names),
+    count: positiveCount,
+    /** The longest wait for their answers, which may still come later. Default: none. */
+    limitMs: milliseconds.exactOptional(),
+  });
+
+/** Sends a request to one node after the other, until a node that is not away has served one. */
+export type Repetition = Described<typeof describeRepetition>;
+
+const describeRepetition = (names: readonly string[]) =>
+  z.strictObject({ repeat: oneOf(REQUEST_KINDS), to: describeNodes(names), limitMs: milliseconds });
+
+/**
+ * Waits until so many messages have passed between the nodes. All further ones are held, so that
+ * the next faults fall between two messages. The next `until`, `repeat` or `pass` releases them.
+ */
+export type Passing = Readonly<z.output<typeof passing>>;
+
+const passing = z.strictObject({
+  pass: positiveCount,
+  /** As in `MessageLimit`. */
+  silenceMs: milliseconds.exactOptional(),
+  limitMs: milliseconds,
+});
+
 /**
  * What a trial can wait for.
  * - time: nothing but the limit.
  * - asked: if keys were taken over, the clients have sent `count` more requests to both sides.
  * - writes: the nodes that are not away have acknowledged `count` more writes.
- * - election: those nodes begin to talk to each other, or acknowledge a write.
  * - takeover: those nodes have served every probe key.
  * - recovery: every probe key is served, and the roles have their nodes. The trial ends here if
  *   that does not happen, or if keys stayed blocked earlier in the trial.
  */
-const CONDITIONS = ["time", "asked", "writes", "election", "takeover", "recovery"] as const;
+const CONDITIONS = ["time", "asked", "writes", "takeover", "recovery"] as const;
 
 const wait = z
   .strictObject({
@@ -144,23 +193,25 @@ const describeLoad = (names: readonly string[]) =>
       /**
        * - max: the clients do not wait between operations.
        * - fill: likewise, and they write new objects.
-       * - reads: they leave out their writes.
-       * - none: they send nothing.
+       * - none: they send only what `send` and `repeat` ask for.
        */
-      requests: oneOf(["max", "fill", "reads", "none"]).exactOptional(),
-      /** Only the clients of these nodes send requests. */
-      nodes: z.array(oneOf(names), "a list of nodes").readonly().exactOptional(),
-      /** How long clients wait for a reply: all of them, those `at` one node, or those listed. */
+      requests: oneOf(["max", "fill", "none"]).exactOptional(),
+      /** How long clients wait for a reply: all of them, or those `at` one node. */
       timeout: z
         .strictObject({
           ms: milliseconds.positive(NUMBER),
           at: oneOf(names).exactOptional(),
-          clients: z.array(z.int("a client"), "a list of clients").readonly().exactOptional(),
         })
         .exactOptional(),
     },
     "an object",
   );
+
+/** What a network leaves out of walks if it cannot count messages. */
+export const UNCOUNTED_MESSAGES: Remark = {
+  what: "faults between two messages",
+  why: "kvtest does not carry the traffic between these nodes",
+};
 
 export const NO_FAULT = "no fault";
 
@@ -193,20 +244,24 @@ const USUAL_MS = {
   time: Infinity,
   asked: 2,
   writes: 5,
-  election: 500,
   takeover: 1500,
   recovery: 500,
 };
 
+/** Most steps of a walk hit no leader, so they take only about this share of their limits. */
+const USUAL_SHARE = 0.2;
+
+function estimateAction(action: Action): number {
+  if ("repeat" in action || "pass" in action) return Math.ceil(USUAL_SHARE * action.limitMs);
+  if (!("until" in action)) return 0;
+
+  const { until, count = 1, limitMs = Infinity } = action;
+  return Math.min(limitMs, count * USUAL_MS[until]);
+}
+
 /** The time that the waits of these trials usually take, in ms. */
 export const estimateDuration = (trials: readonly Trial[]): number =>
-  trials
-    .flatMap(listWaits)
-    .reduce(
-      (ms, { until, count = 1, limitMs = Infinity }) =>
-        ms + Math.min(limitMs, count * USUAL_MS[until]),
-      0,
-    );
+  trials.flatMap(({ actions }) => actions).reduce((ms, action) => ms + estimateAction(action), 0);
 
 /** What a plan learns from a trial. */
 export interface TrialResult {
@@ -228,11 +283,11 @@ export interface PlanRun extends Measured {
   readonly pickTrial?: PickTrial;
 }
 
-/** Standard, written and random plans all have this type. */
+/** Standard and written plans both have this type. */
 export interface Plan {
   /**
-   * The trials that are expected before the run. The run may still change them, and a random plan
-   * has none.
+   * The trials that are expected before the run. The run may still change them, and there are
+   * none if they are drawn at random.
    */
   readonly known: readonly Trial[];
   readonly needs: FaultNeeds;
@@ -243,6 +298,8 @@ export interface Plan {
   readonly arrange?: (measured: Measured) => {
     readonly trials: readonly Trial[];
     readonly untested: readonly Remark[];
+    /** Draws further walks by their number, if `trials` has any. */
+    readonly drawWalk: (number: number) => Trial;
   };
   /**
    * Yields each trial after receiving the result of the previous trial. Returns what the plan has
@@ -264,10 +321,10 @@ export function listSharedTrials(trials: readonly Trial[]): readonly Trial[] {
 }
 
 /**
- * Gets the shared trials of a plan whenever a cluster is free. Resolves with the index of that
- * cluster's next trial, or with null if no trial is left.
+ * Gets what a cluster has measured whenever it is free. Resolves with that cluster's next trial, or
+ * with null if the cluster is to end.
  */
-export type PickTrial = (trials: readonly Trial[]) => Promise<number | null>;
+export type PickTrial = (measured: Measured) => Promise<Trial | null>;
 
 /** What the cluster must be set up for before it starts. */
 export interface FaultNeeds {
@@ -281,6 +338,8 @@ export interface FaultNeeds {
    * nodes, and of single clients.
    */
   readonly slowsClients?: boolean;
+  /** Whether kvtest should carry the traffic between the nodes, as walks want. Default: no. */
+  readonly isRelayed?: boolean;
 }
 
 export const NO_NEEDS: FaultNeeds = { kinds: [], clients: [], distributions: [] };
@@ -297,6 +356,7 @@ export function findNeeds(trials: readonly Trial[], more = NO_NEEDS): FaultNeeds
     clients: faults.flatMap(listClients),
     distributions,
     slowsClients: links.some(({ from, to }) => from === CLIENTS || to === CLIENTS),
+    isRelayed: trials.some(({ isWalk, actions }) => isWalk ?? actions.some((one) => "pass" in one)),
   });
 }
 
@@ -305,4 +365,5 @@ export const mergeNeeds = (a: FaultNeeds, b: FaultNeeds): FaultNeeds => ({
   clients: [...new Set([...a.clients, ...b.clients])],
   distributions: [...new Set([...a.distributions, ...b.distributions])],
   ...((a.slowsClients === true || b.slowsClients === true) && { slowsClients: true }),
+  ...((a.isRelayed === true || b.isRelayed === true) && { isRelayed: true }),
 });

@@ -173,11 +173,23 @@ function configure(
     listFiles,
     removeKeys: (prefix) => removeOwnKeys(written, prefix),
     canReconnect: attach === undefined && placed.network !== "hosts",
+    canShareProcess: isBuiltIn || !runsCodeBesideNodes(written),
     async start(context) {
       const { definition } = await findPrograms();
       return startUnharmed({ ...chosen, definition }, context);
     },
   };
+}
+
+/** Whether a function or a command of the user may connect to addresses of its own choice. */
+function runsCodeBesideNodes(part: unknown): boolean {
+  if (typeof part !== "object" || part === null) return typeof part === "function";
+
+  return Object.entries(part)
+    .filter(([field, value]) => value !== undefined && field !== "start" && field !== "programs")
+    .some(
+      ([field, value]) => field === "command" || field === "shell" || runsCodeBesideNodes(value),
+    );
 }
 
 /** Opens the nodes, and the pools for their client programs. */
@@ -311,7 +323,7 @@ export async function connectClients(
 ): Promise<StartedDatabase & Pick<TriedEdgeCases, "harm">> {
   const { definition, cwd } = chosen;
   const { time } = cluster;
-  const { test, keyPrefix, failedEdgeCases = [] } = context;
+  const { test, keyPrefix, failedEdgeCases = [], intactEdgeCases } = context;
 
   // Workloads of users choose their own data.
   const hasEdgeCases = test.workload.isBuiltIn && isRegister(test.workload);
@@ -319,13 +331,18 @@ export async function connectClients(
     (name) => !failedEdgeCases.includes(name) && !harmful.some(({ what }) => what === name),
   );
   const survey = await checkDefinition(cluster, chosen, context, {
-    edgeCases: wanted,
+    edgeCases: intactEdgeCases === undefined ? wanted : [],
     isOneByOne: earlierExits !== null,
     isFresh: test.expectedChecks.includes("linearizable"),
   });
   const exits = survey?.exits ?? [];
   const tried = survey?.results.edgeCases ?? null;
-  const unusual = hasEdgeCases ? describeData(definition, context, tried, harmful) : {};
+  let unusual: DataCoverage = {};
+  if (hasEdgeCases) {
+    unusual = intactEdgeCases
+      ? { edgeCases: intactEdgeCases }
+      : describeData(definition, context, tried, harmful);
+  }
   const harm = tried?.harm ?? null;
   if (harm !== null) {
     context.observer.warning(`unusual keys and values (\`edgeCases: []\` sends none): ${harm.why}`);

@@ -9,7 +9,7 @@ import {
   readRunRecord,
   type RecordedTrial,
   listTrials,
-  CHURN,
+  WALK,
 } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/tested.js";
 import {
@@ -150,7 +150,7 @@ export function tabulateTrials(
         .map((cell) => (cell.status === "valid" && isIdle(evidence.verdict) ? UNDECIDED : cell)),
       available: isMeasured
         ? describeTrialService(listServices("read"), listServices("write")) ||
-          "? (too few requests; raise --rate)"
+          (runs[0]!.isWalk ? "? (no load)" : "? (too few requests; raise --rate)")
         : "",
     };
   });
@@ -272,6 +272,8 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
   if (showsAvailable && rows.some(({ available }) => /after|stop/.test(available))) {
     notes.push('available: a time is the longest outage, and "stop" means until the fault ended');
   }
-  if (rows.some(({ name }) => name === CHURN)) notes.push("churn: many short outages in a row");
+  if (rows.some(({ name }) => name === WALK)) {
+    notes.push("walk: many outages in a row, with few requests");
+  }
   return notes.join("; ");
 }

@@ -1,11 +1,12 @@
 /** Lists run directories (`runs/<id>/`). */
 
 import { existsSync, readdirSync } from "node:fs";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RunConfig } from "../core/test-spec.js";
-import { RUN_FILES } from "./files.js";
+import { CLUSTERS_DIR, RUN_FILES } from "./files.js";
 import { readConfig, readVerdict } from "./run-directory.js";
+import { readEntry } from "./update-index.js";
 
 export * from "./create-run.js";
 export { RUN_FILES, isDirectory } from "./files.js";
@@ -18,20 +19,26 @@ export interface RunSummary {
   readonly verdict: Pick<RunVerdict, "status" | "because"> | null;
 }
 
-/** The runs in a directory, newest first. Other subdirectories are ignored. */
+/** The runs in a directory, newest first. The clusters of a suite count as one run. */
 export function listRuns(out: string): readonly RunSummary[] {
   if (!existsSync(out)) return [];
   return readdirSync(out, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && existsSync(join(out, entry.name, RUN_FILES.config)))
-    .map(({ name }) => summarize(join(out, name)))
+    .filter((entry) => entry.isDirectory())
+    .flatMap(({ name }) => summarize(out, name) ?? [])
     .toSorted((a, b) => (a.id < b.id ? 1 : -1));
 }
 
-function summarize(dir: string): RunSummary {
+function summarize(out: string, id: string): RunSummary | null {
+  const dir = join(out, id);
+  if (!existsSync(join(dir, RUN_FILES.config))) {
+    const isSuite = existsSync(join(dir, CLUSTERS_DIR));
+    return isSuite ? { dir, id, config: null, verdict: readEntry(out, id) } : null;
+  }
+
   const config = readConfig(dir);
   return {
     dir,
-    id: basename(dir),
+    id,
     config: config.ok ? config.value : null,
     verdict: readVerdict(dir),
   };

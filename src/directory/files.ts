@@ -18,6 +18,9 @@ export const RUN_FILES = {
   log: "kvtest.log",
 } as const;
 
+/** The folder of a suite has this one for the runs that share the trials of a test. */
+export const CLUSTERS_DIR = "clusters";
+
 export function isDirectory(path: string): boolean {
   return existsSync(path) && statSync(path).isDirectory();
 }

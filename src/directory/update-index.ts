@@ -65,7 +65,8 @@ export function listEntries(out: string): readonly IndexEntry[] {
     .toSorted((a, b) => (order(a) < order(b) ? 1 : -1));
 }
 
-function readEntry(out: string, id: string): IndexEntry | null {
+/** Describes the folder `id` in `out`. Returns null if it has neither a page nor a run. */
+export function readEntry(out: string, id: string): IndexEntry | null {
   for (const name of Object.values(PAGE_FILES)) {
     const summary = readPageSummary(readHead(join(out, id, name), SUMMARY_BYTES_MAX));
     if (summary !== null) return { ...summary, id, hasPage: true };

@@ -1,5 +1,5 @@
 /**
- * The building blocks of scripts and churn. Pure.
+ * The building blocks of scripts and walks. Pure.
  *
  * The cast of a cluster is its nodes in their roles, together with the times that suit it.
  */
@@ -20,15 +20,9 @@ import { listRoles, type Measured, type Action, type Injection, type Wait } from
 export interface PlanInput {
   readonly test: Pick<
     TestSpec,
-    | "nodes"
-    | "datacenters"
-    | "timeLimitMs"
-    | "nemesis"
-    | "seed"
-    | "simulated"
-    | "recoveryTimeoutMs"
-    | "concurrency"
-  >;
+    "nodes" | "datacenters" | "timeLimitMs" | "nemesis" | "seed" | "simulated" | "recoveryTimeoutMs"
+  > &
+    Partial<Pick<TestSpec, "workload">>;
   readonly database: Pick<ConfiguredDatabase, "support" | "tolerance">;
 }
 

@@ -2,7 +2,12 @@
 
 import { FAULT_PARAMS, type TimedFault } from "../../nemesis/fault.js";
 import { listSupportedParams } from "../../nemesis/inject/capabilities.js";
-import { createDraw, interpolate } from "../../nemesis/schedule/draw.js";
+import {
+  createDraw,
+  interpolate,
+  type LabelledDraw,
+  shuffle,
+} from "../../nemesis/schedule/draw.js";
 import {
   DRAWN_KINDS,
   drawFaults,
@@ -16,8 +21,8 @@ import {
   type PartitionPattern,
 } from "../../nemesis/schedule/grudge.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
-import type { FaultNeeds, Trial } from "../core/trial.js";
-import { type PlanInput, awaitWrites, inject, injectAfterWrite, wait } from "./cast.js";
+import { type FaultNeeds, NO_FAULT, type Trial } from "../core/trial.js";
+import { type Cast, type PlanInput, awaitWrites, inject, injectAfterWrite, wait } from "./cast.js";
 import { createNumbering, limitWriteWait, listScheduleActions } from "./written-plan.js";
 
 /** The default patterns of partitions for which the cluster has enough nodes. */
@@ -95,6 +100,86 @@ export function drawSingleFault(
   const [fault] = drawFaults([kind], { ...describeDraws(input), forMs, turn });
   const begin = followsWrite(input.test.seed, turn, kind) ? injectAfterWrite : inject;
   return { name: kind, actions: [begin(fault!), wait(forMs)] };
+}
+
+/** The share of the drawn kills that hit all nodes. */
+const STOP_ALL_SHARE = 0.4;
+/** The share of the drawn faults that come and go while they last. */
+const FLAP_SHARE = 0.2;
+/**
+ * The workload of a user may have leases without saying so. They are taken to be this share of the
+ * time limit, so that a fault of several leases fits into the run.
+ */
+const GUESSED_LEASE_SHARE = 1 / 12;
+
+/**
+ * Draws a trial under load with one fault of any kind, which may begin during a second that stops
+ * no nodes. Walks cannot have these kinds: a database must recover from a wipe or a change of its
+ * members before it can survive the next outage.
+ */
+export function drawOverlappingFaults(input: PlanInput, cast: Cast, turn: number): Trial {
+  const { seed, nemesis } = input.test;
+  const pick = createDraw(seed, turn, "random faults");
+  const [main, ...others] = shuffle(nemesis.faults, pick, "kinds");
+  const second = pick("pair") < 0.5 ? others.find((kind) => !stopsNodes(kind)) : undefined;
+
+  // A crash is likelier to hit a write that a delay holds up. Only the removal of a member comes
+  // first, because a disturbed cluster may not accept it.
+  const kinds = (main === "remove" ? [main, second] : [second, main]).filter(
+    (one) => one !== undefined,
+  );
+  const forMs = drawLength(input.test, cast, kinds, pick);
+  const offsetMs = Math.floor(forMs * interpolate(0.1, 0.7, pick("offset")));
+  const stopsAll = cast.againstKillingAll === undefined && pick("all") < STOP_ALL_SHARE;
+
+  const draws = describeDraws(input, {
+    ...scaleTimes(cast, pick),
+    "flap.rate": [FLAP_SHARE, FLAP_SHARE],
+  });
+  const faults = drawFaults(kinds, { ...draws, forMs, turn, stopsAll }).map((fault, i) => {
+    const isAfterWrite = stopsAll ? stopsNodes(kinds[i]!) : followsWrite(seed, turn, kinds[i]!);
+    const after = isAfterWrite ? "write" : undefined;
+    return limitWriteWait({ id: "", fault, atMs: i * offsetMs, forMs, after });
+  });
+  const lengthMs = (faults.at(-1)?.atMs ?? 0) + forMs;
+  return {
+    name: kinds.join(" and ") || NO_FAULT,
+    actions: [awaitWrites(1), ...listScheduleActions(faults, lengthMs)],
+  };
+}
+
+/** Draws how long the faults of a trial last, in milliseconds. */
+function drawLength(
+  { workload, timeLimitMs }: PlanInput["test"],
+  { holdMs }: Cast,
+  kinds: readonly string[],
+  pick: LabelledDraw,
+): number {
+  // If the workload has leases, half of the faults outlast a lease several times.
+  const { lease = workload?.isBuiltIn === false ? GUESSED_LEASE_SHARE * timeLimitMs : null } =
+    workload?.options ?? {};
+  if (typeof lease === "number" && pick("lease") < 0.5) {
+    return Math.ceil(lease * interpolate(3, 5, pick("length")));
+  }
+
+  // Otherwise each order of magnitude is equally likely. Only a single fault may be very short.
+  const shortestMs = kinds.length !== 1 ? holdMs / 2 : holdMs / 100;
+  const longestMs = 3 * holdMs;
+  return Math.ceil(shortestMs * (longestMs / shortestMs) ** pick("length"));
+}
+
+/**
+ * Returns new ranges for about half of the parameters that are times, such as delays. These matter
+ * in relation to the timeouts of the database, so the new range goes from a time that it hardly
+ * notices to one that comes close to its timeouts. The jumps of clocks keep their own scale.
+ */
+function scaleTimes({ holdMs }: Cast, pick: LabelledDraw) {
+  const rangeMs = [Math.ceil(holdMs / 150), Math.ceil(holdMs / 4)] as const;
+  const scaled = [...FAULT_PARAMS].filter(([param, spec]) => {
+    const isTime = spec.among === undefined && spec.limits.unit === "ms";
+    return isTime && !spec.kinds.includes("clock") && pick(param) < 0.5;
+  });
+  return Object.fromEntries(scaled.map(([param]) => [param, rangeMs]));
 }
 
 /** At most this many kinds of faults overlap, because with more no operation would succeed. */

@@ -2,7 +2,7 @@
  * The scripts of the standard plan, by kind of fault. Pure.
  *
  * Like the functional tests of etcd, each script injects a fault, holds it and reverts it. The
- * scripts are about thresholds that the short outages of churn do not cross: timeouts, snapshots
+ * scripts are about thresholds that the short outages of walks do not cross: timeouts, snapshots
  * and full speed.
  */
 
@@ -35,7 +35,7 @@ import {
   USUAL_LOAD,
   wait,
 } from "./cast.js";
-import { CHURN } from "../../checker/run/run-record.js";
+import { WALK } from "../../checker/run/run-record.js";
 
 /** A node that is restarted is down for no longer than a supervisor would take. */
 const RESTART_MS = 500;
@@ -87,11 +87,11 @@ const repeatedIn = (family: string | undefined, trials: readonly Trial[]): reado
   trials.map((trial) => ({ ...trial, repeatedIn: family }));
 
 /**
- * Marks trials as repeated in churn if the cluster has elections. Only then do the outages of churn
+ * Marks trials as repeated in walks if the cluster has elections. Only then do most steps of a walk
  * last until timeouts expire.
  */
-const repeatedInChurn = (cast: Cast, trials: readonly Trial[]): readonly Trial[] =>
-  repeatedIn(hasElections(cast) ? CHURN : undefined, trials);
+const repeatedInWalks = (cast: Cast, trials: readonly Trial[]): readonly Trial[] =>
+  repeatedIn(hasElections(cast) ? WALK : undefined, trials);
 
 /** The leader, if the cluster has elections and enough nodes for a majority without it. */
 const listElected = (cast: Cast): readonly Subject[] =>
@@ -263,9 +263,8 @@ export const SCRIPTS: Scripts = {
       .flatMap((node) => [isolating(node), awaitWrites(FEW_WRITES, limitMs), REVERT_ALL]);
 
     return [
-      ...repeatedInChurn(cast, takeEachAway(cast, "NODE isolated", isolating, ["deposed-read"])),
-      ...minorities,
-      ...oneWay,
+      ...repeatedInWalks(cast, takeEachAway(cast, "NODE isolated", isolating, ["deposed-read"])),
+      ...repeatedInWalks(cast, [...minorities, ...oneWay]),
       { ...ofLast, aims: [...(ofLast.aims ?? []), "long-isolated-read"] },
       ...long.slice(0, -1),
       ...missManyWrites(cast, "NODE cut off for many writes", isolating, () => handOver),
@@ -283,6 +282,7 @@ export const SCRIPTS: Scripts = {
     };
     const impatient: Trial = {
       name: "no quorum for impatient clients",
+      aims: majorityLost.aims,
       actions: [{ load: { timeout: { ms: IMPATIENT_MS } } }, wait(IMPATIENT_MS), ...loseMajority],
     };
 
@@ -297,19 +297,19 @@ export const SCRIPTS: Scripts = {
 
     // Whether the kill of all nodes loses a write is a matter of chance, so it is repeated.
     return [
-      ...repeatedInChurn(cast, takeEachAway(cast, "NODE down", kill)),
+      ...repeatedInWalks(cast, takeEachAway(cast, "NODE down", kill)),
       // The early trials keep the rate of the test, so that short runs and sweeps measure latency at it.
       ...repeatedIn(allKilled.name, [killAll("all nodes down", nodes, [])]),
-      ...(nodes.length < 3 ? [] : [majorityLost]),
+      ...(nodes.length < 3 ? [] : repeatedIn(impatient.name, [majorityLost])),
       { name: "all nodes stopped", actions: allStopped },
       allKilled,
-      allKilled,
+      ...repeatedIn(WALK, [allKilled]),
       ...repeatedIn(interrupted[0]?.family, missManyWrites(cast, "NODE misses many writes", kill)),
       ...(nodes.length < 3 ? [] : [impatient]),
       ...interrupted,
       // What other trials have left only in memory, such as a snapshot or a shortened log, shows
       // after a restart.
-      { ...allKilled, isOnEveryCluster: true },
+      { ...killAll(allKilled.name, nodes, []), isOnEveryCluster: true },
     ];
   },
   pause(cast) {
@@ -326,14 +326,14 @@ export const SCRIPTS: Scripts = {
       awaitWrites(FEW_WRITES, cast.limitMs),
     ]);
     const paused = takeEachAway(cast, "NODE paused", (node) => inject(pause(node)));
-    return [...repeatedInChurn(cast, paused), ...quiet];
+    return [...repeatedInWalks(cast, paused), ...quiet];
   },
   delay(cast) {
     const { nodes, subjects, holdMs } = cast;
     const slow = (to: readonly string[], ms: number) => hold(slowLinks(cast, to, ms), holdMs);
 
     return [
-      ...repeatedInChurn(cast, [{ name: "slow links", actions: slow(nodes, LATENCY_MS.slow) }]),
+      ...repeatedInWalks(cast, [{ name: "slow links", actions: slow(nodes, LATENCY_MS.slow) }]),
       ...forEach(subjects.slice(-1), "slow links to NODE", (node) => [
         ...BUSY,
         ...slow([node], Math.round(LAG_SHARE * holdMs)),
@@ -349,7 +349,7 @@ export const SCRIPTS: Scripts = {
         ],
       ),
       // A node passes on many writes, which are committed but time out. The clients of the other
-      // nodes see what these writes did. Churn draws this situation too seldom. The fault lasts as
+      // nodes see what these writes did. Walks send too few requests for that. The fault lasts as
       // long as its latency, so that the requests have timed out before it ends.
       ...forEach(listElected(cast), "late replies from NODE to one other", (leader) => [
         { load: { timeout: { ms: IMPATIENT_MS, at: "follower" } } },

@@ -1,16 +1,17 @@
 /**
- * The standard plan: the scripts and the churn of the kinds that a test names. Pure.
+ * The standard plan: the scripts and the walks of the kinds that a test names. Pure.
  *
  * With `--trials`, a run has the trials that it selects, in an order that the seed varies.
  * Otherwise it has the most informative first, and begins no further one after its time limit.
+ * With `--trials random`, walks take turns with drawn scripts and faults until the time limit.
  */
 
 import { invalidValue } from "../../checker/base/text.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
-import { createDraw, interpolate, shuffle } from "../../nemesis/schedule/draw.js";
+import { createDraw, interpolate, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
 import {
   findNeeds,
-  listSharedTrials,
+  UNCOUNTED_MESSAGES,
   type Measured,
   NO_FAULT,
   type PickTrial,
@@ -27,15 +28,18 @@ import {
   assumeLeader,
   type Cast,
   createCast,
-  hasElections,
   type PlanInput,
   awaitWrites,
   REVERT_ALL,
   USUAL_LOAD,
   wait,
 } from "./cast.js";
-import { drawChurn } from "./churn.js";
-import { findDrawnNeeds, hasSettings, drawSingleFault } from "./drawn-faults.js";
+import {
+  findDrawnNeeds,
+  hasSettings,
+  drawOverlappingFaults,
+  drawSingleFault,
+} from "./drawn-faults.js";
 import {
   CLIENT_SCRIPTS,
   killAll,
@@ -44,11 +48,13 @@ import {
   PLANNED_KINDS,
   SCRIPTS,
 } from "./scripts.js";
+import { saveRequests } from "./gate.js";
+import { drawWalk, listWalkKinds } from "./walk.js";
 import { createNumbering } from "./written-plan.js";
 import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
 import { majorityOf } from "../../checker/base/quorum.js";
+import { WALK } from "../../checker/run/run-record.js";
 import { nameFault } from "../../nemesis/fault.js";
-import { CHURN } from "../../checker/run/run-record.js";
 
 /** The calm time around the faults of a trial. About half of it comes before them. */
 const MARGIN_MS = 500;
@@ -60,13 +66,13 @@ const CALM_MS = 3500;
  * take two snapshots.
  */
 const MANY_WRITES = 2500;
-/**
- * Churn is divided into trials, so that clusters can share it and each part is read back. Without
- * elections, there are fewer orders of events to try.
- */
-const CHURN_TRIALS = { withElections: 4, without: 2 };
-/** The episodes in each trial of churn. */
-const EPISODES = 6;
+/** The walks that a pass needs. A gate draws more for as long as it has time. */
+const WALKS = 4;
+/** A run with random trials tries a kind of fault this often before it counts as without effect. */
+const TRIES_MAX = 2;
+
+/** The value of `--trials` that draws the trials, so that a run of a campaign can be repeated. */
+export const RANDOM_TRIALS = "random";
 
 /** A trial that the plan knows, with the reason why it does not run, if there is one. */
 type Candidate = Trial & { readonly obstacle?: string };
@@ -76,6 +82,15 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   const { selectedFrom: kinds = test.nemesis.faults, trials: names } = test.nemesis;
   const input = { test: { ...test, nemesis: { ...test.nemesis, faults: kinds } }, database };
 
+  if (test.nemesis.random) {
+    const isRelayed = listWalkKinds(input).length > 0;
+    return {
+      known: [],
+      needs: findNeeds([], { ...findDrawnNeeds(input, kinds), isRelayed }),
+      trials: (run) => new PlanProgress(input, run).drawTrials(),
+    };
+  }
+
   // Before the baseline, the plan is known only as it would be without a measured leader.
   const { trials } = arrangeTrials(input, { leader: null }, problems);
   const known: Trial[] = [];
@@ -84,7 +99,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   }
 
   // The baseline decides which faults are drawn, unless there are only scripts.
-  const hasDrawnFaults = names === undefined || trials.some(({ name }) => name === CHURN);
+  const hasDrawnFaults = names === undefined || trials.some(({ isWalk }) => isWalk);
   return {
     known: known.map(createNumbering()),
     needs: findNeeds(trials, hasDrawnFaults ? findDrawnNeeds(input, kinds) : undefined),
@@ -111,6 +126,8 @@ class PlanProgress {
   #elapsedMs = 0;
   /** Whether the run has found keys that depend on one node, or has tried every node. */
   #hasFoundOwner = false;
+  /** The kinds of faults that have taken effect. */
+  readonly #effective = new Set<string>();
 
   constructor(input: PlanInput, run: PlanRun) {
     this.#input = input;
@@ -159,26 +176,61 @@ class PlanProgress {
 
   /** Runs the part of the plan that this cluster gets, as one of several. */
   async *#runShare(pick: PickTrial): AsyncGenerator<Trial, void, TrialResult> {
-    let needsRestart = false;
+    const hasLeases = this.#input.test.nemesis.leaseMs !== undefined;
     for (;;) {
-      const { trials } = arrangeTrials(this.#input, this.#run);
-      const shared = listSharedTrials(trials);
-      const trial = shared[(await pick(shared)) ?? -1];
-
-      // The trial that fills the database restarts it too, and its many keys are to be read only
-      // once.
-      if (needsRestart && (trial === undefined || hasLoad(trial, "fill"))) {
-        for (const last of trials) if (!shared.includes(last)) yield* this.#runTrial(last);
-      }
-      if (trial === undefined) return;
-
-      yield* this.#runTrial(trial);
-      needsRestart = !hasLoad(trial, "fill");
+      const { leader, failover } = this.#run;
+      const picked = await pick({ leader, failover });
+      if (picked === null) return;
+      yield* this.#runTrial(saveRequests(picked, { hasLeases }));
     }
   }
 
+  /** Gives half of the time to walks, and the rest to any script or to faults of any kind. */
+  async *drawTrials(): ReturnType<Plan["trials"]> {
+    const input = this.#input;
+    const { nemesis, seed, timeLimitMs, recoveryTimeoutMs, simulated } = input.test;
+    const findCast = (): Cast => createCast(input, assumeLeader(input, this.#run));
+
+    const measurement = measureFailover(findCast(), nemesis.faults, recoveryTimeoutMs);
+    if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);
+
+    const cast = simulated ? shortenForSimulation(findCast(), input) : findCast();
+    // A simulation is cheap only as long as it has few operations, which rules out most scripts.
+    const scripts = listWholePlan(input, cast)
+      .filter(({ aims }) => !simulated || aims?.includes("far-behind"))
+      .filter((trial) => !trial.obstacle && !trial.measuresFailover && trial.repeatedIn !== WALK);
+
+    let walkedMs = 0;
+    let turn = 0;
+    for (; this.#elapsedMs < timeLimitMs; turn++) {
+      const pick = createDraw(seed, turn, "random trial");
+      const beganMs = this.#elapsedMs;
+      const isWalkDue = turn === 0 ? pick("walk") < 0.5 : 2 * walkedMs <= beganMs;
+      if (isWalkDue && listWalkKinds(input).length > 0) {
+        yield* this.#runTrial(drawWalk(input, cast, seed + turn));
+        walkedMs += this.#elapsedMs - beganMs;
+      } else if (scripts.length > 0 && pick("script") < (simulated ? 0.1 : 0.5)) {
+        yield* this.#runTrial(addMargins(input, pickOne(scripts, pick("which")), turn));
+      } else {
+        yield* this.#runTrial(drawOverlappingFaults(input, cast, turn));
+      }
+    }
+
+    // A pass needs an effect of each kind that was asked for. The command that repeats a simulation
+    // names all its kinds, so there they all count as asked for.
+    for (const kind of nemesis.faults.filter(
+      (one) => simulated ?? !nemesis.optional?.includes(one),
+    )) {
+      for (let tries = 0; tries < TRIES_MAX && !this.#effective.has(kind); tries++) {
+        yield* this.#runTrial(drawSingleFault(input, kind, { forMs: cast.holdMs, turn: turn++ }));
+      }
+    }
+    return [];
+  }
+
   *#runTrial(trial: Trial): Generator<Trial, void, TrialResult> {
-    const { failover, outages, elapsedMs } = yield this.#number(trial);
+    const { failover, outages, effective, elapsedMs } = yield this.#number(trial);
+    for (const kind of effective) this.#effective.add(kind);
     this.#run = { ...this.#run, failover };
     this.#elapsedMs = elapsedMs;
     this.#done.push(trial);
@@ -194,6 +246,17 @@ class PlanProgress {
     yield* this.#runTrial(measureFailover(cast, findNeeds([trial]).kinds, recoveryTimeoutMs)!);
   }
 }
+
+/**
+ * The times of a real cluster have margins for timeouts that kvtest does not know. A simulation has
+ * none of those, so its faults last for one failover, and a trial waits only as long as a real fault
+ * would last.
+ */
+const shortenForSimulation = (cast: Cast, { database }: PlanInput): Cast => ({
+  ...cast,
+  holdMs: database.tolerance.failoverMs ?? cast.holdMs,
+  limitMs: cast.holdMs,
+});
 
 /**
  * Whether a kind runs its fixed scripts. If the test has settings for the kind, its faults are
@@ -225,11 +288,16 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
     chosen.filter(({ obstacle }) => obstacle === undefined),
   );
   const ordered = nemesis.trials === undefined ? possible : order(possible, seed);
+  const untested = chosen.flatMap(({ name, obstacle }) =>
+    obstacle ? { what: name, why: obstacle } : [],
+  );
+  if (possible.some(({ isWalk }) => isWalk) && !input.database.support.faults.countsMessages) {
+    untested.push(UNCOUNTED_MESSAGES);
+  }
   return {
-    trials: ordered.map((trial, i) => addMargins(input, trial, i)),
-    untested: chosen.flatMap(({ name, obstacle }) =>
-      obstacle ? { what: name, why: obstacle } : [],
-    ),
+    trials: ordered.map((trial, i) => (trial.isWalk ? trial : addMargins(input, trial, i))),
+    untested,
+    drawWalk: (number: number) => drawWalk(input, cast, number),
   };
 }
 
@@ -244,7 +312,7 @@ function addMeasurement(
 ): readonly Trial[] {
   const { failover, hasRoles } = cast;
   const isKnown = failover?.ms === null || (hasRoles ? failover : failover?.nodes) !== undefined;
-  const isNeeded = trials.some(({ name, aims }) => name === CHURN || aims?.includes("all-served"));
+  const isNeeded = trials.some(({ isWalk, aims }) => isWalk ?? aims?.includes("all-served"));
   const others = trials.filter(({ measuresFailover }) => !measuresFailover);
   if (isKnown || !isNeeded) return others;
 
@@ -257,7 +325,8 @@ function addMeasurement(
 function addMargins({ test }: PlanInput, trial: Trial, place: number): Trial {
   // A lease must also be renewed, or run out, while no fault excuses its loss.
   const marginMs = Math.max(MARGIN_MS, test.nemesis.leaseMs ?? 0);
-  const leadMs = marginMs * interpolate(0.3, 0.6, createDraw(test.seed, place, "trial")("begin"));
+  const leadShare = interpolate(0.3, 0.6, createDraw(test.seed, place, "trial")("begin"));
+  const leadMs = Math.ceil(leadShare * marginMs);
 
   // A fault can only lose data that exists, so a write comes before it.
   const lead = [awaitWrites(1), wait(leadMs)];
@@ -295,6 +364,10 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
       .map((trial, i) => ({
         ...trial,
         hasRoles: cast.hasRoles || undefined,
+        repeatedIn:
+          trial.repeatedIn === WALK && !listWalkKinds(input).includes(kind)
+            ? undefined
+            : trial.repeatedIn,
         // The first script gets no obstacle, so that a kind that is not supported at all is
         // refused.
         obstacle: i === 0 ? undefined : (findDataLoss(cast, trial) ?? findUnsupported(trial)),
@@ -322,12 +395,10 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
   const fill: Action[] = [{ load: { requests: "fill" } }, awaitWrites(MANY_WRITES), USUAL_LOAD];
   const restart = killAll("restart after many writes", nodes, fill);
 
-  // Churn and the measurement choose their faults themselves, whatever the settings of a kind are.
+  // Walks and the measurement choose their faults themselves, whatever the settings of a kind are.
   const hasScripts = nemesis.faults.some((kind) => isPlanned(input, kind));
-  const churn = Array.from(
-    { length: hasElections(cast) ? CHURN_TRIALS.withElections : CHURN_TRIALS.without },
-    (_, i) => drawChurn(input, cast, { first: i * EPISODES, count: EPISODES }),
-  );
+  const hasWalks = nemesis.trials !== undefined && listWalkKinds(input).length > 0;
+  const walks = Array.from({ length: hasWalks ? WALKS : 0 }, (_, i) => drawWalk(input, cast, i));
 
   const measurement = measureFailover(cast, nemesis.faults);
   const unmeasured =
@@ -344,7 +415,7 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
   return [
     { name: NO_FAULT, actions: calm },
     ...listScripts(input, cast),
-    ...(hasScripts ? [measurement, ...churn] : unmeasured),
+    ...(hasScripts ? [measurement, ...walks] : unmeasured),
     isWanted(input, "kill") ? { ...restart, obstacle: cast.againstKillingAll } : null,
   ].filter((trial) => trial !== null);
 }

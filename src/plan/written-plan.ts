@@ -54,7 +54,7 @@ export function createNumbering(prefix = "f"): (trial: Trial) => Trial {
   let count = 0;
   const ids = new Map<string, string>();
   const rename = (action: Action): Action => {
-    if ("revert" in action) return { revert: ids.get(action.revert) ?? action.revert };
+    if ("revert" in action) return { ...action, revert: ids.get(action.revert) ?? action.revert };
     if (!("inject" in action)) return action;
 
     ids.set(action.as, `${prefix}${++count}`);

@@ -127,6 +127,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
             `--set isolation=${isolation} requires a workload with transactions; --workload ${workload.name} has none`,
           ]
         : [],
+    canShareProcess: true,
     async start(context) {
       const { seed, timeoutMs } = context.test;
       const cluster = simulated

@@ -10,6 +10,7 @@ import type {
   Time,
 } from "../../nemesis/index.js";
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
+import { MessageCounter } from "../../nemesis/network/message-counter.js";
 import type { LinkCounters } from "../../nemesis/system.js";
 import type { Simulation } from "./server/protocol/simulate.js";
 import type { Reply } from "./server/protocol/wire.js";
@@ -53,6 +54,7 @@ export const describeSimulatedSupport = ({
 }): FaultSupport => ({
   kinds: BUILT_IN_KINDS.filter((kind) => KINDS.includes(kind) || more.includes(kind)),
   hasLeader,
+  countsMessages: true,
   diskFailures: ["slow"],
 });
 
@@ -60,7 +62,7 @@ export function createSimulatedSystem(options: SimulatedSystemOptions): System {
   const { sim, nodes, leadership, adminSupport, onDown } = options;
   return {
     targets: nodes.map((name) => createTarget(sim, name, onDown)),
-    network: createNetwork(sim),
+    network: createNetwork(options),
     ...(leadership === "none" ? {} : { leader: async () => findLeader(sim, nodes, leadership) }),
     ...createAdminActions(createAdminClient(options), adminSupport),
   };
@@ -132,14 +134,39 @@ function createTarget(sim: Simulation, name: string, onDown: (node: string) => v
   };
 }
 
-function createNetwork(sim: Simulation): Network {
+function createNetwork({ sim, nodes, time }: SimulatedSystemOptions): Network {
+  /** The links that faults have cut. They stay cut when held messages are released. */
+  const cut = new Set<string>();
+  let isHolding = false;
+  const areNodes = (from: string, to: string): boolean =>
+    nodes.includes(from) && nodes.includes(to);
+  const update = (from: string, to: string): void => {
+    if (cut.has(`${from} ${to}`) || (isHolding && areNodes(from, to))) sim.cut(from, to);
+    else sim.heal(from, to);
+  };
+
+  const counter = new MessageCounter(
+    () => time.nowMs(),
+    (mustHold) => {
+      if (mustHold === isHolding) return;
+      isHolding = mustHold;
+      for (const from of nodes) for (const to of nodes) if (from !== to) update(from, to);
+    },
+  );
+  sim.links.onPassed = (from, to) => {
+    if (areNodes(from, to)) counter.count(from, to);
+  };
+
   return {
     async cut(from, to) {
-      sim.cut(from, to);
+      cut.add(`${from} ${to}`);
+      update(from, to);
     },
     async heal(from, to) {
-      sim.heal(from, to);
+      cut.delete(`${from} ${to}`);
+      update(from, to);
     },
+    holdAfter: (limit) => counter.holdAfter(limit),
     async delay(from, to, latency) {
       const fault = latency && { extraMs: (draw: () => number) => sampleDelayMs(latency, draw) };
       sim.links.setFault(from, to, "delay", fault);

@@ -54,13 +54,18 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
     readers.map(async (node) => known?.get(node) ?? failsForAbsentKey(node)),
   );
 
+  // The leader is only a hint that there is one. A trial that needs it looks for it again.
+  const baseline = run.known ?? {
+    rate: await measureRate(run, prober),
+    leader: await measureLeader(run),
+  };
+  run.observer.learned({ baseline });
   return {
     services,
     failed,
     canProbeKeys,
     failAbsent: readers.filter((_, i) => failures[i]),
-    rate: await measureRate(run, prober),
-    leader: await measureLeader(run),
+    ...baseline,
   };
 }
 

@@ -98,6 +98,8 @@ export async function compareReplicas(
 
   const choosePatience = (): number => {
     if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
+    // The user is waiting for a violation that is proven already.
+    if (run.refuted?.signal.aborted && comparison.differing.length > 0) return REST_MS / 2;
     if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
     if (comparison.isReplicating) return chooseRepairPatience();
 
@@ -172,7 +174,9 @@ export async function compareReplicas(
     replicas: run.clients.replicas,
     source: replicas.source,
     ...(replicas.expectsConvergence === true && { expectsConvergence: true }),
-    ...((!replicas.isLast || keys.length < tracker.keys.size) && { keys }),
+    ...((!replicas.isLast || (replicas.source === "reads" && tracker.settledKeys.size > 0)) && {
+      keys,
+    }),
     // The lost writes of registers are found in the history, which shows what each node had seen.
     ...((workload.writesOf ?? workload.mapping) !== undefined &&
       shortfall !== null && { shortfall }),

@@ -45,17 +45,8 @@ export function noteLeader(run: Run, leader: string | null): void {
   }
 }
 
-/**
- * Resolves with a function that says whether an election has begun since. The sign of an election is
- * traffic between the nodes that are not away.
- */
-export async function watchElection(run: Run, present: readonly string[]) {
-  const before = sumBytes(await readCounters(run), present);
-  return async (): Promise<boolean> => sumBytes(await readCounters(run), present) > before;
-}
-
 const readCounters = async ({ system }: ConnectedRun): Promise<readonly LinkCounters[]> =>
-  (await system.network?.counters().catch(() => [])) ?? [];
+  (await system.network?.counters(["passedBytes"]).catch(() => [])) ?? [];
 
 /** The bytes that have passed between these nodes. */
 const sumBytes = (links: readonly LinkCounters[], nodes: readonly string[]): number =>

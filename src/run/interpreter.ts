@@ -24,6 +24,8 @@ export interface InterpretOptions {
   readonly openMax?: () => number;
   /** Whether the generator also sends operations of clients that are not free. Default: no. */
   readonly hasStandIns?: boolean;
+  /** Gets the function that has the generator asked again, for one that changes by itself. */
+  readonly onStart?: (wake: () => void) => void;
 }
 
 /**
@@ -92,6 +94,7 @@ export class ClientThreads {
 export function interpret(options: InterpretOptions): Promise<void> {
   return new Promise((resolve, reject) => {
     const interpreter = new Interpreter(options, resolve, reject);
+    options.onStart?.(() => interpreter.schedule());
     interpreter.schedule();
   });
 }

@@ -47,6 +47,7 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   measured: "measured the failover",
   away: "a fault has taken nodes away",
   back: null,
+  held: "all further messages between the nodes are held",
   quiet: "the clients rest",
   reverted: "the faults of the trial are reverted",
   unrecovered: "the database did not recover",

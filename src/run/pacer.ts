@@ -19,8 +19,9 @@ import type {
   GeneratorContext,
   GeneratorStep,
   Invocation,
+  RequestKind,
 } from "../workload/generator.js";
-import { DONE_STEP, pendingUntil } from "../workload/step.js";
+import { DONE_STEP, PENDING_STEP, pendingUntil } from "../workload/step.js";
 import type { ClientThreads } from "./interpreter.js";
 
 export interface PacerOptions {
@@ -59,6 +60,14 @@ interface SentOperation {
   readonly sentNs: number;
 }
 
+/** A single request that a trial has asked for. */
+interface Order {
+  readonly wants: RequestKind;
+  /** The clients that may send it. */
+  readonly clients: readonly number[];
+  readonly resolve: (completion: OpEvent | null) => void;
+}
+
 type OpStep = Extract<GeneratorStep, { kind: "op" }>;
 
 /**
@@ -68,11 +77,13 @@ type OpStep = Extract<GeneratorStep, { kind: "op" }>;
 export class Pacer implements Generator {
   /** Set while the run waits for a number of writes. The workload sees it only at full speed. */
   wantsWrites = false;
-  /** If set, only these clients send. Like `skipsWrites`, it needs a rate. */
-  senders: readonly number[] | undefined;
-  /** Whether writes are left out, if the generator allows that. */
-  skipsWrites = false;
-  /** If set, this generator takes the place of the workload's at full speed. */
+  /** Makes the interpreter call `next`. */
+  wake = (): void => undefined;
+  /** The single requests that have not been sent yet. */
+  readonly #orders: Order[] = [];
+  /** The single requests that wait for a reply, by their process. */
+  readonly #ordered = new Map<number, Order>();
+  /** If set, this generator takes the place of the workload's at full speed and at the rate 0. */
   substitute: Generator | undefined;
   /** The processes whose open operation is from the substitute. */
   readonly #substituted = new Set<number>();
@@ -122,6 +133,16 @@ export class Pacer implements Generator {
   next(context: GeneratorContext): GeneratorStep {
     this.#startNs ??= context.time;
     this.#context = context;
+    for (let order = this.#orders.shift(); order; order = this.#orders.shift()) {
+      const op = this.#drawOrdered(order, context);
+      if (op !== null) {
+        this.#ordered.set(op.process, order);
+        return { kind: "op", op, next: this };
+      }
+      order.resolve(null);
+    }
+
+    if (this.#rate === 0) return this.#isDone ? DONE_STEP : PENDING_STEP;
     if (this.#rate === null) return this.#nextAtFullSpeed(context);
 
     if (context.time - this.#reportedNs >= REPORT_NS) this.#report(context.time);
@@ -146,6 +167,8 @@ export class Pacer implements Generator {
     } else {
       const sent = this.#open.get(process)!;
       this.#open.delete(process);
+      this.#ordered.get(process)?.resolve(event);
+      this.#ordered.delete(process);
       if (type === "ok" || isRefusal(error)) {
         this.#answeredNs[sent.kind].set(sent.node, time - this.#offsetNs);
       }
@@ -164,7 +187,7 @@ export class Pacer implements Generator {
    * keep up with the new rate.
    */
   setRate(rate: number | null, nowNs: number, countsUnsent: boolean): void {
-    if (this.#countsUnsent && this.#rate !== null && this.#startNs !== null && !this.#isDone) {
+    if (this.#countsUnsent && this.#rate && this.#startNs !== null && !this.#isDone) {
       const time = nowNs - this.#offsetNs - 1;
       this.#enqueue(time);
       this.#expire({ ...this.#context!, time, free: [] });
@@ -172,12 +195,52 @@ export class Pacer implements Generator {
 
     this.#report(0);
     for (const waiting of this.#waiting) waiting.length = 0;
+    const wasIdle = this.#rate === 0;
     this.#rate = rate;
     this.#countsUnsent = countsUnsent;
     this.#startNs = null;
     this.#firstDue = this.#dueCount;
     if (!countsUnsent) this.#disconnectStandIns();
     this.#waitNs = Math.max(WAIT_MIN_NS, (1e9 * this.#waiting.length) / (rate ?? Infinity));
+    for (const order of this.#orders.splice(0)) order.resolve(null);
+    if (wasIdle) this.wake();
+  }
+
+  /**
+   * Has one of these clients send a single request now. Resolves with its completion, or with null
+   * if they all wait for replies or the workload has no operation for them.
+   */
+  request(wants: RequestKind, clients: readonly number[]): Promise<OpEvent | null> {
+    return new Promise((resolve) => {
+      this.#orders.push({ wants, clients, resolve });
+      this.wake();
+    });
+  }
+
+  #drawOrdered({ wants, clients }: Order, context: GeneratorContext): Invocation | null {
+    const { maySkip, kindOf } = this.#options;
+    const free = clients.flatMap(
+      (client) => this.#listProcesses(client).find((id) => !this.#open.has(id)) ?? [],
+    );
+    if (free.length === 0) return null;
+
+    // The first free client is the likeliest to have a connection already.
+    const own = this.substitute?.next({ ...context, free: free.slice(0, 1), wants });
+    if (own?.kind === "op") {
+      this.substitute = own.next;
+      this.#substituted.add(own.op.process);
+      return own.op;
+    }
+
+    // Operations of the other kind are skipped. If the workload has no others, one of them must do.
+    for (let draws = 1; ; draws++) {
+      const step = this.#draw({ ...context, wants }, free);
+      if (step === null) return null;
+
+      this.#child = step.next;
+      const isWanted = (kindOf(step.op) === "write") === (wants === "write");
+      if (isWanted || !maySkip || draws === DRAWS_MAX) return step.op;
+    }
   }
 
   #nextAtFullSpeed(context: GeneratorContext): GeneratorStep {
@@ -213,8 +276,7 @@ export class Pacer implements Generator {
       const u = draw(seed, this.#dueCount, "client");
       const isLower = (this.#dueCount % clients) % 2 === 0;
       const thread = isLower ? uniformIndex(u, lower) : lower + uniformIndex(u, clients - lower);
-      const sender = this.senders ? this.senders[uniformIndex(u, this.senders.length)] : thread;
-      if (sender !== undefined) this.#waiting[sender]!.push(this.#dueNs(this.#dueCount));
+      this.#waiting[thread]!.push(this.#dueNs(this.#dueCount));
     }
   }
 
@@ -246,7 +308,7 @@ export class Pacer implements Generator {
         waiting.shift();
         if (step === null) continue;
         const kind = this.#options.kindOf(step.op);
-        if (!this.#isSkipped(kind) && !this.#mustHoldBack(client, kind, context.time)) return step;
+        if (!this.#mustHoldBack(client, kind, context.time)) return step;
 
         this.#child = step.next;
         this.#countUnsent(kind, client);
@@ -264,10 +326,6 @@ export class Pacer implements Generator {
     return this.#countsUnsent
       ? processes.filter((_, thread) => thread % count === client)
       : [processes[client]!];
-  }
-
-  #isSkipped(kind: OperationKind): boolean {
-    return kind === "write" && this.skipsWrites && this.#options.maySkip;
   }
 
   /** The open operations of a client, the oldest first. */
@@ -324,7 +382,7 @@ export class Pacer implements Generator {
       this.#latest[client] ??
       this.#latest.find(Boolean);
 
-    if (blocker === undefined || !this.#countsUnsent || this.#isSkipped(kind)) return;
+    if (blocker === undefined || !this.#countsUnsent) return;
     const counts = this.#unsent.get(blocker.index) ?? { read: 0, write: 0 };
     counts[kind]++;
     this.#unsent.set(blocker.index, counts);

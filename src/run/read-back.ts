@@ -9,6 +9,7 @@ import { describeFailure } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
+import type { Trial } from "../core/trial.js";
 import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
 import { compareReplicas } from "./compare-replicas.js";
@@ -34,11 +35,12 @@ const OLD_KEYS = 20;
  * Reads the keys of the latest trial, and a sample of the older ones. Resolves with whether all
  * reads have succeeded.
  */
-export async function readBack(run: Run): Promise<boolean> {
+export async function readBack(run: Run, { isWalk }: Trial): Promise<boolean> {
   const { tracker, history, test } = run;
   const older = [...tracker.keys].filter((key) => !tracker.recentKeys.has(key));
   const draw = createDraw(test.seed, tracker.keys.size, "read-back");
-  const sample = shuffle(older, draw, "keys").slice(0, OLD_KEYS);
+  // The sample would have as many requests as a whole walk.
+  const sample = isWalk ? [] : shuffle(older, draw, "keys").slice(0, OLD_KEYS);
   const keys = dropUnreadable(run, [...tracker.recentKeys, ...sample]);
 
   history.record("read-back", null);
@@ -58,14 +60,20 @@ export async function readBack(run: Run): Promise<boolean> {
     ({ isRead, isSettled } = await readKeys(run, replicas, dropUnreadable(run, remainingKeys)));
   }
 
+  // Reading the keys of all walks once more in the end would take a third of their requests. If this
+  // walk has lost any, that is worth it.
+  if (isWalk && isRead && isSettled && damaged.size === 0 && run.workload.walk !== undefined) {
+    const [, ...allButFirst] = tracker.recentKeys;
+    for (const key of allButFirst) tracker.settledKeys.add(key);
+  }
   tracker.recentKeys.clear();
   run.onReadBack?.(isRead && isSettled);
   return isRead && !tracker.hasFailed && !run.signal.aborted;
 }
 
 /**
- * Reads every key of the run, and then runs the final operations of the workload, which may use up
- * its data.
+ * Reads every key of the run, except most of those of earlier walks, and then runs the final
+ * operations of the workload, which may use up its data.
  */
 export async function readBackAll(run: Run): Promise<void> {
   const { workload, tracker, history, parameters, observer } = run;
@@ -73,8 +81,11 @@ export async function readBackAll(run: Run): Promise<void> {
   observer.phase("final", "");
 
   const replicas = await chooseReplicas(run, true);
-  const keys = dropUnreadable(run, [...tracker.keys]);
-  const { isRead } = await readKeys(run, replicas, keys);
+  const all = dropUnreadable(run, [...tracker.keys]);
+  const unsettled = all.filter((key) => !tracker.settledKeys.has(key));
+  // A dump has all keys anyway.
+  const keys = replicas?.source === "reads" ? unsettled : all;
+  const { isRead } = await readKeys(run, replicas, unsettled, keys);
 
   const { writes } = tracker.succeeded;
   const final = workload.final?.(keys, parameters);
@@ -106,7 +117,12 @@ const dropUnreadable = ({ baseline, tracker }: Run, keys: readonly string[]): re
  * come first if they are the way to read the replicas. They come during the comparison if the
  * replicas rest without agreeing, because some databases repair a key when it is read.
  */
-async function readKeys(run: Run, replicas: Replicas | null, keys: readonly string[]) {
+async function readKeys(
+  run: Run,
+  replicas: Replicas | null,
+  keys: readonly string[],
+  compared = keys,
+) {
   const { workload, parameters, prober } = run;
   const reads = workload.readBack?.(keys, parameters);
   const readEach = async (): Promise<boolean> =>
@@ -115,7 +131,7 @@ async function readKeys(run: Run, replicas: Replicas | null, keys: readonly stri
 
   const readsKeys = keys.some((key) => prober?.isKeyRead({ f: "read", key }));
   let isRead = readsKeys && replicas.source === "reads" ? await readEach() : null;
-  const isSettled = await compareReplicas(run, replicas, keys, async () => {
+  const isSettled = await compareReplicas(run, replicas, compared, async () => {
     if (readsKeys) isRead ??= await readEach();
   });
   return { isRead: isRead ?? (await readEach()), isSettled };

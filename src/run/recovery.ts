@@ -31,7 +31,7 @@ import { checkDisk } from "./watches.js";
  * Operations per second at the beginning of the wait. It is high, because a healthy database then
  * shows its health at once.
  */
-export const SERVICE_RATE = 200;
+const SERVICE_RATE = 200;
 /** The rate is halved at this interval, so that an overloaded database can work off its backlog. */
 const BACK_OFF_MS = 1000;
 
@@ -47,8 +47,14 @@ type Unanswered = Map<Service, FailedService | null>;
  * Starts the nodes that are down, while the clients go on. Resolves with true when the database
  * serves every kind of operation as it did before. `clientsEnded` is aborted when the workload has
  * no more operations.
+ *
+ * A walk has no load, and `askEachNode` instead. The clients begin only if that shows too little.
  */
-export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promise<boolean> {
+export async function awaitRecovery(
+  run: Run,
+  clientsEnded: AbortSignal,
+  askEachNode?: () => Promise<boolean>,
+): Promise<boolean> {
   const { cluster, tracker, history, time, signal, observer } = run;
   let awaited = [
     ANY_WRITE,
@@ -60,7 +66,7 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     const failed = failures.find((failure) => failure !== null);
     return failed === undefined ? "the cluster is not ready" : describeFailure(failed);
   });
-  let stopBackingOff = backOff(run);
+  let stopBackingOff = askEachNode ? () => {} : backOff(run);
 
   try {
     if (signal.aborted) return false;
@@ -71,6 +77,14 @@ export async function awaitRecovery(run: Run, clientsEnded: AbortSignal): Promis
     const decided = AbortSignal.any([signal, run.refuted?.signal ?? signal]);
     const down = (await cluster.restartNodes?.(decided, findRecoveryLimit(run))) ?? [];
     if (down.length > 0) return false;
+
+    if (askEachNode) {
+      if ((await askEachNode()) && isEachKindTested(run)) {
+        await awaitFormed(run);
+        return !tracker.hasFailed && !signal.aborted;
+      }
+      stopBackingOff = backOff(run);
+    }
 
     // Probes begin only when the clients are served, so that they do not keep an overloaded
     // database from recovering.
@@ -167,6 +181,9 @@ function listServices({ tracker, baseline, serving }: Run): Service[] {
   });
 }
 
+const isEachKindTested = ({ tracker: { inTrials } }: Run): boolean =>
+  inTrials.kinds.every((kind) => inTrials.serves({ node: null, kind }));
+
 const PROBE_INTERVAL_MS = 100;
 
 /** Waits until a client or a probe has got each service. Resolves with the lost services. */
@@ -200,10 +217,9 @@ async function awaitEachKind(
     if (clientsEnded.aborted) return true;
 
     // A kind that was sent only during faults so far gets its chance now.
-    const isTested = tracker.inTrials.kinds.every((kind) =>
-      tracker.inTrials.serves({ node: null, kind }),
+    return (
+      isEachKindTested(run) && services.every((service) => tracker.sinceReverted.serves(service))
     );
-    return isTested && services.every((service) => tracker.sinceReverted.serves(service));
   };
   const choosePatience = (): number => {
     if (listFailing().length > 0) return chooseRecoveryPatience(run, true);

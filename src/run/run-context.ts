@@ -17,7 +17,7 @@ import {
 } from "../core/database.js";
 import { datacenterOf, homeOfThread } from "../core/datacenters.js";
 import type { Log } from "../core/log.js";
-import type { RunObserver } from "../core/observer.js";
+import type { Learned, RunObserver } from "../core/observer.js";
 import { isRegister, needsSessions, hasStandardTrials } from "../core/test-spec.js";
 import { type Plan, type Trial, type PickTrial, listWaits } from "../core/trial.js";
 import { createLoad } from "../core/load.js";
@@ -52,6 +52,8 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly refuted?: AbortController;
   /** The failover that an earlier cluster of the same database has shown, if there was one. */
   readonly failover?: Failover;
+  /** Likewise, its rate and whether it has a leader. */
+  readonly known?: Learned["baseline"];
   /** Where the nodes and the run keep their files, if they have any. */
   readonly dir?: string;
   /** Gets the trials so far whenever one begins or ends. */
@@ -275,7 +277,11 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
     hasRegisters: test.workload.isBuiltIn && isRegister(test.workload),
     writesUntilSnapshot: run.database.tolerance.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     serving,
-    optional: cluster.allowsIdleFaults === true ? nemesis.faults : (nemesis.optional ?? []),
+    // Where clusters share a plan, each kind must take effect on one of them, and not on each.
+    optional:
+      cluster.allowsIdleFaults === true || run.pickTrial
+        ? nemesis.faults
+        : (nemesis.optional ?? []),
     requires: nemesis.mayMissAims ? [] : ["takeovers", ...(mustReachAims(run) ? ["aims"] : [])],
     ...data,
     untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],

@@ -28,6 +28,8 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly learned?: Learned;
+  /** Set for the later clusters of a test, which get a report only if they have found something. */
+  readonly isAdditional?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
   readonly cancelStart?: AbortSignal;
   /**

@@ -89,14 +89,14 @@ async function runTrials(run: Run): Promise<void> {
 
     // A replica may not have been ready to take over, so it gets some time and a second chance.
     const stuck = findBlocked(trial, outcome);
-    if (stuck && outcome.hasRecovered && (await readBack(run))) {
+    if (stuck && outcome.hasRecovered && (await readBack(run, trial))) {
       run.observer.note(
         `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "failover: never" in its definition says so.`,
       );
       const later = { ...trial, actions: [wait(LONG_MS), ...trial.actions] };
       outcome = await runTrial(run, createNumbering(`t${done.length + 1}f`)(later));
     }
-    done.push({ ...trial, actions: outcome.actions });
+    done.push({ ...trial, limitMs: undefined, actions: outcome.actions });
     run.onTrials?.(done);
     untested.push(...outcome.untested);
     noteFailover(run, trial, outcome);
@@ -104,7 +104,10 @@ async function runTrials(run: Run): Promise<void> {
     const { failover } = run.baseline;
     next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });
     canGoOn =
-      outcome.hasRecovered && next.done !== true && (await readBack(run)) && !run.endTrials.aborted;
+      outcome.hasRecovered &&
+      next.done !== true &&
+      (await readBack(run, trial)) &&
+      !run.endTrials.aborted;
   }
 
   if (next.done === true) {

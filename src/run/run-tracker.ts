@@ -67,6 +67,8 @@ export class RunTracker {
   readonly keys = new Set<string>();
   /** The keys that were used since the last read-back. */
   readonly recentKeys = new Set<string>();
+  /** The keys that were read back after their walk, and have not been used since. */
+  readonly settledKeys = new Set<string>();
   /** What the replicas must hold. */
   readonly ledger: Ledger;
   readonly timeline = new Timeline();
@@ -179,6 +181,7 @@ export class RunTracker {
     for (const key of [...keysOf(invocation), ...this.ledger.invoke(invocation)]) {
       this.keys.add(key);
       this.recentKeys.add(key);
+      this.settledKeys.delete(key);
     }
   }
 

@@ -8,6 +8,11 @@
 import { formatNumber } from "../../checker/base/text.js";
 import type { TrialStart, Remark } from "../../checker/run/run-record.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
+import type { OpEvent } from "../../checker/history/event.js";
+import { ANY_UPDATE } from "../../checker/run/services.js";
+import { FAILOVER_MS } from "../core/database.js";
+import { fitToDatabase } from "../core/load.js";
+import type { RequestKind } from "../workload/generator.js";
 import { countMissing } from "../core/log.js";
 import {
   listFaults,
@@ -17,12 +22,16 @@ import {
   type Action,
   type Injection,
   type Load,
+  type Passing,
+  type Repetition,
+  type Sending,
   type Wait,
   listWaits,
+  UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
-import { findLeader, noteLeader, watchElection } from "./find-leader.js";
+import { findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
-import { awaitRecovery, SERVICE_RATE } from "./recovery.js";
+import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
 import {
   chooseProgressPatience,
@@ -52,15 +61,16 @@ export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages">
 
 /** Runs one trial. Afterwards all faults are reverted, and the clients have stopped. */
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
-  const { name, family, aims } = trial;
+  const { name, family, aims, isWalk } = trial;
   const { names, cast } = await assignRoles(run, trial);
 
   // The faults that must begin. A drawn fault may turn out to be impossible when its time comes,
   // and a trial may end at a recovery.
-  const planned = run.plan.known.length === 0 ? [] : listFaults([trial]).map(({ id }) => id);
+  const planned =
+    run.plan.known.length === 0 || isWalk ? [] : listFaults([trial]).map(({ id }) => id);
   const mayEndEarly = listWaits(trial).some(({ until }) => until === "recovery");
   const faults = mayEndEarly ? planned.slice(0, 1) : planned;
-  run.history.record("trial", { name, family, faults, aims, cast });
+  run.history.record("trial", { name, family, faults, aims, cast, isWalk });
   run.observer.phase("run", name);
 
   return new ActionInterpreter(run, trial, names).run();
@@ -71,6 +81,9 @@ type Names = ReadonlyMap<string, string> | null;
 
 /** The longest wait for further writes, once the first write of the run has been acknowledged. */
 const WARM_UP_MAX_MS = 30_000;
+
+/** A request is repeated at most this often within its limit. */
+const REPETITIONS_MAX = 25;
 
 class ActionInterpreter {
   readonly #whole: Run;
@@ -90,15 +103,25 @@ class ActionInterpreter {
   readonly #usualMs = { probes: 0, write: 0 };
   /** Whether the database did not go on when it was expected to. */
   #hasStalled = false;
+  /** Whether the network holds all messages between the nodes. */
+  #isHolding = false;
+  /** Aborted when the time of the trial is over. */
+  readonly #overdue = new AbortController();
 
   constructor(run: Run, trial: Trial, names: Names) {
     const { pacer, history, tracker, rate } = run;
     pacer.setRate(rate || null, history.now(), true);
+    pacer.substitute = undefined;
     this.#clients = startClients(run, () => (this.#isFullSpeed ? run.requestsAtOnce : Infinity));
     this.#whole = run;
     this.#run = {
       ...run,
-      signal: AbortSignal.any([run.signal, run.endTrials, this.#clients.ended]),
+      signal: AbortSignal.any([
+        run.signal,
+        run.endTrials,
+        this.#clients.ended,
+        this.#overdue.signal,
+      ]),
     };
     this.#trial = trial;
     this.#names = names;
@@ -120,12 +143,20 @@ class ActionInterpreter {
   }
 
   async run(): Promise<TrialOutcome> {
-    const { tracker, prober, signal } = this.#run;
+    const { tracker, prober, time, signal, endTrials } = this.#whole;
+    const { limitMs, isWalk } = this.#trial;
+    const cancelLimit =
+      limitMs === undefined ? null : time.after(limitMs, () => this.#overdue.abort());
     const earlierOutages = tracker.timeline.outages.length;
     try {
-      const actions = await this.#performAll();
+      let actions;
+      try {
+        actions = await this.#performAll();
+      } finally {
+        await this.#releaseMessages();
+      }
       await this.#faults.revert("all");
-      this.#setLoad({});
+      if (!isWalk) this.#setLoad({});
 
       // Without a write nothing is tested, and the time of a short run may be over before a slow
       // database has acknowledged one.
@@ -134,19 +165,22 @@ class ActionInterpreter {
         await this.#wait({ until: "writes" });
       }
 
-      const isComplete = !signal.aborted;
+      const askEachNode = isWalk && (() => this.#writeAtEachNode());
+      const isComplete = !signal.aborted && !endTrials.aborted && !this.#clients.ended.aborted;
       return {
         actions,
         untested: this.#untested,
         hasStalled: this.#hasStalled,
         effective: this.#faults.effective,
         outages: tracker.timeline.outages.slice(earlierOutages),
-        hasRecovered: (await awaitRecovery(this.#whole, this.#clients.ended)) && isComplete,
+        hasRecovered:
+          (await awaitRecovery(this.#whole, this.#clients.ended, askEachNode)) && isComplete,
       };
     } catch (error) {
       await this.#faults.revert("all");
       throw error;
     } finally {
+      cancelLimit?.();
       await this.#clients.stop();
     }
   }
@@ -161,6 +195,9 @@ class ActionInterpreter {
     let hasInjected = false;
 
     for (const [i, action] of actions.entries()) {
+      if (this.#overdue.signal.aborted) return actions.slice(0, i);
+      if ("until" in action || "repeat" in action) await this.#releaseMessages();
+
       if ("until" in action && action.until === "recovery") {
         const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
         if (!mustEnd()) await this.#wait(action);
@@ -193,7 +230,10 @@ class ActionInterpreter {
       void this.#inject(action);
     } else {
       if ("inject" in action) await this.#inject(action);
-      else if ("revert" in action) await this.#faults.revert(action.revert);
+      else if ("revert" in action) await this.#revert(action.revert, action.limitMs);
+      else if ("send" in action) await this.#send(action);
+      else if ("repeat" in action) await this.#repeat(action);
+      else if ("pass" in action) await this.#pass(action);
       else await this.#wait(action);
       this.#dueMs = time.nowMs();
     }
@@ -203,34 +243,126 @@ class ActionInterpreter {
     // `restrictFault` leaves the word "leader" alone where it stands for whichever node leads when
     // the fault begins.
     const fault = (this.#names && restrictFault(inject, this.#names)) ?? inject;
+
+    // The fault would have to wait for that node, which in turn may wait for one that is away.
+    if (this.#faults.hitsReturningNode(fault)) return Promise.resolve();
     return this.#faults.inject({ id, fault, atMs: this.#dueMs, forMs, after, withinMs });
   }
 
-  #setLoad(load: Load): void {
-    const { pacer, history, threads, clients, workload, parameters, rate } = this.#run;
-    const { requests, nodes, timeout } = load;
-    const isAt = (client: number, name: string): boolean =>
-      homeOfThread(clients.homes, client) === (this.#names?.get(name) ?? name);
+  async #revert(id: string, limitMs: number | undefined): Promise<void> {
+    const reverted = this.#faults.revert(id);
+    await (limitMs === undefined ? reverted : this.#within(limitMs, reverted));
+  }
 
-    threads.chooseTimeout = (client) => {
-      const isElsewhere = timeout?.at !== undefined && !isAt(client, timeout.at);
-      return isElsewhere || timeout?.clients?.includes(client) === false ? undefined : timeout?.ms;
+  async #send({ send, to, count, limitMs }: Sending): Promise<void> {
+    const answers = Array.from({ length: count }, (_, i) =>
+      this.#request(send, to[i % to.length]!),
+    );
+    if (limitMs !== undefined) await this.#within(limitMs, Promise.all(answers));
+  }
+
+  /** Resolves with whether the clients of each node could write within a few seconds. */
+  async #writeAtEachNode(): Promise<boolean> {
+    const { clients, signal, endTrials, baseline } = this.#whole;
+    const limitMs = 2 * Math.max(FAILOVER_MS, baseline.failover?.ms ?? 0);
+    const ended = AbortSignal.any([signal, endTrials, this.#clients.ended]);
+    const writes = clients.homes.map((home) =>
+      this.#repeat({ repeat: "write", to: [home], limitMs }, ended),
+    );
+    const isServed = (await Promise.all(writes)).every(Boolean);
+    return isServed && this.#whole.tracker.sinceReverted.serves({ node: null, kind: ANY_UPDATE });
+  }
+
+  /**
+   * Resolves with whether a request was served. Each node gets one at a time, so a node that cannot
+   * answer holds up no other.
+   */
+  async #repeat({ repeat, to, limitMs }: Repetition, signal = this.#run.signal): Promise<boolean> {
+    const { time, tracker } = this.#run;
+    const served = new AbortController();
+    const ended = AbortSignal.any([served.signal, signal]);
+    const asked = new Set<string>();
+
+    const ask = async (node: string): Promise<void> => {
+      asked.add(node);
+      const answer = await this.#request(repeat, node);
+      asked.delete(node);
+      if (answer === null || tracker.timeline.isAway(answer.redirectedTo ?? answer.node ?? null)) {
+        return;
+      }
+      if (answer.type === "ok") served.abort();
     };
-    const isSamePace = requests === this.#load.requests && nodes === this.#load.nodes;
+
+    for (let turn = 0; turn < REPETITIONS_MAX && !ended.aborted; turn++) {
+      const node = to[turn % to.length]!;
+      if (!asked.has(node)) void ask(node);
+      await sleepUntil(time.nowMs() + limitMs / REPETITIONS_MAX, ended, time);
+    }
+    return served.signal.aborted;
+  }
+
+  /** If the node has no clients of its own, any client sends the request wherever it usually does. */
+  #request(kind: RequestKind, node: string): Promise<OpEvent | null> {
+    const { pacer, threads } = this.#run;
+    const all = [...Array(threads.count).keys()];
+    const own = all.filter((client) => this.#isAt(client, node));
+    return pacer.request(kind, own.length > 0 ? own : all);
+  }
+
+  async #pass({ pass: count, silenceMs, limitMs }: Passing): Promise<void> {
+    const { system, history } = this.#run;
+    const counted = system.network?.holdAfter?.({ count, silenceMs });
+    if (counted === undefined) {
+      this.#untested.push(UNCOUNTED_MESSAGES);
+      return;
+    }
+
+    this.#isHolding = true;
+    if (await this.#within(limitMs, counted)) history.record("held", { messages: count });
+    else await this.#releaseMessages();
+  }
+
+  async #releaseMessages(): Promise<void> {
+    if (this.#isHolding) await this.#run.system.network?.holdAfter?.(null);
+    this.#isHolding = false;
+  }
+
+  /** Resolves like `work`, or with null after `limitMs` or when the trial ends early. */
+  async #within<T>(limitMs: number, work: Promise<T>): Promise<T | null> {
+    const { time, signal } = this.#run;
+    const settled = new AbortController();
+    const timer = sleepUntil(
+      time.nowMs() + limitMs,
+      AbortSignal.any([signal, settled.signal]),
+      time,
+    );
+    return Promise.race([work, timer.then(() => null)]).finally(() => settled.abort());
+  }
+
+  /** Whether the client belongs to the node with this name or role. */
+  #isAt(client: number, name: string): boolean {
+    return homeOfThread(this.#run.clients.homes, client) === (this.#names?.get(name) ?? name);
+  }
+
+  #setLoad(load: Load): void {
+    const { pacer, history, threads, workload, database, parameters, rate } = this.#run;
+    const { requests, timeout } = load;
+
+    threads.chooseTimeout = (client) =>
+      timeout?.at === undefined || this.#isAt(client, timeout.at) ? timeout?.ms : undefined;
+    const isSamePace = requests === this.#load.requests;
     this.#load = load;
     if (isSamePace || rate === 0) return;
 
-    const isQuiet = requests === "reads" || requests === "none";
-    const pacedRate = isQuiet || nodes !== undefined ? (rate ?? SERVICE_RATE) : rate;
-    pacer.setRate(this.#isFullSpeed ? null : pacedRate, history.now(), true);
-    if (isQuiet) history.record("quiet", null);
-
-    const senders =
-      nodes &&
-      [...Array(threads.count).keys()].filter((client) => nodes.some((node) => isAt(client, node)));
-    pacer.senders = requests === "none" ? [] : senders;
-    pacer.skipsWrites = requests === "reads";
-    pacer.substitute = requests === "fill" ? workload.fill?.(parameters) : undefined;
+    if (requests === "none") {
+      const single = workload.walk?.({ ...parameters, first: history.counts.invoke });
+      pacer.setRate(0, history.now(), true);
+      pacer.substitute = single && fitToDatabase(single, workload, database.support);
+      history.record("quiet", null);
+    } else {
+      pacer.setRate(this.#isFullSpeed ? null : rate, history.now(), true);
+      pacer.substitute = requests === "fill" ? workload.fill?.(parameters) : undefined;
+    }
   }
 
   async #wait({ until, count = 1, limitMs }: Wait): Promise<void> {
@@ -248,6 +380,11 @@ class ActionInterpreter {
       const isWarm = until === "writes" && tracker.succeeded.writes > 0;
       return limitMs ?? Math.min(chooseRecoveryPatience(run), isWarm ? WARM_UP_MAX_MS : Infinity);
     };
+    if (until === "takeover" && !baseline.canProbeKeys && this.#load.requests === "none") {
+      const to = run.test.nodes.filter((node) => !timeline.isAway(node));
+      await this.#repeat({ repeat: "write", to, limitMs: chooseLimit() });
+      return;
+    }
     if ((until !== "takeover" && until !== "recovery") || !baseline.canProbeKeys) {
       return this.#awaitClients({ until, count }, chooseLimit);
     }
@@ -260,7 +397,7 @@ class ActionInterpreter {
 
     if (timeline.open.length > 0) history.record("keys", keys);
     else this.#usualMs.probes = Math.min(probes || Infinity, slowestMs);
-    this.#hasStalled ||= keys.blocked.length > 0;
+    this.#hasStalled ||= keys.blocked.length > 0 && !this.#trial.isWalk;
   }
 
   /** Waits for requests or writes of the clients. Without probes, one write must do for all keys. */
@@ -278,7 +415,6 @@ class ActionInterpreter {
     };
     const countDone = (): number =>
       until === "asked" ? history.counts.invoke - sentBefore : this.#writes.count;
-    const hasElection = until === "election" ? await watchElection(run, present) : () => false;
 
     pacer.wantsWrites = until === "writes";
     const { isDone } = await waitFor(run, {
@@ -289,15 +425,14 @@ class ActionInterpreter {
         missing: [`${until === "asked" ? "requests" : "writes"} at ${present.join(", ")}`],
       }),
       patienceMs,
-      look: () => countDone() >= count || hasElection(),
+      look: () => countDone() >= count,
     });
     pacer.wantsWrites = false;
     if (isDone || signal.aborted) return;
 
     // If the other nodes do not go on, each further outage would take its whole time too.
     const mustGoOn = present.length < test.nodes.length && run.baseline.failover?.ms !== null;
-    const isStuck =
-      countDone() === 0 && (until === "recovery" || (mustGoOn && until !== "election"));
+    const isStuck = countDone() === 0 && (until === "recovery" || mustGoOn);
     this.#hasStalled ||= isStuck || tracker.succeeded.writes === 0;
     if (!this.#isFullSpeed) return;
 
@@ -358,6 +493,7 @@ function startClients(
   const options = { generator: pacer, threads, history, time, startNs, openMax, hasStandIns: true };
   const working = interpret({
     ...options,
+    onStart: (wake) => (pacer.wake = wake),
     signal: AbortSignal.any([signal, stopped.signal]),
   }).finally(() => ended.abort());
   working.catch(() => undefined);

@@ -80,7 +80,8 @@ export async function run(
     cores: availableParallelism(),
   });
   options.earlierCommands?.forEach(logCommand);
-  const stopWatching = watchCommands(logCommand);
+  // The commands of one process cannot be told apart, so the log of its first cluster gets all.
+  const stopWatching = options.isAdditional ? null : watchCommands(logCommand);
 
   try {
     return await runInDirectory({ dir, config, keyPrefix, log }, runnable, {
@@ -92,7 +93,7 @@ export async function run(
     log("the run failed", { error: errorMessage(error), stack }, "error");
     throw error;
   } finally {
-    stopWatching();
+    stopWatching?.();
     close();
   }
 }
@@ -135,6 +136,7 @@ async function runInDirectory(
       log,
       signal,
       cancelStart: options.cancelStart,
+      intactEdgeCases: options.learned?.edgeCases,
       failedEdgeCases: options.learned?.failedEdgeCases,
     });
     observer.cluster(started.cluster);
@@ -174,7 +176,8 @@ async function runInDirectory(
     if (isClean) rmSync(join(dir, "data"), { recursive: true, force: true });
   }
 
-  updateIndex(out, observer);
+  // The page of a suite lists the clusters that share the trials of a test.
+  if (runnable.pickTrial === undefined) updateIndex(out, observer);
   const mistakes = listModelMistakes(judged.verdict);
   if (mistakes.length > 0) {
     throw new UsageError("the test has a mistake, so the database was not judged:", mistakes);
@@ -215,6 +218,7 @@ async function record(
     if (failFast) refuted.abort();
   };
 
+  observer.learned({ edgeCases: data?.edgeCases });
   const failedEdgeCases = [...(data?.harmful ?? []), ...(data?.changed ?? [])];
   if (failedEdgeCases[0] !== undefined) {
     const known = options.learned?.failedEdgeCases ?? [];
@@ -253,7 +257,7 @@ async function record(
     const beganMs = time.nowMs();
     check(config.simulated === true ? GROWTH.inSimulations : 1, false);
     const tookMs = time.nowMs() - beganMs;
-    cancelCheck = time.after(Math.max(CHECK_MS, tookMs / CHECK_SHARE), checkSoon);
+    cancelCheck = time.after(Math.max(CHECK_MS, (recordingRuns * tookMs) / CHECK_SHARE), checkSoon);
   };
   let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;
 
@@ -274,16 +278,20 @@ async function record(
     }
   };
 
-  const progress = setInterval(() => {
-    observer.progress(history.counts);
-    try {
-      // The clock of the history starts with its first event, after the baseline.
-      if (history.events > 0) recordLogs(false);
-    } catch {
-      // The last search reads everything again, and fails the run if it cannot.
-    }
-  }, PROGRESS_MS).unref();
+  const progress = setInterval(
+    () => {
+      observer.progress(history.counts);
+      try {
+        // The clock of the history starts with its first event, after the baseline.
+        if (history.events > 0) recordLogs(false);
+      } catch {
+        // The last search reads everything again, and fails the run if it cannot.
+      }
+    },
+    options.isAdditional ? ADDITIONAL_PROGRESS_MS : PROGRESS_MS,
+  ).unref();
 
+  recordingRuns++;
   try {
     const running = runPlan({
       ...runnable,
@@ -294,6 +302,7 @@ async function record(
       endTrials: AbortSignal.any([refuted.signal, unwritable.signal]),
       refuted,
       failover: options.learned?.failover,
+      known: options.learned?.baseline,
       onTrials: (trials) => saveTrials(dir, trials, observer),
       hasViolation: () => failedEdgeCases.length > 0 || check(1, false),
       readHistory: () => readSoFar(file, history),
@@ -314,6 +323,7 @@ async function record(
     recordLogs(true);
     return messages;
   } finally {
+    recordingRuns--;
     history.close();
   }
 }
@@ -322,6 +332,8 @@ async function record(
 const CHECK_MS = 1000;
 /** The checks of --fail-fast take at most this share of the time. */
 const CHECK_SHARE = 0.1;
+/** The number of runs in this process, which divide that share among themselves. */
+let recordingRuns = 0;
 /** By which factor the history must have grown before it is checked again. */
 const GROWTH = { inSimulations: 1.1, betweenTrials: 1.5 };
 
@@ -338,6 +350,8 @@ const NO_MESSAGES = { messages: () => Promise.resolve([]) };
 
 /** The interval at which progress is shown and the logs of the nodes are searched. */
 const PROGRESS_MS = 100;
+/** Among many runs, nobody follows the progress of each. */
+const ADDITIONAL_PROGRESS_MS = 1000;
 
 /** The name of a run lists at most this many kinds of faults, and otherwise counts them. */
 const NAMED_FAULTS_MAX = 5;

@@ -1,7 +1,7 @@
 /** Injects and reverts the faults of one trial, and records them and their outages. */
 
 import { findAbsentNodes } from "../../nemesis/absent-nodes.js";
-import { listClients, type TimedFault } from "../../nemesis/fault.js";
+import { type Fault, listClients, type TimedFault } from "../../nemesis/fault.js";
 import { createFaultRunner, type ScheduleEvent } from "../../nemesis/run-schedule.js";
 import { numberOfClient } from "../../nemesis/system.js";
 import type { Run } from "./run-context.js";
@@ -53,6 +53,14 @@ export class TrialFaults {
       const running: RunningFault = { ...timed, reverting, ended, onHold };
       this.#running.add(running);
     });
+  }
+
+  /** Whether the fault hits a node that is still coming back from an earlier one. */
+  hitsReturningNode(fault: Fault): boolean {
+    const listNodes = (one: Fault) => ("who" in one && one.who !== "leader" ? one.who : []);
+    return [...this.#running]
+      .filter(({ reverting }) => reverting.signal.aborted)
+      .some((earlier) => listNodes(earlier.fault).some((node) => listNodes(fault).includes(node)));
   }
 
   /**

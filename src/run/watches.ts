@@ -60,16 +60,23 @@ export function checkDisk(
   return true;
 }
 
+/** The mean lateness is that of about so many timers. */
+const TICKS = 10;
+
 /**
  * Records whenever a timer of kvtest is late by more than its own length. A machine that was too
  * busy to run kvtest on time has held up the nodes too.
  */
-export function watchLateness({ time, history }: Run, stopped: AbortSignal): void {
+export function watchLateness({ time, history, observer }: Run, stopped: AbortSignal): void {
   const watch = async (): Promise<void> => {
     let dueMs = time.nowMs() + TICK_MS;
-    while (await sleepUntil(dueMs, stopped, time)) {
+    let meanMs = 0;
+    for (let tick = 1; await sleepUntil(dueMs, stopped, time); tick++) {
       const ms = Math.round(time.nowMs() - dueMs);
       if (ms > TICK_MS && !stopped.aborted) history.record("late", { ms });
+
+      meanMs += (ms - meanMs) / TICKS;
+      if (tick % (TICKS / 2) === 0) observer.lateness(meanMs);
       dueMs = time.nowMs() + TICK_MS;
     }
   };

@@ -24,6 +24,10 @@ export interface Invocation {
   readonly timeoutMs?: number;
 }
 
+/** The single requests of a walk. "read-latest" reads what the latest acknowledged write wrote. */
+export const REQUEST_KINDS = ["write", "read", "read-latest"] as const;
+export type RequestKind = (typeof REQUEST_KINDS)[number];
+
 export interface GeneratorContext {
   /** The time since the run's first operation, ns. */
   readonly time: number;
@@ -41,6 +45,8 @@ export interface GeneratorContext {
   readonly epoch?: number;
   /** Whether the run waits for a number of writes, which reads would only hold up. Default: no. */
   readonly wantsWrites?: boolean;
+  /** The request that a walk asks for. Absent outside of walks. */
+  readonly wants?: RequestKind;
   /** The threads that a combinator restricted the generator to, ascending. Absent: all threads. */
   readonly threads?: readonly number[];
 }

@@ -17,6 +17,7 @@ import { limit } from "./bounds.js";
 import { finalReads } from "./final-reads.js";
 import { generateObservingOps, generateOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
+import { generateSingleRequests } from "./single-requests.js";
 import { keySlots } from "./slots.js";
 import { addSpareKeys } from "./spare-keys.js";
 import { DONE_STEP, wrapStep } from "./step.js";
@@ -128,6 +129,14 @@ function createRegisters(options: RegisterOptions): WorkloadParts {
     },
     isSessionless: true,
     readBack: (used, { concurrency, homes }) => finalReads(used, concurrency, homes),
+    walk: ({ seed, first }) =>
+      generateSingleRequests({
+        seed: deriveSeed(seed, first, "walk"),
+        first,
+        values,
+        hasCas: options.cas !== false && options.mix?.cas !== 0,
+        hasDeletes: (deleteRate ?? 0) > 0,
+      }),
     fill: ({ seed }) => generateOps(seed, (n) => ({ f: "write", key: `w${n}`, value: n })),
   };
 }

@@ -68,6 +68,11 @@ export interface Workload<F extends string = string> {
   /** Endless writes that nothing overwrites, so that every lost one shows. Default: `generator`. */
   readonly fill?: (parameters: WorkloadParameters) => Generator;
   /**
+   * The few requests of one walk, each of the kind that `context.wants` names. No earlier walk has
+   * sent as many as `first`, so numbers from there on make new keys. Default: `generator`.
+   */
+  readonly walk?: (parameters: WorkloadParameters & { readonly first: number }) => Generator;
+  /**
    * Whether a client may send its next operation before it has a reply. Only for the workloads of
    * kvtest. Default: no.
    */

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { auditOutput, auditRuns } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
-import { PLAIN } from "./scenario.js";
+import { PLAIN, WALKS } from "./scenario.js";
 import { observeRun, type Truth } from "./truth.js";
 import { rounds } from "../rounds.js";
 
@@ -12,6 +12,18 @@ test("kvtest says nothing false about a few simulated runs and their twins", asy
 
   expect(tallies.filter(({ wrong }) => wrong > 0)).toEqual([]);
   expect(tallies.length).toBeGreaterThan(20);
+});
+
+test.each([
+  ["a correct store", { mode: "raft" }, true],
+  ["a store with two leaders", { failover: "naive", writeQuorum: 0 }, false],
+])("kvtest says nothing false about the walks of %s", async (_, store, isCorrect) => {
+  const options = { ...store, ...WALKS, expect: "linearizable", rate: 20, seed: 1 };
+  const truth = await observeRun({ ...PLAIN, options, isCorrect });
+  const output = produceOutput(truth);
+
+  expect(output.status).toBe(isCorrect ? "valid" : "invalid");
+  expect(auditOutput(truth, output).filter(({ isTrue }) => !isTrue)).toEqual([]);
 });
 
 describe("with two leaders in one trial, and no running node in the next", () => {

@@ -34,6 +34,8 @@ export const PLAIN: Scenario = {
   stall: null,
 };
 
+export const WALKS = { trials: "walk", nemesis: "partition,kill,pause,delay" };
+
 /** Draws scenarios that kvtest accepts as tests. */
 export const drawScenarios = (count: number, seed: number): readonly Scenario[] =>
   fc.sample(
@@ -72,6 +74,7 @@ function drawScenario(draw: Draw): Scenario {
 
   const trials = oneOf(draw, [0, 1, 2, 2]);
   if (trials === 0) options["nemesis"] = oneOf(draw, ["none", "partition", "kill", "pause"]);
+  if (trials === 0 && draw() < 0.5) Object.assign(options, WALKS);
   const schedules = Array.from({ length: trials }, () => drawSchedule(draw));
 
   const stall = { afterMs: oneOf(draw, [0, 50, 400, 1500]), forMs: between(draw, 300, 4000) };

@@ -143,5 +143,5 @@ test("a takeover is at full speed if the failing trial was", () => {
 
   expect(findLoad("max")).toEqual({ load: { requests: "max" } });
   expect(findLoad("fill")).toEqual({ load: { requests: "max" } });
-  expect(findLoad("reads")).toEqual({ load: {} });
+  expect(findLoad("none")).toEqual({ load: {} });
 });

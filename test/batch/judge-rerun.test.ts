@@ -47,7 +47,7 @@ test("each kind of fault must have had an effect at least once", () => {
   expect(judge({}, { idle: { pause: 1 }, faults: { pause: 1 } })).toBe("passed: ");
 });
 
-const MISSED = 'missed: In "churn", it never happened that others took over.';
+const MISSED = 'missed: In "outages", it never happened that others took over.';
 
 test.each<[string, Partial<SituationCount>, string]>([
   ["passes if it reached its aim", { count: 1 }, "passed: "],
@@ -65,7 +65,7 @@ test.each<[string, Partial<SituationCount>, string]>([
     name: "others took over",
     count: 0,
     obstacle: null,
-    trials: ["churn"],
+    trials: ["outages"],
   };
 
   expect(judge({}, { reached: { situations: [{ ...aim, ...change }] } })).toBe(expected);

@@ -14,17 +14,17 @@ const neverAborted = new AbortController().signal;
 const runner = new Runner({ label: "planted bugs", signal: neverAborted });
 afterAll(() => runner.close());
 
-test("churn shrinks to a few episodes, which show the bug and which the correct store passes", async () => {
+test("walks shrink to a few steps, which show the bug and which the correct store passes", async () => {
   const options = {
-    mode: "abd",
+    mode: "raft",
     nodes: 3,
     rate: 100,
     simulate: true,
     nemesis: "partition",
-    trials: "churn",
+    trials: "walk",
   };
-  const broken = planReference({ ...options, set: { bug: "abd-no-query" } });
-  const trials = createPlan(broken).known.slice(-1);
+  const broken = planReference({ ...options, set: { bug: "raft-no-read-index" } });
+  const trials = createPlan(broken).known.filter(({ isWalk }) => isWalk);
   const run = await runTest({ ...broken, written: trials }, { out: null });
   const violation = summarizeOutcome(run).violations[0]!;
 

@@ -117,8 +117,8 @@ tests:
   expect(describeTest(kept!.planned)).toEqual(describeTest(failed!.planned));
 });
 
-test("a trial of churn keeps its actions, which another seed would draw differently", async () => {
-  const planned = await planWithSuite("database: etcd", { trials: "churn" });
+test("a walk keeps its actions, which another seed would draw differently", async () => {
+  const planned = await planWithSuite("database: etcd", { trials: "walk" });
   const [, kept] = await load(["database: etcd", ...(await write(planned))!.lines].join("\n"));
 
   expect(kept!.planned.written).toEqual(createPlan(planned).known.slice(-1));

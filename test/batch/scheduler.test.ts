@@ -28,12 +28,23 @@ test("a job begins when a place is free or is added, and waits for no earlier jo
   await awaitRunning("ab");
   end("b");
   await awaitRunning("ac");
-  scheduler.growTo(3);
-  scheduler.growTo(1);
+  scheduler.resize(3);
   await awaitRunning("acd");
   end("a");
   await awaitRunning("cde");
   for (const job of "cde") end(job);
+  await done;
+});
+
+test("when a place is taken away, the jobs go on, and the first to end gets no successor", async () => {
+  const scheduler = new Scheduler(2);
+  const { done, end, awaitRunning } = start(scheduler, ["a", "b", "c", "d"]);
+  await awaitRunning("ab");
+  scheduler.resize(1);
+  for (const [ending, next] of ["ab", "bc", "cd", "d"]) {
+    end(ending!);
+    await awaitRunning(next ?? "");
+  }
   await done;
 });
 

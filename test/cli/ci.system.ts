@@ -138,7 +138,7 @@ tests:
   running.kill("SIGINT");
   expect((await running).exitCode).toBe(2);
   expect(listSkipped()).toEqual(
-    expect.arrayContaining(["first: churn", "second: all nodes killed"]),
+    expect.arrayContaining(["first: walk", "second: all nodes killed"]),
   );
   expect(listSkipped()).not.toContain("first: no fault");
   expect(readFileSync(junit, "utf8")).toContain('failures="0" errors="2"');

@@ -120,7 +120,7 @@ tests:
   expect(report.results[0]?.attempts[0]?.seed).toBe(5);
 });
 
-test("parts divide the trials of a test among them, whatever their seeds are", async () => {
+test("parts divide the scripts of a test among them, and each has walks, whatever their seeds are", async () => {
   const dir = project("run: { mode: raft, nodes: 3 }");
   const list = async (...args: readonly string[]): Promise<readonly string[]> =>
     (await kvtestHere(["ci", "--list", ...args], dir)).stdout.split("\n").slice(1);
@@ -129,8 +129,8 @@ test("parts divide the trials of a test among them, whatever their seeds are", a
     await list("--shard", "2/3"),
     await list("--shard", "3/3"),
   ];
-  expect(parts.flat().toSorted()).toEqual((await list()).toSorted());
-  for (const trials of parts) expect(trials.length).toBeGreaterThan(4);
+  expect(parts.flat().toSorted()).toEqual([...(await list()), "  walk", "  walk"].toSorted());
+  for (const trials of parts) expect(trials.length).toBeGreaterThan(3);
 });
 
 test("a mistake in the suite is written to JUnit too", async () => {

@@ -1,7 +1,7 @@
 /** Nothing that happens after a violation takes it back. */
 
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/index.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
@@ -72,6 +72,7 @@ test("--fail-fast does not wait for a cluster that is still starting", async () 
 
   const { exitCode, stderr } = await kvtest(["ci", "--jobs", "2", "--fail-fast"], dir);
   expect(exitCode, stderr).toBe(1);
-  expect(readdirSync(join(dir, "runs")).filter((name) => name.includes("quirky"))).toHaveLength(1);
+  const clusters = dirname(realpathSync(join(dir, "runs/latest")));
+  expect(readdirSync(clusters).filter((name) => name.includes("quirky"))).toHaveLength(1);
   expect(listProcesses(dir)).toEqual([]);
 }, 300_000);

@@ -42,6 +42,16 @@ test("two clusters together run every trial once, and have one table", async () 
   }
 });
 
+test("a gate of walks has one folder", async () => {
+  const dir = project("run: { mode: raft, nodes: 3, rate: 50, trials: walk }");
+  const { exitCode, stdout, stderr } = await kvtest(["ci", "--for", "0", "--seed", "1"], dir);
+
+  expect(exitCode, stdout + stderr).toBe(0);
+  expect(readdirSync(join(dir, "runs")).filter((name) => /^\d/.test(name))).toHaveLength(1);
+  expect((await kvtest(["report", "--list"], dir)).stdout).toMatch(/^valid +\w+-suite .*$/);
+  expect(listProcesses(dir)).toEqual([]);
+});
+
 test("a defect fails the test, and is described once although both clusters find it", async () => {
   const stale = "read-from: any, write-quorum: 0, replication-delay: 300..400";
   const dir = project(
@@ -99,9 +109,10 @@ test("SIGKILL leaves no process of any cluster", async () => {
   const running = kvtest(["ci", "--jobs", "2"], dir);
   const runs = join(dir, "runs");
   const listBegun = () =>
-    (existsSync(runs) ? readdirSync(runs) : []).filter(
-      (run) => run !== "latest" && existsSync(join(runs, run, "history.jsonl")),
-    );
+    (existsSync(runs) ? readdirSync(runs) : [])
+      .map((suite) => join(runs, suite, "clusters"))
+      .flatMap((all) => (existsSync(all) ? readdirSync(all).map((run) => join(all, run)) : []))
+      .filter((run) => !run.endsWith("latest") && existsSync(join(run, "history.jsonl")));
   await until("both clusters run", listBegun, (begun) => begun.length === 2);
   running.kill("SIGKILL");
   await until(
@@ -136,7 +147,7 @@ retries: 0
 run: { nodes: 3, rate: 50, trials: leader paused }`);
     copyFileSync(join(repoRoot, "src/docs/examples/store/store.mjs"), join(dir, "store.mjs"));
 
-    const { exitCode, stdout, stderr } = await kvtest(["ci"], dir);
+    const { exitCode, stdout, stderr } = await kvtest(["ci", "--verbose"], dir);
 
     expect([exitCode, stdout], stderr).toEqual([code, expect.stringMatching(says)]);
   },

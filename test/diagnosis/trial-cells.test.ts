@@ -267,9 +267,11 @@ test("availability has a column if it was measured in any trial", () => {
   expect(listColumns(withAvailability("", "yes"))).toEqual(["available:  yes"]);
 });
 
-test("churn is explained under a table that has it", () => {
-  const rows = [{ name: "churn", trial: "churn", cells: [], available: "yes" }];
-  expect(explainTable({ columns: [], rows })).toBe("churn: many short outages in a row");
+test("a walk is explained under a table that has it", () => {
+  const rows = [{ name: "walk", trial: "walk", cells: [], available: "yes" }];
+  expect(explainTable({ columns: [], rows })).toBe(
+    "walk: many outages in a row, with few requests",
+  );
 });
 
 test("only the marks that a table has are explained", () => {

@@ -68,8 +68,9 @@ test("faults last in relation to the failover time that was measured", async () 
 
 test("a leader that is not replaced is waited for once, and a fixed one never", async () => {
   const countWaits = async (planned: PlannedTest) =>
-    (await drawAll(planned, null)).flatMap(listWaits).filter(({ until }) => until === "takeover")
-      .length;
+    (await drawAll(planned, null))
+      .flatMap(listWaits)
+      .filter(({ until, limitMs }) => until === "takeover" && limitMs! > 1000).length;
   expect(
     await countWaits(
       await planStore({ leader: async () => "n1" }, { nemesis: "kill", timeLimit: 200 }),
@@ -80,26 +81,17 @@ test("a leader that is not replaced is waited for once, and a fixed one never", 
 
 test("a long run has the situations that matter in a replicated log", async () => {
   const trials = await drawAll(
-    planReference({ ...RAFT, nemesis: `${RAFT.nemesis},remove`, timeLimit: 60 }, 1),
+    planReference({ ...RAFT, nemesis: `${RAFT.nemesis},remove`, timeLimit: 600 }, 1),
     200,
   );
   const names = trials.map(({ name }) => name).join("\n");
-  for (const name of [/^churn$/m, /^remove and /m, / and kill/]) {
+  for (const name of [/^walk$/m, /^remove and /m, / and kill/]) {
     expect(names).toMatch(name);
   }
   expect(
     trials.flatMap(listWaits).some(({ count = 1 }) => count >= 100),
     "a node misses many writes",
   ).toBe(true);
-});
-
-test("a kind without an effect is drawn less", async () => {
-  const planned = planReference({ ...RAFT, nemesis: "kill,delay,packet", timeLimit: 200 }, 1);
-  const count = async (idle: readonly string[]) =>
-    (await drawAll(planned, 200, idle)).filter(({ faults }) =>
-      faults.some(({ fault }) => fault.f === "delay"),
-    ).length;
-  expect(await count(["delay"])).toBeLessThan((await count([])) / 4);
 });
 
 test("each kind that was named gets a turn, however short the run is", async () => {
@@ -159,7 +151,7 @@ test("data is destroyed only in one minority, and a store in memory never loses 
     faults.flatMap(({ fault }) => (kinds.includes(fault.f) && "who" in fault ? fault.who : []));
   expect(new Set(trials.flatMap((trial) => listHit(trial, ["wipe"]))).size).toBe(1);
   for (const trial of trials) {
-    expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.name === "churn" ? 1 : 2);
+    expect(listHit(trial, ["kill", "wipe"]).length).toBeLessThan(trial.name === "walk" ? 1 : 2);
   }
 });
 
@@ -177,31 +169,6 @@ test("a run measures the failover time of its cluster", async () => {
   };
   expect(await measure("50..80")).toBeLessThan(400);
   expect(await measure("800..900")).toBeGreaterThan(700);
-});
-
-test("a waiting client waits through a whole fault, while the others time out", async () => {
-  const planned = planReference(
-    {
-      simulate: true,
-      nodes: 1,
-      rate: 50,
-      timeout: 100,
-      timeLimit: 4,
-      faults: "at 1s pause n1 for 2s",
-    },
-    1,
-  );
-  const written = planned.written!.map((trial) => ({
-    ...trial,
-    actions: [{ load: { timeout: { ms: 5000, clients: [0] } } }, ...trial.actions],
-  }));
-  const { history } = await runTest({ ...planned, written }, { out: null });
-  const listSlow = (isSlow: (ms: number, type: string) => boolean) =>
-    history.operations
-      .filter((op) => isSlow((op.completedTime! - op.invokedTime) / 1e6, op.type))
-      .map(({ process }) => process % planned.test.concurrency);
-  expect(new Set(listSlow((ms, type) => ms > 1200 && type === "ok"))).toEqual(new Set([0]));
-  expect(listSlow((ms, type) => ms > 99 && ms < 110 && type !== "ok").length).toBeGreaterThan(0);
 });
 
 test("--like and --faults repeat the trials that a run has drawn", async () => {

@@ -1,18 +1,11 @@
 /** Which trials a test gets. */
 
 import { expect, test } from "vitest";
-import { loadDatabase } from "../../src/config/load.js";
-import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
-import { requirePlan } from "../../src/config/plan.js";
+import type { PlannedTest } from "../../src/config/loaded-test.js";
+import { planStore } from "./plan-store.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
-import {
-  listFaults,
-  type Trial,
-  dropRepeated,
-  listWaits,
-  estimateDuration,
-} from "../../src/core/trial.js";
+import { listFaults, dropRepeated, listWaits, estimateDuration } from "../../src/core/trial.js";
 import { listKnownFaults, listProblems, planReference, unfoldPlan } from "../config/plan-test.js";
 import { drawIntervals } from "../../src/plan/drawn-faults.js";
 
@@ -28,18 +21,6 @@ const listNames = (planned: PlannedTest, leader?: string): readonly string[] =>
 const listUntested = (planned: PlannedTest): readonly string[] =>
   unfold(planned).untested.map(({ what, why }) => `${what}: ${why}`);
 
-async function planStore(
-  definition: object,
-  options: object = { trials: "all" },
-  seed = 1,
-): Promise<PlannedTest> {
-  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  const start = { command: "store", args: ["{port}", "{data}", "{peers}"] };
-  const loaded = await loadDatabase({ name: "store", start, http, ...definition }, ".");
-  if (!loaded.ok) throw new Error(loaded.problems.join("; "));
-  return requirePlan(withOptions(loaded.value, { network: "proxies", ...options }), seed);
-}
-
 test("the seed varies the order and the timing of the trials, but not which there are", () => {
   for (const options of [
     { nemesis: "partition", trials: "all" },
@@ -50,7 +31,7 @@ test("the seed varies the order and the timing of the trials, but not which ther
     expect(new Set(plans.map((one) => listNames(one).toSorted().join())).size).toBe(1);
     expect(new Set(plans.map((one) => listNames(one).join())).size).toBeGreaterThan(10);
     expect(
-      new Set(plans.map((one) => listWaits(unfold(one).trials[1]!)[1]!.limitMs)).size,
+      new Set(plans.map((one) => listWaits(unfold(one).trials[0]!)[1]!.limitMs)).size,
     ).toBeGreaterThan(10);
   }
 });
@@ -195,35 +176,6 @@ test("every trial that a result names can be chosen, although only the baseline 
   }
 });
 
-test("churn uses only the kinds of the test", () => {
-  const listChurn = (nemesis: string) =>
-    unfold(planReference({ mode: "raft", nodes: 3, nemesis, trials: "churn" })).trials;
-  const listKinds = (trials: readonly Trial[]) =>
-    new Set(listFaults(trials).map(({ fault }) => fault.f));
-
-  expect(listKinds(listChurn("pause"))).toEqual(new Set(["pause"]));
-  expect(listKinds(listChurn("pause,partition"))).toEqual(new Set(["pause", "partition"]));
-});
-
-test.each([1, 2, 3])(
-  "churn draws every load, and restarts inside a partition, with seed %i",
-  (seed) => {
-    const { trials } = unfold(planReference({ mode: "raft", nodes: 3, trials: "churn" }, seed));
-    const actions = trials.flatMap((trial) => trial.actions);
-    const loads = actions
-      .filter((action) => "load" in action)
-      .map(({ load }) => load.requests ?? load.nodes?.join() ?? "all");
-    expect(new Set(loads)).toEqual(
-      new Set(["all", "leader", "follower-2,follower", "reads", "none"]),
-    );
-
-    const verbs = actions.map((action) =>
-      "inject" in action ? action.inject.f : Object.keys(action)[0],
-    );
-    expect(verbs.join(" ")).toMatch(/partition (until )+kill revert/);
-  },
-);
-
 test("a store without elections gets no trial about them", async () => {
   const planned = await planStore({});
   const countWaits = ({ trials }: ReturnType<typeof unfold>) =>
@@ -233,25 +185,20 @@ test("a store without elections gets no trial about them", async () => {
   expect([countWaits(unfold(planned, "n1", null)), countWaits(unfold(planned))]).toEqual([0, 0]);
 });
 
-test("a cluster that shares the plan measures the failover once, and restarts all nodes after its trials", async () => {
-  const wanted = ["one follower isolated", "one follower down"];
-  const pick = async (trials: readonly Trial[]): Promise<number | null> => {
-    const index = trials.findIndex(
-      ({ name, measuresFailover }) => measuresFailover || wanted.includes(name),
-    );
-    if (index < 0) return null;
-    if (!trials[index]!.measuresFailover) wanted.splice(wanted.indexOf(trials[index]!.name), 1);
-    return index;
-  };
-  const cluster = { leader: "n1", failover: { ms: 6000 }, pickTrial: pick };
-  const { trials: run } = await unfoldPlan(await planStore({}), cluster);
+test("a cluster that shares the plan runs what it is given, and rests in a long partition", async () => {
+  const planned = await planStore({}, { trials: "long partition of n3" });
+  const given = [...unfold(planned).trials];
+  const pickTrial = async () => given.shift() ?? null;
+  const { trials } = await unfoldPlan(planned, { failover: { ms: 1000 }, pickTrial });
 
-  expect([run.length, run[0]!.name, run[3]!.name]).toEqual([
-    4,
-    "leader away until the others go on",
-    "all nodes killed",
+  expect(trials.map(({ name }) => name)).toEqual(["long partition of n3"]);
+  expect(trials[0]!.actions.slice(3, 8)).toEqual([
+    { until: "time", limitMs: 1000 },
+    { load: { requests: "none" } },
+    { until: "time", limitMs: 8000 },
+    { load: {} },
+    { until: "time", limitMs: 1000 },
   ]);
-  expect(run.slice(1, 3).map((trial) => listWaits(trial).at(-2)!.limitMs)).toEqual([9000, 9000]);
 });
 
 test("a node misses as many writes as its database needs for a snapshot, and the trial has time for them", async () => {
@@ -264,7 +211,7 @@ test("a node misses as many writes as its database needs for a snapshot, and the
   expect(Math.min(...waits.map(({ limitMs }) => limitMs!))).toBeGreaterThan(100_000);
 });
 
-test("a suite leaves the short outages to churn, unless it has no elections or they are asked for", async () => {
+test("a suite leaves the short outages to walks, unless it has no elections or they are asked for", async () => {
   const hasShortOutage = async (trials: string, failoverMs: number | null = 1000) =>
     dropRepeated(unfold(await planStore({}, { trials }), "n1", failoverMs).trials).some(
       ({ name }) => name === "leader isolated",
@@ -272,8 +219,8 @@ test("a suite leaves the short outages to churn, unless it has no elections or t
 
   expect(await hasShortOutage("all")).toBe(false);
   expect(await hasShortOutage("all", null)).toBe(true);
-  expect(await hasShortOutage("not churn")).toBe(true);
-  expect(await hasShortOutage("churn, leader isolated")).toBe(true);
+  expect(await hasShortOutage("not walk")).toBe(true);
+  expect(await hasShortOutage("walk, leader isolated")).toBe(true);
 });
 
 test("a long partition has its whole time after the cut, however long that takes", async () => {

@@ -14,8 +14,6 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
-import { createPlan } from "../../src/config/choose-plan.js";
-import { createNumbering } from "../../src/plan/written-plan.js";
 
 type Serve = (
   op: Invocation,
@@ -170,36 +168,6 @@ test("the centre of the traffic is the node with which all others talk, if they 
     null,
     null,
   ]);
-});
-
-test("churn that stalls is listed as not tested in full, and churn that goes on is not", async () => {
-  const listUntested = async (needsAllNodes: boolean) => {
-    const planned = planReference({
-      simulate: true,
-      mode: "quorum",
-      nodes: 3,
-      readQuorum: 2,
-      writeQuorum: needsAllNodes ? 3 : 2,
-      rate: 30,
-      nemesis: "pause",
-      trials: "churn",
-    });
-    // The store is taken at its word that it goes on without a node.
-    const failover = { ms: 100, nodes: [] };
-    const written = createPlan(planned).arrange!({ leader: null, failover }).trials.map(
-      createNumbering(),
-    );
-    const database = {
-      ...planned.database,
-      support: { ...planned.database.support, hasFailover: true },
-    };
-    return readRunRecord(
-      pairEvents(await simulateEvents({ ...planned, written, database })),
-    )!.untested?.map(({ what }) => what);
-  };
-
-  expect(await listUntested(true)).toContain("some outages of churn");
-  expect(await listUntested(false)).not.toContain("some outages of churn");
 });
 
 test.each([

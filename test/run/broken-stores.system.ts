@@ -31,7 +31,7 @@ describe.concurrent("with the suite of kvtest init", () => {
     ]);
     expect(exitCode, output).toBe(0);
     expect(output).toMatch(
-      /Trials: no fault, .*all nodes killed \(3 times\).* Read back: .* Not tested: /,
+      /Trials: .*no fault, .*all nodes killed \(2 times\).*walk.* Read back: .* Not tested: /,
     );
   });
 

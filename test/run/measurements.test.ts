@@ -129,16 +129,15 @@ test("Raft needs an election without its leader, nothing without a follower, and
   }
 });
 
-longTest("a fault that ends as soon as writes succeed again has not stopped them", async () => {
+longTest("a walk has no load, so it says nothing about availability", async () => {
   const { stdout } = await simulate(
     "--nodes 3 --rate 100 --mode raft",
     "--trials",
-    "churn",
+    "walk",
     "--nemesis",
     "pause",
   );
-  expect(stdout).toMatch(/^churn .* after [\d.]+\sm?s$/m);
-  expect(stdout).not.toMatch(/^churn .* stop/m);
+  expect(stdout).toMatch(/^walk .* \? \(no load\)$/m);
 });
 
 test("a time in which the clients send nothing is no outage", async () => {

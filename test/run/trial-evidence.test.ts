@@ -78,7 +78,7 @@ async function runActions(
   options: object = {},
   trial?: Partial<Trial>,
 ) {
-  const written = [createNumbering()({ name: "churn", actions, ...trial })];
+  const written = [createNumbering()({ name: "outages", actions, ...trial })];
   const events = await simulateEvents({
     ...planReference({ ...SMALL, mode: "abd", ...options }),
     written,
@@ -107,14 +107,11 @@ test("a trial that lacks some of its many writes says so", async () => {
     awaitWrites(1250, 50),
   ]);
   expect(find("left-out")!.value).toMatchObject({
-    untested: [{ what: "churn", why: expect.stringMatching(/only \d+ of 1,250 writes/) }],
+    untested: [{ what: "outages", why: expect.stringMatching(/only \d+ of 1,250 writes/) }],
   });
 });
 
-const pauseUntil = (
-  until: "takeover" | "election" | "time",
-  ...who: string[]
-): readonly Action[] => [
+const pauseUntil = (until: "takeover" | "time", ...who: string[]): readonly Action[] => [
   { until: "recovery" },
   inject({ f: "pause", who }),
   { until, limitMs: 1500 },
@@ -138,7 +135,6 @@ test("the slowest outage is the measured failover", async () => {
 
 test.each([
   ["takeover", false],
-  ["election", true],
   ["time", true],
 ] as const)(
   "after a wait for %s without a majority, further outages follow: %s",
@@ -170,8 +166,6 @@ test("a trial waits for a slow election before it gives out its roles, and recor
 
 test.each<[Load, string]>([
   [{}, "n1 n2 n3 read write"],
-  [{ nodes: ["n2"] }, "n2 read write"],
-  [{ requests: "reads" }, "n1 n2 n3 read"],
   [{ requests: "none" }, ""],
 ])("with the load %j, the requests are: %s", async (load, expected) => {
   for (const rate of [60, "max"]) {

@@ -52,11 +52,11 @@ test.each(["raft", "pre-vote"])(
 const SEEDS = 6;
 
 test.each([
-  ["no-op-unconfirmed", "churn"],
+  ["no-op-unconfirmed", "walk"],
   ["slots-leak", "no quorum for impatient clients"],
   ["empty-log-has-no-term", "lost after a quiet time"],
   ["read-joins-old-round", "all links slow"],
-  ["read-before-noop", "churn"],
+  ["read-before-noop", "walk"],
   ["retry-at-new-leader", "late replies"],
 ])("%s is found by the trial %s", async (bug, trial) => {
   const codes: (number | undefined)[] = [];

@@ -46,7 +46,7 @@ import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";
 import { formatArguments, type Setting, toOptions } from "../sweep/settings.js";
 import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
-import { RANDOM_TRIALS } from "../../plan/random-plan.js";
+import { RANDOM_TRIALS } from "../../plan/standard-plan.js";
 import { isPromised } from "../../config/expected-checks.js";
 
 export interface DrawnTest {

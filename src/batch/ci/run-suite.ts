@@ -1,12 +1,13 @@
 /** Runs the tests of a suite one after another and decides their outcomes. */
 
-import { basename, resolve } from "node:path";
+import { mkdirSync } from "node:fs";
+import { relative, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
+import { createPlan } from "../../config/choose-plan.js";
 import { requirePlan } from "../../config/plan.js";
-import { chooseNetwork } from "../../config/requirements.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
@@ -23,9 +24,8 @@ import {
 import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
-import { REFERENCE } from "../../reference/reference.js";
 import type { RunResult } from "../../run/result.js";
-import { type Runner, withRunner } from "../runner.js";
+import { isContained, type Runner, withRunner } from "../runner.js";
 import {
   type Attempt,
   countsIfInterrupted,
@@ -62,13 +62,15 @@ export interface SelectedTest extends Pick<Sharing, "isWanted"> {
   readonly test: SuiteTest;
 }
 
-interface RunSuiteOptions extends Pick<Sharing, "jobs" | "onProgress"> {
+interface RunSuiteOptions extends Pick<Sharing, "jobs" | "forMs" | "onProgress"> {
   readonly tests: readonly SelectedTest[];
   /** The suite file as the user named it. */
   readonly file: string;
   /** Whether a run ends at its first violation, and the suite at its first failed test. */
   readonly failFast: boolean;
   readonly out: string;
+  /** The folder in `out` for the clusters that share the trials of a test. */
+  readonly clustersDir: string;
   readonly signal: AbortSignal;
   readonly observer: SuiteObserver;
   readonly runObserver: Partial<RunObserver>;
@@ -165,13 +167,22 @@ async function runAttempt(
 
   try {
     const planned = requirePlan(withOptions(test.planned.loaded, { seed }));
-    const { file, out, signal, failFast, runObserver: observer, jobs } = options;
+    const {
+      file,
+      out,
+      signal,
+      failFast,
+      runObserver: observer,
+      jobs,
+      forMs,
+      clustersDir,
+    } = options;
     let unfinished: readonly string[] = [];
-    const onProgress: Sharing["onProgress"] = (progress, clusters) => {
+    const onProgress: Sharing["onProgress"] = (progress) => {
       const { done, all } = progress;
       unfinished =
         done < all ? [`The test ended after ${done} of ${formatCount(all, "trial")}.`] : [];
-      options.onProgress(progress, clusters);
+      options.onProgress(progress);
     };
 
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
@@ -183,9 +194,12 @@ async function runAttempt(
       if (sentence) logged.add(sentence);
       return result;
     };
+    if (canShareTrials(planned)) mkdirSync(clustersDir, { recursive: true });
     const runs = canShareTrials(planned)
-      ? await shareTrials(run, {
+      ? await shareTrials((own) => run({ ...own, out: clustersDir }), {
           ...common,
+          arrange: createPlan(planned).arrange!,
+          forMs,
           jobs: await limitJobs(planned, jobs),
           canRestart: planned.test.database.isAttached !== true,
           isWanted,
@@ -194,7 +208,7 @@ async function runAttempt(
       : [await run()];
 
     const joined = joinRuns(test, runs);
-    updateLatestLink(out, basename(joined.dir));
+    updateLatestLink(out, relative(out, joined.dir));
     return {
       ...joined,
       details: [...joined.details, ...unfinished],
@@ -275,13 +289,8 @@ export const canShareTrials = ({ test }: PlannedTest): boolean =>
   test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;
 
 /** Returns how many clusters may run at once, or null for as many as the machine has room for. */
-async function limitJobs({ test }: PlannedTest, jobs: number | null): Promise<number | null> {
+async function limitJobs(planned: PlannedTest, jobs: number | null): Promise<number | null> {
+  const { test } = planned;
   if (test.database.isAttached === true || test.network === "hosts") return 1;
-
-  // Without namespaces, two clusters of an unknown store might find each other, or use the same
-  // files.
-  const isContained =
-    test.database.name === REFERENCE ||
-    (await chooseNetwork(test, null, () => undefined)) === "outside";
-  return jobs ?? (isContained ? null : 1);
+  return jobs ?? ((await isContained(planned)) ? null : 1);
 }

@@ -1,29 +1,54 @@
 /**
  * Runs the trials of one test on several clusters at once. A trial mostly waits, and is complete in
- * itself, so this costs no coverage. Each cluster is a run of its own, with its baseline, its
- * verdict and its report.
+ * itself, so this costs no coverage. Each cluster is a run of its own, with its baseline and its
+ * verdict.
+ *
+ * About a third of the clusters work through the scripts. The others walk until the time is over.
  */
 
 import { rmSync } from "node:fs";
-import { cpus } from "node:os";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import { describeRunError } from "../../config/worker.js";
 import { type Learned, completeObserver } from "../../core/observer.js";
-import { estimateDuration, type Trial } from "../../core/trial.js";
+import {
+  dropRepeated,
+  estimateDuration,
+  hasLoad,
+  listSharedTrials,
+  type Measured,
+  type PickTrial,
+  type Plan,
+  type Trial,
+} from "../../core/trial.js";
 import { findReached } from "../../diagnosis/outline.js";
 import type { RunResult } from "../../run/result.js";
-import { countCores, Scheduler } from "../scheduler.js";
+import { followMachine } from "../machine.js";
+import { Scheduler } from "../scheduler.js";
 import { type TrialProgress, TrialQueue } from "./trial-queue.js";
 
+export interface SharedProgress extends TrialProgress {
+  /** The number of clusters that run now. */
+  readonly clusters: number;
+  /** The number of walks that have ended. */
+  readonly walks: number;
+  /** For how much longer the clusters walk. */
+  readonly walkingMs: number;
+}
+
 export interface Sharing extends Pick<RunTestOptions, "signal" | "failFast" | "observer"> {
+  readonly arrange: NonNullable<Plan["arrange"]>;
+  /** For so long the clusters draw further walks. The trials of the plan run in any case. */
+  readonly forMs: number;
+  /** The folder of the clusters. */
+  readonly out: string;
   /** The number of clusters, or null for as many as the machine has room for. */
   readonly jobs: number | null;
   /** Whether a new cluster is a fresh one. A database that was already running stays as it is. */
   readonly canRestart: boolean;
   /** Whether a trial belongs to this part. */
   readonly isWanted: (trial: Trial) => boolean;
-  readonly onProgress: (progress: TrialProgress, clusters: number) => void;
+  readonly onProgress: (progress: SharedProgress) => void;
 }
 
 /** Runs the test on a new cluster, with these options in place of the usual ones. */
@@ -62,9 +87,13 @@ export async function shareTrials(
 
 interface Cluster {
   readonly startedMs: number;
-  /** The free memory of the machine before it started. */
-  readonly freeBytes: number;
-  endedMs: number | null;
+  /** A cluster is "waiting" for its nodes to recover, and "ending" once it gets no more trials. */
+  state: "starting" | "working" | "waiting" | "ending" | "ended";
+  /** The trials that it has got. */
+  readonly trials: Trial[];
+  readonly stop: AbortController;
+  /** How late the timers of its process of kvtest have lately been. */
+  lateMs: number;
   /** Whether it was stopped, because there was no trial for it or the test was over. */
   wasStopped: boolean;
   /** Whether another cluster goes on in its place. */
@@ -77,54 +106,116 @@ interface Cluster {
 const isValid = ({ result }: Cluster): boolean => result?.verdict.status === "valid";
 const isInvalid = ({ result }: Cluster): boolean => result?.verdict.status === "invalid";
 
-/** Clusters are added one at a time, so that each shows its cost before the next one starts. */
-const GROWTH_INTERVAL_MS = 1000;
+const isActive = ({ state }: Cluster): boolean => state === "starting" || state === "working";
+const isScript = (trial?: Trial): boolean =>
+  trial !== undefined && !trial.isWalk && !trial.measuresFailover;
+const leavesNodeBehind = ({ aims }: Trial): boolean => aims?.includes("far-behind") === true;
+/** The trial that fills the database is the last of its cluster, so that its keys are read once. */
+const fills = (trial: Trial): boolean => hasLoad(trial, "fill");
+
+/** In less time, a walk would hardly get beyond its first step. */
+const WALK_MIN_MS = 2000;
+
+type Arranged = ReturnType<Sharing["arrange"]>;
 
 /** The clusters of one test, and what they share: the open trials, findings and measurements. */
 class SharedTest {
   readonly clusters: Cluster[] = [];
   readonly #run: RunOnCluster;
   readonly #options: Sharing;
-  readonly #queue: TrialQueue<Cluster>;
+  readonly #queue = new TrialQueue<Cluster>();
+  readonly #startedMs = performance.now();
   /** The patterns of the violations found so far. */
   readonly #findings = new Set<string>();
   #learned: Learned = {};
   /** Its jobs are the clusters, which then take their trials from the queue. */
   readonly #scheduler: Scheduler;
-  /** Says how many clusters should run at once. Null while the first one must stay alone. */
-  #countWanted: (() => number) | null = null;
+  /** The leader of the first cluster, which decides whether the scripts name roles, and its start. */
+  #first: { readonly leader: string | null; readonly startMs: number } | null = null;
+  /** The plan for each failover. Drawing its walks takes too long to do it for every trial. */
+  readonly #plans = new Map<string, Arranged>();
+  #hasWalks = false;
+  /** The numbers of walks that were drawn besides those of the plan, and of all that have ended. */
+  readonly #walks = { further: 0, done: 0 };
+  /** Further walks whose cluster has no verdict, so that a pass needs them too. */
+  #undecidedWalks: readonly Trial[] = [];
+  /** Whether a second cluster would find something to do. */
+  #mayGrow = false;
+  #hasAnnounced = false;
 
   constructor(run: RunOnCluster, options: Sharing) {
     this.#run = run;
     this.#options = options;
-    this.#queue = new TrialQueue(options.isWanted);
     this.#scheduler = new Scheduler(1, options.signal);
+  }
+
+  get #walkingMs(): number {
+    const leftMs = this.#startedMs + this.#options.forMs - performance.now();
+    return this.#hasWalks ? Math.max(0, Math.floor(leftMs)) : 0;
+  }
+
+  /** The place of a cluster that has ended stays empty, unless that cluster is to be replaced. */
+  get #takenPlaces(): number {
+    return this.clusters.filter(({ isReplaced }) => !isReplaced).length;
+  }
+
+  /** Whether a new cluster would walk for longer than it takes to start and to end. */
+  get #hasTimeForAnother(): boolean {
+    return this.#first === null || this.#walkingMs > 4 * this.#first.startMs;
   }
 
   /** Runs clusters side by side until none can take another trial. */
   async runClusters(): Promise<void> {
+    const { jobs, out, observer } = this.#options;
     const scheduler = this.#scheduler;
-    // The place of a cluster that has ended stays empty, unless that cluster is to be replaced.
-    const hasVacancy = () =>
-      this.clusters.filter(({ isReplaced }) => !isReplaced).length < scheduler.places;
+    const hasVacancy = (): boolean =>
+      this.#takenPlaces < scheduler.places &&
+      (this.#queue.open.length > 0 || this.#hasTimeForAnother) &&
+      !(this.#hasAnnounced && this.#options.failFast === true);
 
-    const growth = setInterval(() => {
-      scheduler.growTo(Math.min(scheduler.places + 1, this.#countWanted?.() ?? 1));
-    }, GROWTH_INTERVAL_MS);
+    const following = {
+      dir: out,
+      listLateness: () => this.#listLateness(),
+      wantsMore: () => this.#hasWorkForMore(),
+      onWarning: completeObserver(observer).warning,
+    };
+    const stopFollowing = jobs === null ? followMachine(scheduler, following) : null;
     await scheduler
       .run(
         () => (hasVacancy() ? this.#addCluster() : undefined),
         async (cluster, stepAside) => {
           // A cluster that waits for its nodes must not hold up the trials that are still open.
           const waiting = (): void => {
-            if (this.#options.jobs === 1 || this.#queue.progress.open === 0) return;
+            if (jobs === 1 || this.#queue.open.length === 0) return;
+            cluster.state = "waiting";
             cluster.isReplaced = true;
             stepAside();
           };
           this.#decideWhatFollows(await this.#runCluster(cluster, waiting));
         },
       )
-      .finally(() => clearInterval(growth));
+      .finally(() => stopFollowing?.());
+  }
+
+  #listLateness(): readonly (number | null)[] | null {
+    const active = this.clusters.filter(isActive);
+    const isSteady = this.#mayGrow && this.#takenPlaces === this.#scheduler.places;
+    if (!isSteady || active.length === 0) return null;
+    return active.map(({ state, lateMs }) => (state === "starting" ? null : lateMs));
+  }
+
+  /** A cluster is worth starting only if there is at least as much work for it as its start takes. */
+  #hasWorkForMore(): boolean {
+    // After a cluster without a verdict, more of them are unlikely to do better.
+    const ended = this.clusters.filter(({ state }) => state === "ended");
+    if (ended.some((one) => !one.wasStopped && !isValid(one) && !isInvalid(one))) return false;
+
+    const running = this.clusters.length - ended.length;
+    const { open, progress } = this.#queue;
+    const trialMs = progress.meanMs ?? estimateDuration(open) / open.length;
+    return (
+      this.#hasTimeForAnother || running < open.length * Math.min(1, trialMs / this.#first!.startMs)
+    );
   }
 
   /**
@@ -148,8 +239,10 @@ class SharedTest {
   #addCluster(): Cluster {
     const cluster: Cluster = {
       startedMs: performance.now(),
-      freeBytes: process.availableMemory(),
-      endedMs: null,
+      state: "starting",
+      trials: [],
+      lateMs: 0,
+      stop: new AbortController(),
       wasStopped: false,
       isReplaced: false,
       result: null,
@@ -161,36 +254,23 @@ class SharedTest {
 
   /** Starts a cluster, which takes trials for as long as it can. */
   async #runCluster(cluster: Cluster, waiting?: () => void): Promise<Cluster> {
-    const { jobs, observer, onProgress } = this.#options;
-    const unneeded = new AbortController();
-    const signal = AbortSignal.any([unneeded.signal, this.#scheduler.signal]);
-
-    let startMs: number | undefined;
-    const pickTrial = async (trials: readonly Trial[]): Promise<number | null> => {
-      startMs ??= performance.now() - cluster.startedMs;
-      const index = this.#queue.pick(cluster, trials, performance.now());
-
-      // All clusters need the time of a failover, so the others start only when the first has
-      // measured it. The plan then no longer has the trial that measures it.
-      const isFailoverKnown = !trials.some((trial) => trial.measuresFailover);
-      if (isFailoverKnown) {
-        if (jobs === null) this.#countWanted ??= this.#watchDemand(trials, startMs);
-        else this.#scheduler.growTo(jobs);
-      }
-
-      if (!this.#queue.hasTaken(cluster)) unneeded.abort();
-      onProgress(this.#queue.progress, this.clusters.filter(isRunning).length);
-      return index;
-    };
+    const { observer } = this.#options;
+    const signal = AbortSignal.any([cluster.stop.signal, this.#scheduler.signal]);
+    const pickTrial: PickTrial = async (measured) => this.#pick(cluster, measured);
 
     try {
       cluster.result = await this.#run({
         signal,
         pickTrial,
         learned: this.#learned,
+        isAdditional: this.clusters.some(
+          (one) => one !== cluster && (one.state !== "ended" || isValid(one)),
+        ),
         observer: {
           ...completeObserver(observer),
           waiting,
+          lateness: (ms) => (cluster.lateMs = ms),
+          violation: (text) => this.#announce(cluster, text),
           learned: (facts) => {
             this.#learned = { ...this.#learned, ...facts };
           },
@@ -198,30 +278,114 @@ class SharedTest {
       });
     } catch (error) {
       cluster.error = error;
-      // Clusters skip the unusual keys and values that an earlier one has failed on. This cluster
-      // has no verdict that reports such a failure, so the next one must try them again.
+    }
+
+    // Clusters rely on what the first one has found out about unusual keys and values. If it has no
+    // verdict that reports this, the next one must try them again.
+    if (cluster === this.clusters[0] && !isValid(cluster) && !isInvalid(cluster)) {
       this.#learned = { failover: this.#learned.failover };
     }
 
-    cluster.endedMs = performance.now();
+    cluster.state = "ended";
     cluster.wasStopped = signal.aborted;
     return cluster;
   }
 
-  /**
-   * Returns a function that says how many clusters are both useful and affordable. `startMs` is how
-   * long the first one took to start.
-   */
-  #watchDemand(trials: readonly Trial[], startMs: number): () => number {
-    const countAffordable = watchMachine(this.clusters);
-    return () => {
-      const { open, meanMs } = this.#queue.progress;
-      // A cluster is worth starting only if there is at least as much work for it as its start
-      // takes.
-      const trialMs = meanMs ?? estimateDuration(trials) / trials.length;
-      const useful = open * Math.min(1, trialMs / startMs);
-      return Math.round(Math.min(useful, countAffordable()));
+  /** Passes on the first violation. With `failFast`, the other clusters then make room. */
+  #announce(finder: Cluster, text: string): void {
+    if (this.#hasAnnounced) return;
+
+    this.#hasAnnounced = true;
+    this.#options.observer?.violation?.(text);
+    if (this.#options.failFast !== true) return;
+    for (const other of this.clusters) if (other !== finder) other.stop.abort();
+  }
+
+  /** Ends the trial that a cluster has, and gives it the next one. */
+  #pick(cluster: Cluster, measured: Measured): Trial | null {
+    const { jobs, isWanted, arrange, onProgress } = this.#options;
+    const nowMs = performance.now();
+    cluster.state = "working";
+    this.#first ??= { leader: measured.leader, startMs: nowMs - cluster.startedMs };
+    this.#queue.finish(cluster, nowMs);
+    if (cluster.trials.at(-1)?.isWalk) this.#walks.done++;
+
+    const known = {
+      leader: this.#first.leader,
+      failover: this.#learned.failover ?? measured.failover,
     };
+    const plan = this.#plans.get(JSON.stringify(known)) ?? arrange(known);
+    this.#plans.set(JSON.stringify(known), plan);
+
+    const shared = listSharedTrials(plan.trials).filter((trial) => !trial.measuresFailover);
+    const wanted = dropRepeated(plan.trials).filter((one) => shared.includes(one) && isWanted(one));
+    this.#hasWalks = wanted.some(({ isWalk }) => isWalk);
+    this.#queue.plan([...wanted, ...this.#undecidedWalks]);
+
+    // The first cluster measures the failover while it has the machine to itself.
+    this.#mayGrow ||= !plan.trials.some((trial) => trial.measuresFailover);
+    if (this.#mayGrow && jobs !== null) this.#scheduler.resize(jobs);
+
+    const trial = this.#choose(cluster, plan);
+    if (trial === undefined) {
+      cluster.state = "ending";
+      cluster.isReplaced ||= this.#options.canRestart && cluster.trials.length > 0;
+      if (cluster.trials.length === 0) cluster.stop.abort();
+    } else {
+      this.#queue.take(cluster, trial, nowMs);
+      cluster.trials.push(trial);
+    }
+
+    onProgress({
+      ...this.#queue.progress,
+      clusters: this.clusters.filter(({ state }) => state !== "ended").length,
+      walks: this.#walks.done,
+      walkingMs: this.#walkingMs,
+    });
+    return trial ?? null;
+  }
+
+  /** Returns undefined if the cluster is to end. */
+  #choose(cluster: Cluster, plan: Arranged): Trial | undefined {
+    if (cluster.trials.some(fills)) return undefined;
+
+    const { open } = this.#queue;
+    const others = this.clusters.filter((one) => one !== cluster && isActive(one));
+
+    const measurement = plan.trials.find((trial) => trial.measuresFailover);
+    if (measurement !== undefined) return measurement;
+
+    // What scripts have left only in memory shows after a restart, with which they end. Walks have
+    // many restarts too, but never one after a node has caught up from a snapshot.
+    const restart = plan.trials.find((trial) => !listSharedTrials(plan.trials).includes(trial));
+    const sinceRestart = cluster.trials.slice(
+      cluster.trials.findLastIndex((trial) => trial.isOnEveryCluster) + 1,
+    );
+    const needsRestart = sinceRestart.some(this.#hasWalks ? leavesNodeBehind : isScript);
+    const ending = needsRestart ? restart : undefined;
+    if (others.length > 0 && this.#takenPlaces > this.#scheduler.places) return ending;
+
+    const scripts = open.filter((trial) => isScript(trial) && !fills(trial));
+    const fill = open.find(fills);
+    if (others.length === 0) return scripts[0] ?? ending ?? this.#chooseWalk(plan) ?? fill;
+
+    // The longest scripts begin first, so that the test does not wait for one of them in the end.
+    const [longest] = scripts.toSorted((a, b) => estimateDuration([b]) - estimateDuration([a]));
+    if (ending !== undefined) return this.#hasWalks ? ending : (longest ?? ending);
+
+    const scripted = others.filter(({ trials }) => isScript(trials.at(-1)));
+    return 3 * scripted.length < others.length
+      ? (fill ?? longest ?? this.#chooseWalk(plan))
+      : (this.#chooseWalk(plan) ?? fill ?? longest);
+  }
+
+  /** A walk of the plan, or else a further one, which ends when the time is over. */
+  #chooseWalk({ trials, drawWalk }: Arranged): Trial | undefined {
+    const planned = this.#queue.open.find(({ isWalk }) => isWalk);
+    if (planned !== undefined || this.#walkingMs < WALK_MIN_MS) return planned;
+
+    const number = trials.filter(({ isWalk }) => isWalk).length + this.#walks.further++;
+    return { ...drawWalk(number), limitMs: this.#walkingMs };
   }
 
   /**
@@ -245,12 +409,20 @@ class SharedTest {
         `A cluster that ran beside others has no verdict: ${result?.verdict.because ?? describeRunError(error)}`,
       );
     }
-    if (valid.length > 0 && !undecided.some((one) => this.#queue.hasTaken(one))) return valid;
+
+    // A cluster asks for its next trial before it reads the last one back, so either may be to blame.
+    this.#undecidedWalks = undecided
+      .flatMap(({ trials }) => trials.slice(-2))
+      .filter(({ limitMs }) => limitMs !== undefined)
+      .map((walk) => ({ ...walk, limitMs: undefined }));
+    this.#queue.release(({ cluster }) => !valid.includes(cluster));
+    const isComplete =
+      this.#queue.open.length === 0 && undecided.every(({ trials }) => trials.length === 0);
+    if (valid.length > 0 && isComplete) return valid;
 
     observer?.note?.(
       "The trials without a verdict run again on a single cluster. --jobs 1 does that from the start.",
     );
-    this.#queue.release(({ cluster }) => undecided.includes(cluster));
     return [...valid, await this.#runCluster(this.#addCluster())];
   }
 
@@ -269,39 +441,4 @@ class SharedTest {
     // A trial that every cluster runs is not in the queue.
     return this.#queue.progress.open === 0 ? [] : [await this.#runCluster(this.#addCluster())];
   }
-}
-
-const isRunning = ({ endedMs }: Cluster): boolean => endedMs === null;
-
-/** The share of the free memory to plan with. A cluster's data still grows after it is measured. */
-const MEMORY_SHARE = 0.5;
-
-/**
- * Returns a function that says how many clusters fit on this machine, by the processor time and the
- * memory that were used since now. Other programs count as part of the clusters, so a machine that
- * is busy anyway gets few.
- */
-function watchMachine(clusters: readonly Cluster[]): () => number {
-  const cores = countCores();
-  const sumIdleMs = (): number => cpus().reduce((ms, { times }) => ms + times.idle, 0);
-  const since = { ms: performance.now(), idleMs: sumIdleMs() };
-
-  return () => {
-    const nowMs = performance.now();
-    const busyMs = cpus().length * (nowMs - since.ms) - (sumIdleMs() - since.idleMs);
-    const clusterMs = clusters.reduce(
-      (ms, one) => ms + (one.endedMs ?? nowMs) - Math.max(one.startedMs, since.ms),
-      0,
-    );
-    const bytesEach =
-      (clusters[0]!.freeBytes - process.availableMemory()) / clusters.filter(isRunning).length;
-
-    // A trial at full speed takes all that the machine has, but most others wait. So one whole core
-    // always has room for two clusters. In a container, `cores` may be a fraction.
-    const alwaysFitting = Math.min(2, 2 * cores);
-    const measuredFitting = (cores * clusterMs) / Math.max(1, busyMs);
-    const byCpu = Math.max(alwaysFitting, measuredFitting);
-    const byMemory = (MEMORY_SHARE * clusters[0]!.freeBytes) / Math.max(1, bytesEach);
-    return Math.min(byCpu, byMemory);
-  };
 }

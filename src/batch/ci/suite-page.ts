@@ -1,6 +1,6 @@
 /** Writes the page of a suite: a row for each test, and the evidence of each. */
 
-import { basename, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
 import { groupSituations } from "../../../checker/run/situations.js";
 import type { Validity } from "../../../checker/verdict.js";
@@ -18,7 +18,7 @@ import {
   renderScores,
   renderSection,
 } from "../../report/runs-page.js";
-import { createDirectory, formatRunId, writeFileAtomically } from "../../directory/create-run.js";
+import { writeFileAtomically } from "../../directory/create-run.js";
 import { updateIndex } from "../../directory/update-index.js";
 import { renderSituations } from "../../report/sections.js";
 import { type TestOutcome, listLogged } from "./policy.js";
@@ -36,19 +36,18 @@ export interface FinishedSuite {
 }
 
 /**
- * Writes the page into `out`, next to the runs of the suite, and returns its path. If that fails,
+ * Writes the page into `dir`, the folder of the suite, and returns its path. If that fails,
  * warns and returns null, so that the results are still printed.
  */
 export function writeSuitePage(
-  out: string,
+  dir: string,
   suite: FinishedSuite,
   observer: Pick<RunObserver, "warning">,
 ): string | null {
   try {
-    const id = createDirectory(out, formatRunId(suite.startedAt, ["suite"]));
-    const file = join(out, id, PAGE_FILES.suite);
-    writeFileAtomically(file, renderSuite(suite));
-    updateIndex(out, observer);
+    const file = join(dir, PAGE_FILES.suite);
+    writeFileAtomically(file, renderSuite(suite, dir));
+    updateIndex(dirname(dir), observer);
     return file;
   } catch (error) {
     observer.warning(`the page of the suite was not written: ${errorMessage(error)}`);
@@ -69,7 +68,7 @@ const COLUMNS = [
   { title: "Report" },
 ];
 
-function renderSuite(suite: FinishedSuite): string {
+function renderSuite(suite: FinishedSuite, dir: string): string {
   const { file, startedAt, seed, tests, results, interrupted } = suite;
   const select = (outcome: TestOutcome) => results.filter((result) => result.outcome === outcome);
   const sorted = OUTCOMES.flatMap(select);
@@ -82,7 +81,7 @@ function renderSuite(suite: FinishedSuite): string {
   const worst = STATUSES[sorted[0]?.outcome ?? "unknown"];
   const specs = tests.map(({ test }) => test.planned.test);
   const rows = [
-    ...sorted.map(listCells),
+    ...sorted.map((result) => listCells(result, dir)),
     ...unfinished.map(({ test }) => [
       test.name,
       renderLabel("unknown", "not finished"),
@@ -106,7 +105,7 @@ function renderSuite(suite: FinishedSuite): string {
     facts: [html`<code>${file}</code>`, formatCount(tests.length, "test"), `seed ${seed}`],
     sections: [
       renderSection("tests", "Tests", null, renderExperimentTable("Tests", COLUMNS, rows)),
-      ...sorted.map((result, i) => renderEvidence(result, `test-${i}`)),
+      ...sorted.map((result, i) => renderEvidence(result, `test-${i}`, dir)),
     ],
   });
 }
@@ -129,7 +128,7 @@ function explainResult(results: readonly TestResult[], isInterrupted: boolean): 
 const renderLabel = (status: Validity, text: string): Html =>
   html`<span class="verdict ${status}">${renderVerdictIcon(status)} ${text}</span>`;
 
-function listCells(result: TestResult): readonly Content[] {
+function listCells(result: TestResult, suiteDir: string): readonly Content[] {
   const { name, outcome, flaky, expected, expect, attempts } = result;
   const label = flaky ? `flaky: passed at attempt ${attempts.length}` : LABELS[outcome];
   const note =
@@ -137,14 +136,8 @@ function listCells(result: TestResult): readonly Content[] {
       ? "a violation is expected"
       : `expected: ${expect.join(", ") || "nothing"}`;
 
-  const links = attempts.flatMap(({ dir, otherDirs }, i) =>
-    [dir, ...otherDirs].map((one, cluster) => {
-      const parts = [
-        attempts.length > 1 && `attempt ${i + 1}`,
-        otherDirs.length > 0 && `cluster ${cluster + 1}`,
-      ];
-      return renderLink(one, parts.filter(Boolean).join(", ") || "report");
-    }),
+  const links = attempts.map(({ dir }, i) =>
+    renderLink(suiteDir, dir, attempts.length > 1 ? `attempt ${i + 1}` : "report"),
   );
 
   return [
@@ -156,13 +149,17 @@ function listCells(result: TestResult): readonly Content[] {
   ];
 }
 
-/** The directories of the runs are next to that of the suite. */
-const renderLink = (dir: string | null, text: string): Html | null =>
-  dir === null
-    ? null
-    : html`<a href="../${encodeURIComponent(basename(dir))}/${PAGE_FILES.run}">${text}</a> `;
+function renderLink(suiteDir: string, runDir: string | null, text: string): Html | null {
+  if (runDir === null) return null;
+  const path = relative(suiteDir, runDir).split("/").map(encodeURIComponent).join("/");
+  return html`<a href="${path}/${PAGE_FILES.run}">${text}</a> `;
+}
 
-function renderEvidence({ name, because, attempts }: TestResult, id: string): Html {
+function renderEvidence(
+  { name, because, attempts }: TestResult,
+  id: string,
+  suiteDir: string,
+): Html {
   const last = attempts.at(-1)!;
   const { outline } = last;
   // A test can also pass with an unknown verdict, or with the violation that it expects.
@@ -179,7 +176,7 @@ ${outline?.outcomes ? html`<p>${outline.outcomes}.</p>` : null}
 ${renderSituations(groupSituations(outline?.reached ?? null))}
 ${listLogged(attempts).map((text) => html`<p>${text}</p>`)}
 ${untested.size === 0 ? null : html`<p>Not tested: ${[...untested].join("; ")}.</p>`}
-<p>${renderLink(last.dir, "Open the report")}</p>
+<p>${renderLink(suiteDir, last.dir, last.otherDirs.length > 0 ? `Open the report of one of the ${last.otherDirs.length + 1} clusters` : "Open the report")}</p>
 ${last.details.length === 0 ? null : html`<details><summary>${isClean ? "Trials" : "Trials and counterexamples"}</summary>${renderDiagram(last.details)}</details>`}
 <p class="note">To repeat it:</p><pre tabindex="0">${last.command}</pre>`,
   );

@@ -2,6 +2,7 @@
 
 import type { Trial, Action } from "../../core/trial.js";
 import { asyncProperty, check, subarray } from "fast-check";
+import { findSteps } from "../../plan/walk.js";
 
 export interface SeriesSearch {
   /** The trials of the run, up to the trial in which the violation showed. */
@@ -15,31 +16,36 @@ export interface SeriesSearch {
 /** Each series takes several runs, so the search tries at most so many. */
 const SERIES_MAX = 12;
 
-/** Actions of a trial that need none of its other actions, such as one episode of churn. */
+/** Actions of a trial that need none of its other actions, such as one step of a walk. */
 export interface Episode {
   readonly trial: Trial;
-  readonly actions: Action[];
+  /** The positions of the actions in the trial. */
+  readonly positions: readonly number[];
 }
 
-/** Splits trials wherever they wait for a recovery from their faults. */
-export function listEpisodes(trials: readonly Trial[]): readonly Episode[] {
-  const episodes: Episode[] = [];
-  for (const trial of trials) {
-    episodes.push({ trial, actions: [] });
-    for (const action of trial.actions) {
-      const isRecovery = "until" in action && action.until === "recovery";
-      const hasFault = isRecovery && episodes.at(-1)!.actions.some((one) => "inject" in one);
-      if (hasFault) episodes.push({ trial, actions: [] });
-      episodes.at(-1)!.actions.push(action);
-    }
+/** Splits walks into steps, and other trials wherever they wait for a recovery from their faults. */
+export const listEpisodes = (trials: readonly Trial[]): readonly Episode[] =>
+  trials.flatMap((trial) =>
+    (trial.isWalk ? findSteps : splitAtRecoveries)(trial.actions).map((positions) => ({
+      trial,
+      positions,
+    })),
+  );
+
+function splitAtRecoveries(actions: readonly Action[]): readonly (readonly number[])[] {
+  const parts: number[][] = [[]];
+  for (const [i, action] of actions.entries()) {
+    const isRecovery = "until" in action && action.until === "recovery";
+    if (isRecovery && parts.at(-1)!.some((k) => "inject" in actions[k]!)) parts.push([]);
+    parts.at(-1)!.push(i);
   }
-  return episodes;
+  return parts;
 }
 
 function joinEpisodes(episodes: readonly Episode[]): readonly Trial[] {
   return [...new Set(episodes.map(({ trial }) => trial))].map((trial) => {
-    const actions = episodes.filter((one) => one.trial === trial).flatMap((one) => one.actions);
-    return { ...trial, actions };
+    const kept = new Set(episodes.flatMap((one) => (one.trial === trial ? one.positions : [])));
+    return { ...trial, actions: trial.actions.filter((_, i) => kept.has(i)) };
   });
 }
 

@@ -6,6 +6,7 @@ import type { RunTestOptions } from "../../../src/config/run-test-options.js";
 import type { Trial } from "../../../src/core/trial.js";
 import type { RunResult } from "../../../src/run/result.js";
 import { SITUATION_IDS } from "../../../checker/run/situations.js";
+import { describeSharing, NO_LEADER } from "./sharing.js";
 
 const MEASUREMENT: Trial = { name: "m", actions: [], measuresFailover: true };
 const TRIALS: readonly Trial[] = ["a", "b", "c", "d"].map((name, i) => ({
@@ -15,6 +16,7 @@ const TRIALS: readonly Trial[] = ["a", "b", "c", "d"].map((name, i) => ({
 }));
 
 interface Store {
+  readonly trials?: readonly Trial[];
   /** By trial: the finding that stops the cluster. */
   readonly stops?: { readonly [trial: string]: string };
   /** The trials that never reach their situations, a letter for each. */
@@ -22,22 +24,23 @@ interface Store {
 }
 
 /** Returns the trials that each cluster has run. */
-async function share({ stops = {}, misses }: Store, options: Partial<Sharing> = {}) {
-  const runOnCluster = async ({ pickTrial, observer, learned }: RunTestOptions) => {
+async function share(
+  { stops = {}, misses, trials = TRIALS }: Store,
+  options: Partial<Sharing> = {},
+) {
+  const runOnCluster = async ({ pickTrial, observer }: RunTestOptions) => {
     const done: string[] = [];
-    let trials = learned?.failover === undefined ? [MEASUREMENT, ...TRIALS] : TRIALS;
     let pattern: string | undefined;
     // Like a run, it asks for its next trial before it finds that it cannot go on.
     for (
-      let i = await pickTrial!(trials);
-      i !== null && pattern === undefined;
-      i = await pickTrial!(trials)
+      let trial = await pickTrial!(NO_LEADER);
+      trial !== null && pattern === undefined;
+      trial = await pickTrial!(NO_LEADER)
     ) {
-      const { name, measuresFailover } = trials[i]!;
+      const { name, measuresFailover } = trial;
       if (measuresFailover) observer!.learned!({ failover: { ms: 1 } });
       done.push(name);
       pattern = stops[name];
-      trials = TRIALS;
     }
 
     const situations = TRIALS.map(({ name }, i) => {
@@ -59,14 +62,36 @@ async function share({ stops = {}, misses }: Store, options: Partial<Sharing> = 
     } as unknown as RunResult;
   };
 
-  const sharing = { jobs: 1, canRestart: true, isWanted: () => true, onProgress() {} };
-  const runs = await shareTrials(runOnCluster, { ...sharing, ...options });
+  const sharing = describeSharing(({ failover }) => (failover ? trials : [MEASUREMENT, ...trials]));
+  const runs = await shareTrials(runOnCluster, { ...sharing, jobs: 1, ...options });
   return runs.map(({ verdict }) => verdict.because).join(" ");
 }
 
 test("only the first cluster measures the failover, and it does so in every part", async () => {
   expect(await share({}, { jobs: 2 })).toBe("mac bd");
   expect(await share({}, { isWanted: ({ name }) => name === "c" })).toBe("mc");
+});
+
+const WALK: Trial = { name: "w", isWalk: true, actions: [] };
+const RESTART: Trial = { name: "r", isOnEveryCluster: true, actions: [] };
+
+test("the walks of the plan run without time, and further ones while there is some", async () => {
+  const store = { trials: [WALK, ...TRIALS, WALK], stops: { 5: "crash" } };
+  expect(await share(store)).toBe("mabcdww");
+  expect(await share(store, { forMs: 3_600_000, failFast: true })).toBe("mabcdww2345");
+});
+
+test("a script is skipped if walks repeat its outage", async () => {
+  const repeated: Trial = { name: "s", repeatedIn: "w", actions: [] };
+  expect(await share({ trials: [repeated, WALK] })).toBe("mw");
+  expect(await share({ trials: [repeated] })).toBe("ms");
+});
+
+test("each cluster restarts after its scripts; beside walks, only after a node was far behind", async () => {
+  const behind: Trial = { name: "f", aims: ["far-behind"], actions: [] };
+  expect(await share({ trials: [...TRIALS, RESTART] }, { jobs: 2 })).toBe("macr bdr");
+  expect(await share({ trials: [...TRIALS, WALK, RESTART] })).toBe("mabcdw");
+  expect(await share({ trials: [behind, WALK, RESTART] })).toBe("mfrw");
 });
 
 test("a trial that has missed its situation runs once more", async () => {
@@ -94,17 +119,15 @@ test("data that a cluster failed with is tried again if that cluster ends withou
   const runOnCluster = async ({ pickTrial, observer, learned }: RunTestOptions) => {
     const isFirst = leftOut.push(learned?.failedEdgeCases) === 1;
     if (isFirst) observer!.learned!({ failedEdgeCases: ["large values"] });
-    await pickTrial!(TRIALS);
+    await pickTrial!(NO_LEADER);
     if (isFirst) throw new Error("killed");
     return { verdict: { status: "valid", verdicts: [] } } as unknown as RunResult;
   };
 
-  await shareTrials(runOnCluster, {
-    jobs: 2,
-    canRestart: true,
-    isWanted: () => true,
-    onProgress() {},
-  });
+  await shareTrials(
+    runOnCluster,
+    describeSharing(() => TRIALS),
+  );
 
   expect(leftOut).toEqual([undefined, ["large values"], undefined]);
 });

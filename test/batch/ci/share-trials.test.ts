@@ -8,11 +8,12 @@ import type { Validity } from "../../../checker/verdict.js";
 import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
 import type { RunTestOptions } from "../../../src/config/run-test-options.js";
 import type { RunResult } from "../../../src/run/result.js";
+import { describeSharing, NO_LEADER } from "./sharing.js";
 
 const TRIALS = ["a", "b", "c"].map((name) => ({ name, actions: [] }));
 
 /** "slow": it starts after all others have ended, and is valid unless it was stopped. */
-type Fate = Validity | "slow" | "crashes" | "never starts";
+type Fate = Validity | "slow" | "slow and invalid" | "crashes" | "never starts";
 
 /**
  * Returns the runs that count, each as its verdict and its trials. Only valid ones take several.
@@ -22,15 +23,15 @@ async function share(fates: readonly Fate[], options: Partial<Sharing> = {}) {
   const runOnCluster = async ({ pickTrial, signal }: RunTestOptions): Promise<RunResult> => {
     const fate = waiting.shift()!;
     if (fate === "never starts") throw new Error(fate);
-    if (fate === "slow") await new Promise(setImmediate);
+    if (fate.startsWith("slow")) await new Promise(setImmediate);
     signal!.throwIfAborted();
 
-    const ending = fate === "slow" ? "valid" : fate;
+    const ending = fate === "slow" ? "valid" : fate.replace("slow and ", "");
     let taken = "";
     while (!signal!.aborted && (ending === "valid" || taken === "")) {
-      const index = await pickTrial!(TRIALS);
-      if (index === null) break;
-      taken += TRIALS[index]!.name;
+      const trial = await pickTrial!(NO_LEADER);
+      if (trial === null) break;
+      taken += trial.name;
     }
     if (ending === "crashes") throw new Error(ending);
 
@@ -43,7 +44,7 @@ async function share(fates: readonly Fate[], options: Partial<Sharing> = {}) {
     } as unknown as RunResult;
   };
 
-  const sharing = { jobs: 2, isWanted: () => true, onProgress() {}, canRestart: true };
+  const sharing = describeSharing(() => TRIALS);
   const runs = await shareTrials(runOnCluster, { ...sharing, ...options });
   return runs.map(({ verdict }) => `${verdict.status} ${verdict.because}`.trim()).join(", ");
 }
@@ -77,7 +78,7 @@ test("a cluster without trials does not hide that those of another one are undec
 });
 
 test("a violation counts even if its cluster got no trial", async () => {
-  expect(await share(["valid", "valid", "valid", "invalid"], { jobs: 4 })).toMatch(/, invalid$/);
+  expect(await share(["valid", "slow and invalid"])).toBe("valid abc, invalid");
 });
 
 test("a test fails to run if the repetition of its trials crashes too", async () => {
@@ -122,20 +123,15 @@ test("with failFast, a cluster that has ended before the violation still counts"
 test("the directories of the runs that count remain, and no others", async () => {
   const out = mkdtempSync(join(tmpdir(), "kvtest-shared-"));
   const runOnCluster = async ({ pickTrial }: RunTestOptions): Promise<RunResult> => {
-    const dir = join(out, `trial-${await pickTrial!(TRIALS)}`);
+    const dir = join(out, `trial-${(await pickTrial!(NO_LEADER))?.name}`);
     mkdirSync(dir);
     // Nothing else of a result is read.
     return { dir, verdict: { status: "valid", verdicts: [] } } as unknown as RunResult;
   };
 
   try {
-    await shareTrials(runOnCluster, {
-      jobs: 4,
-      canRestart: true,
-      isWanted: () => true,
-      onProgress() {},
-    });
-    expect(readdirSync(out)).toEqual(["trial-0", "trial-1", "trial-2"]);
+    await shareTrials(runOnCluster, { ...describeSharing(() => TRIALS), jobs: 4 });
+    expect(readdirSync(out)).toEqual(["trial-a", "trial-b", "trial-c"]);
   } finally {
     rmSync(out, { recursive: true });
   }

@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { describeFailure } from "../../../src/batch/ci/run-suite.js";
@@ -17,9 +17,12 @@ const suite: FinishedSuite = {
   interrupted: false,
 };
 
+const suiteDir = join(dir, "runs/suite");
+mkdirSync(suiteDir, { recursive: true });
+
 const writePage = (changes: Partial<FinishedSuite>): string =>
   readFileSync(
-    writeSuitePage(join(dir, "runs"), { ...suite, ...changes }, { warning: expect.unreachable })!,
+    writeSuitePage(suiteDir, { ...suite, ...changes }, { warning: expect.unreachable })!,
     "utf8",
   );
 

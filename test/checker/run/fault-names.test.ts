@@ -24,12 +24,12 @@ function listNames(lines: readonly string[], stepMs = 1000): readonly string[] {
 
 test("a fault has the name of its trial, unless another fault of its kind would have it too", () => {
   expect(
-    listNames(["trial leader isolated", "partition", "trial churn", "kill", "kill", "clock"]),
+    listNames(["trial leader isolated", "partition", "trial outages", "kill", "kill", "clock"]),
   ).toEqual([
     'the partition "leader isolated"',
     "the kill at 3.000 s",
     "the kill at 4.000 s",
-    'the clock fault "churn"',
+    'the clock fault "outages"',
   ]);
 });
 

@@ -122,7 +122,7 @@ test("each zero has its reason, and only a possible situation that a trial waite
   };
 
   expect(explain(AIMED)).toEqual([
-    'it did not come about in "churn"; try a higher --rate or another --seed',
+    'it did not come about in "outages"; try a higher --rate or another --seed',
     1,
   ]);
   expect(explain({})).toEqual(["no trial of this test waits for it; try --trials all", 0]);
@@ -216,7 +216,7 @@ const BLOCKED = { baseline: { failover: { ms: null, blocked: "keys stayed blocke
 const withoutEach = (nodes: readonly string[]) =>
   nodes.map((node) => `cut ${node}, probe atOnce, back ${node}`).join(", ");
 const TOO_SLOW = note("left-out", {
-  untested: [{ what: "churn", why: "too few writes" }],
+  untested: [{ what: "outages", why: "too few writes" }],
   faults: [],
 });
 
@@ -291,7 +291,7 @@ test("the summary begins with the total even if nothing happened", () => {
 test("a trial that missed its situation on several clusters is named once", () => {
   const one = tell(STALLED, AIMED);
 
-  expect(listMissed(sumReached([one, one]))).toMatchObject([{ id: "failover", trials: ["churn"] }]);
+  expect(listMissed(sumReached([one, one]))).toMatchObject([{ id: "failover", trials: ["outages"] }]);
 });
 
 test("saved counts are read back unchanged, with what was ruled out", () => {
@@ -398,7 +398,7 @@ test("what was not tested is listed in a few words, without what happened", () =
       ],
     },
     {
-      why: 'it did not come about in "churn"; try a higher --rate or another --seed',
+      why: 'it did not come about in "outages"; try a higher --rate or another --seed',
       what: ["a crash of all nodes"],
     },
   ]);

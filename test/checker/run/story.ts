@@ -40,7 +40,7 @@ export function recordStory(
       failAbsent: [],
       ...baseline,
     }),
-    ...note("trial", { name: "churn", faults: [], aims }),
+    ...note("trial", { name: "outages", faults: [], aims }),
   ];
   const away = new Set<string>();
   let isTakenOver = false;

@@ -79,7 +79,7 @@ test("each kind of problem is reported with its location, unknown fields include
     'faults[4].fault.damage.kind: "burn" is not one of lose-unsynced, torn, flip, truncate',
     "faults[5].fault.cpuShare: 1 is not a number from 0.001 to 0.999",
     "faults[6].fault.for: unknown field",
-    'faults[7].fault.mode: "bend" is not one of drop, reset',
+    'faults[7].fault.mode: "bend" is not one of drop, reset, hold',
     "faults[7].fault.flap.onMs: 0 is not a number of at least 1 ms",
   ]);
 });

@@ -48,6 +48,8 @@ export class SimulatedLinks {
   /** The links by sender, then by receiver. */
   readonly #links = new Map<NodeName, Map<NodeName, Link>>();
   #held = 0;
+  /** Called for each message that has passed. */
+  onPassed: ((from: NodeName, to: NodeName) => void) | null = null;
 
   cut(from: NodeName, to: NodeName): void {
     this.#link(from, to).cut = true;
@@ -118,6 +120,7 @@ export class SimulatedLinks {
 
   countPassed(from: NodeName, to: NodeName, bytes: number): void {
     this.#link(from, to).counts.passedBytes += bytes;
+    this.onPassed?.(from, to);
   }
 
   /**

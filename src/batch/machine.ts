@@ -1,0 +1,121 @@
+/** Measures whether this machine has room for another cluster, or has too many. */
+
+import { statfsSync } from "node:fs";
+import type { Scheduler } from "./scheduler.js";
+
+/** What is left of a resource, in bytes. */
+type Space = { readonly [resource in "memory" | "disk space"]: number };
+
+export interface Reading {
+  /** How many times as long a computation takes as on an idle machine. */
+  readonly slowdown: number;
+  readonly free: Space;
+  /** What was free before the first cluster started. */
+  readonly freeAtFirst: Space;
+}
+
+/** For each cluster, how late the timers of its process of kvtest are, in ms. Null while it starts. */
+type Lateness = readonly (number | null)[];
+
+/** Add a cluster, keep their number, or take one away for lack of something. */
+type Advice = "add" | "keep" | { readonly lack: "processor time" | keyof Space };
+
+/**
+ * Nodes that wait too long for a processor miss their heartbeats, and then only hold elections.
+ * Timeouts commonly allow for ten times the usual delay, so these bounds stay well below that.
+ */
+const SLOWDOWN = { toAdd: 3, toRemove: 7 };
+/** A process of kvtest that is late holds up the requests and faults of all its clusters. */
+const LATE_MS = { toAdd: 40, toRemove: 150 };
+/** The shares of the memory and the disk that stay free. Clusters grow after they were measured. */
+const FREE_SHARE = { toAdd: 0.5, toRemove: 0.25 };
+
+/** Other programs count as part of the clusters, so a machine that is busy anyway gets few. Pure. */
+export function advise({ slowdown, free, freeAtFirst }: Reading, clusters: Lateness): Advice {
+  const starting = clusters.filter((ms) => ms === null).length;
+  const started = clusters.length - starting;
+  const lateMs = Math.max(...clusters.map((ms) => ms ?? 0));
+  const resources = ["memory", "disk space"] as const;
+
+  const scarce = resources.find((name) => free[name] < FREE_SHARE.toRemove * freeAtFirst[name]);
+  if (scarce !== undefined) return { lack: scarce };
+  // A start needs much processor time, but only for a moment.
+  const isOverloaded = slowdown > SLOWDOWN.toRemove || lateMs > LATE_MS.toRemove;
+  if (isOverloaded && starting === 0) return { lack: "processor time" };
+
+  const hasRoom = resources.every((name) => {
+    const bytesEach = Math.max(0, freeAtFirst[name] - free[name]) / started;
+    return free[name] - (starting + 1) * bytesEach >= FREE_SHARE.toAdd * freeAtFirst[name];
+  });
+  const hasTime = slowdown < SLOWDOWN.toAdd && lateMs < LATE_MS.toAdd;
+  return hasRoom && hasTime && starting < 3 * started ? "add" : "keep";
+}
+
+const INTERVAL_MS = 400;
+/** Longer than the time slice that a process gets for having slept. */
+const COMPUTATION_MS = 10;
+/** The weight of the latest measurement in the average. */
+const SMOOTHING = 0.3;
+
+interface Following {
+  /** A folder on the disk of the clusters. */
+  readonly dir: string;
+  /** Returns null if the number must not change now, as when the last change is still under way. */
+  readonly listLateness: () => Lateness | null;
+  /** Whether there is work for another cluster. Default: yes. */
+  readonly wantsMore?: () => boolean;
+  readonly onWarning: (text: string) => void;
+}
+
+/**
+ * Gives the scheduler a place for each cluster that the machine can carry, until the returned
+ * function is called.
+ *
+ * The slowdown is measured with a short computation. Unlike the load average, that also shows the
+ * quota of a container, and the neighbours of a virtual machine.
+ */
+export function followMachine(scheduler: Scheduler, following: Following): () => void {
+  const { dir, listLateness, wantsMore = () => true, onWarning } = following;
+  const freeAtFirst = measureSpace(dir);
+  const lacking = new Set<string>();
+  let slowdown = 1;
+
+  const timer = setInterval(() => {
+    slowdown += SMOOTHING * (measureSlowdown() - slowdown);
+    const clusters = listLateness();
+    if (clusters === null) return;
+
+    const advice = advise({ slowdown, free: measureSpace(dir), freeAtFirst }, clusters);
+    if (advice === "add" && wantsMore()) scheduler.resize(scheduler.places + 1);
+    if (typeof advice === "string") return;
+
+    if (clusters.length > 1) scheduler.resize(scheduler.places - 1);
+    if (lacking.has(advice.lack)) return;
+    lacking.add(advice.lack);
+    onWarning(
+      `this machine is short of ${advice.lack}, so fewer clusters run, and the test tries fewer outages or takes longer`,
+    );
+  }, INTERVAL_MS);
+  return () => clearInterval(timer);
+}
+
+function measureSlowdown(): number {
+  const startMs = performance.now();
+  const before = process.cpuUsage();
+  for (;;) {
+    const { user, system } = process.cpuUsage(before);
+    const usedMs = (user + system) / 1000;
+    if (usedMs >= COMPUTATION_MS) return (performance.now() - startMs) / usedMs;
+  }
+}
+
+function measureSpace(dir: string): Space {
+  const memory = process.availableMemory();
+  try {
+    const { bavail, bsize } = statfsSync(dir);
+    return { memory, "disk space": bavail * bsize };
+  } catch {
+    // The folder is gone, which the clusters will report.
+    return { memory, "disk space": 0 };
+  }
+}

@@ -1,0 +1,341 @@
+/**
+ * Walks: many outages in a row, with a few requests for each. Pure.
+ *
+ * Most defects of replication need a rare order of outages, and hardly any requests. A steady load
+ * even hides them, because each write brings the logs level and repairs what a fault has left.
+ *
+ * A step takes some nodes away, in place of those of the step before. It does not ask which node
+ * leads: if they were followers, the step ends at once and has cost nothing.
+ */
+
+import * as fc from "fast-check";
+import { majorityOf } from "../../checker/base/quorum.js";
+import { deriveSeed } from "../../checker/base/random.js";
+import { WALK } from "../../checker/run/run-record.js";
+import type { Fault } from "../../nemesis/fault.js";
+import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
+import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
+import type { Action, Trial } from "../core/trial.js";
+import { type Cast, createCast, type PlanInput, slowLinks } from "./cast.js";
+import { describeDraws } from "./drawn-faults.js";
+
+/** One step of a walk, as plain data. */
+interface Step {
+  readonly way: keyof typeof WAYS;
+  /** The nodes in a drawn order. The first `absent` are taken away. */
+  readonly nodes: readonly string[];
+  readonly absent: number;
+  /** The nodes that are killed and started again when the step begins. */
+  readonly restarts: readonly string[];
+  /** The latency of all links, as a share of `Cast.holdMs`. */
+  readonly latency: number;
+  /** So many writes go to the absent nodes. Their answers may come in a later step. */
+  readonly absentWrites: number;
+  readonly until: keyof typeof ENDS;
+  /** How many messages pass, if the step ends by counting them. */
+  readonly messages: number;
+  /** So many recent keys are read at the other nodes in the end. */
+  readonly reads: number;
+}
+
+interface Sides {
+  readonly away: readonly string[];
+  readonly present: readonly string[];
+}
+
+/** A way to take nodes away. */
+interface Way {
+  /** How often it is drawn, compared with the others. */
+  readonly weight: number;
+  readonly faults: (sides: Sides) => readonly Fault[];
+  /** Set if a leader may stay in office although it cannot serve, so that waiting is in vain. */
+  readonly isPartial?: true;
+}
+
+const cut = (grudge: Grudge): Fault => ({
+  f: "partition",
+  pattern: "by-hand",
+  grudge,
+  mode: "hold",
+});
+
+const cutBetween = (...sides: readonly (readonly string[])[]): Fault => cut(completeGrudge(sides));
+
+const cutOneWay = (senders: readonly string[], receivers: readonly string[]): Fault =>
+  cut(Object.fromEntries(receivers.map((receiver) => [receiver, senders])));
+
+const WAYS = {
+  "cut off": { weight: 8, faults: ({ away, present }) => [cutBetween(away, present)] },
+  killed: { weight: 1, faults: ({ away }) => [{ f: "kill", who: away }] },
+  paused: { weight: 1, faults: ({ away }) => [{ f: "pause", who: away }] },
+  // The nodes wake up alone, so that they hear from clients before they hear from their peers.
+  "paused and cut off": {
+    weight: 2,
+    faults: ({ away, present }) => [cutBetween(away, present), { f: "pause", who: away }],
+  },
+  "cannot send": { weight: 1, faults: ({ away, present }) => [cutOneWay(away, present)] },
+  "cannot receive": {
+    weight: 1,
+    faults: ({ away, present }) => [cutOneWay(present, away)],
+    isPartial: true,
+  },
+  // Two nodes compete for the others.
+  "cut off from one": {
+    weight: 2,
+    faults: ({ away, present }) => [cutBetween(away, present.slice(0, 1))],
+    isPartial: true,
+  },
+} satisfies { readonly [name: string]: Way };
+
+/** What ends a step. */
+interface End {
+  readonly weight: number;
+  /** `limitMs` is the time in which the present nodes should serve. */
+  readonly actions: (step: Step & Sides, times: { holdMs: number; limitMs: number }) => Action[];
+  readonly countsMessages?: true;
+}
+
+// The times of a walk are shares of `Cast.holdMs`, in which the timeouts of the cluster expire.
+/** A pair of nodes that is silent for so long exchanges no heartbeats. */
+const SILENCE = 0.1;
+/** For so long a step waits for a node that starts. It may need absent nodes to become ready. */
+const START = 0.2;
+/** For so long a step waits for the answers to its last reads. They may still come later. */
+const ANSWERS = 0.15;
+/** Within this time a request has reached its node. */
+const ARRIVAL = 0.01;
+/** Latency stretches an election, so that requests and faults arrive within it. */
+const LATENCIES = [0, 0, 0.005, 0.02];
+
+const ENDS = {
+  write: {
+    weight: 3,
+    actions: ({ present }, { limitMs }) => [{ repeat: "write", to: present, limitMs }],
+  },
+  read: {
+    weight: 3,
+    actions: ({ present }, { limitMs }) => [{ repeat: "read", to: present, limitMs }],
+  },
+  // In a sharded store, one write says nothing about the keys of the absent nodes.
+  "every key": { weight: 1, actions: (_, { limitMs }) => [{ until: "takeover", limitMs }] },
+  // The first messages after a silence are those of a timeout, such as a request for a vote.
+  "messages after a silence": {
+    weight: 3,
+    actions: ({ messages }, { holdMs }) => [
+      { pass: messages, silenceMs: Math.ceil(SILENCE * holdMs), limitMs: holdMs },
+    ],
+    countsMessages: true,
+  },
+  "messages after a write": {
+    weight: 3,
+    actions: ({ messages, present }, { holdMs }) => [
+      { send: "write", to: present, count: 1 },
+      { pass: messages, limitMs: holdMs },
+    ],
+    countsMessages: true,
+  },
+} satisfies { readonly [name: string]: End };
+
+const STEPS = 10;
+
+/** The kinds of faults that the walks of this test use. Empty if it cannot have walks. */
+export function listWalkKinds(input: PlanInput): readonly string[] {
+  const { nemesis, nodes } = input.test;
+  const isExcluded = {
+    partition: !nemesis.partitions.includes("one"),
+    // A node that keeps its data in memory must have caught up before another one is lost.
+    kill: createCast(input, { leader: null }).againstKillingAll !== undefined,
+    pause: false,
+    delay: false,
+  };
+  const kinds = Object.entries(isExcluded)
+    .filter(([kind, excluded]) => !excluded && nemesis.faults.includes(kind))
+    .map(([kind]) => kind);
+  return nodes.length > 1 && kinds.some((kind) => kind !== "delay") ? kinds : [];
+}
+
+/**
+ * Draws the walk with this number. The same test, seed and number give the same steps. Any four
+ * walks in a row have all kinds of `listWalkKinds`, which must not be empty.
+ */
+export function drawWalk(input: PlanInput, cast: Cast, number: number): Trial {
+  const kinds = listWalkKinds(input);
+  const dueKind = kinds[number % kinds.length];
+  const walks = describeSteps(input, cast)
+    .map((steps) => listActions(steps, { ...cast, nodes: input.test.nodes }))
+    .filter((actions) => actions.some((one) => "inject" in one && one.inject.f === dueKind));
+  const seed = deriveSeed(input.test.seed, number, WALK);
+  const [drawn] = fc.sample(walks, { seed, numRuns: 1, unbiased: true });
+
+  const actions = drawn!.map((action, turn) =>
+    "inject" in action ? { ...action, inject: applySettings(input, action.inject, turn) } : action,
+  );
+  return { name: WALK, isWalk: true, actions };
+}
+
+/**
+ * Draws a few of the values, from which all steps of one walk then draw. So a series of like steps,
+ * such as three without a write, is common (Groce et al., "Swarm Testing", ISSTA 2012, section 1).
+ */
+const someOf = <T>(values: readonly T[]): fc.Arbitrary<fc.Arbitrary<T>> =>
+  fc
+    .constantFrom(1, 2, 4)
+    .chain((length) =>
+      fc.array(fc.constantFrom(...values), { minLength: length, maxLength: length }),
+    )
+    .map((some) => fc.constantFrom(...some));
+
+/** Lists the name of each possible entry as often as its weight says. */
+const listByWeight = <Name extends string, Entry extends { readonly weight: number }>(
+  table: Readonly<Record<Name, Entry>>,
+  isPossible: (entry: Entry) => boolean,
+): readonly Name[] =>
+  // The tables above have no other keys.
+  (Object.keys(table) as Name[])
+    .filter((name) => isPossible(table[name]))
+    .flatMap((name) => Array.from({ length: table[name].weight }, () => name));
+
+/** The steps of all walks that this test allows. */
+function describeSteps(input: PlanInput, { failover }: Cast): fc.Arbitrary<readonly Step[]> {
+  const { nodes } = input.test;
+  const kinds = listWalkKinds(input);
+  const minority = Math.max(1, nodes.length - majorityOf(nodes.length));
+
+  const ways = listByWeight(WAYS, ({ faults }: Way) =>
+    faults({ away: [], present: [] }).every(({ f }) => kinds.includes(f)),
+  );
+  // To hold messages is to cut their links.
+  const canCount = kinds.includes("partition") && input.database.support.faults.countsMessages;
+  const ends = listByWeight(ENDS, (end: End) =>
+    end === ENDS["every key"] ? failover?.ms !== null : !end.countsMessages || canCount === true,
+  );
+
+  const mixes = fc.record({
+    way: someOf(ways),
+    absent: someOf([1, minority]),
+    // A start costs as much processor time as several steps without one.
+    hasRestart: someOf([false, false, false, false, false, kinds.includes("kill")]),
+    latency: someOf(kinds.includes("delay") ? LATENCIES : [0]),
+    absentWrites: someOf([0, 1, 1, 3, 8]),
+    until: someOf(ends),
+    reads: someOf([0, 6, 6]),
+  });
+  return mixes
+    .chain(({ hasRestart, ...mix }) => {
+      const restarts = fc.constantFrom(
+        nodes,
+        ...[...nodes, ...nodes, ...nodes].map((one) => [one]),
+      );
+      const step = fc.record({
+        ...mix,
+        nodes: fc.shuffledSubarray([...nodes], { minLength: nodes.length }),
+        restarts: hasRestart.chain((has) => (has ? restarts : fc.constant([]))),
+        messages: fc.constantFrom(1, 2, 2, 3, 4).map((count) => count * minority),
+      });
+      return fc.array(step, { minLength: STEPS, maxLength: STEPS });
+    })
+    .map(alternateNodes);
+}
+
+/** Taking the same node away again would change nothing, so such a step gets other nodes. */
+function alternateNodes(steps: readonly Step[]): readonly Step[] {
+  const result: Step[] = [];
+  for (const step of steps) {
+    const isRepeated = step.nodes[0] === result.at(-1)?.nodes[0];
+    result.push(isRepeated ? { ...step, nodes: step.nodes.toReversed() } : step);
+  }
+  return result;
+}
+
+/** Turns steps into the actions of a trial. `cast` must name nodes, and not roles. */
+function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
+  const { nodes, holdMs, failover } = cast;
+  const toMs = (share: number): number => Math.ceil(share * holdMs);
+
+  // A fault can only lose data that exists, so a write and a change come first.
+  const actions: Action[] = [
+    { load: { requests: "none" } },
+    { repeat: "write", to: nodes, limitMs: cast.limitMs },
+    { send: "write", to: nodes, count: 1, limitMs: holdMs },
+  ];
+
+  // New faults begin before the old ones end, so that the cluster cannot recover in between.
+  let active: readonly string[] = [];
+  const changeTo = (faults: readonly Fault[]): void => {
+    const wanted = new Map(faults.map((fault) => [JSON.stringify(fault), fault]));
+    for (const [as, inject] of wanted) if (!active.includes(as)) actions.push({ inject, as });
+    for (const revert of active) {
+      if (!wanted.has(revert)) actions.push({ revert, limitMs: toMs(START) });
+    }
+    active = [...wanted.keys()];
+  };
+
+  for (const step of steps) {
+    const way: Way = WAYS[step.way];
+    const end: End = ENDS[step.until];
+    const away = step.nodes.slice(0, step.absent);
+    const present = step.nodes.slice(step.absent);
+
+    const delays = step.latency === 0 ? [] : [slowLinks(cast, nodes, toMs(step.latency))];
+    const faults = [...way.faults({ away, present }), ...delays];
+    const isHalted = faults.some((fault) => "who" in fault);
+    const who = step.restarts.filter((node) => !isHalted || present.includes(node));
+    if (who.length > 0) changeTo([...faults, { f: "kill", who }]);
+    changeTo(faults);
+
+    // The first election may end in a tie, so there is time for a second.
+    const limitMs = way.isPartial || failover?.ms === null ? holdMs : 2 * holdMs;
+    if (step.absentWrites > 0) actions.push({ send: "write", to: away, count: step.absentWrites });
+    actions.push(...end.actions({ ...step, away, present }, { holdMs, limitMs }));
+
+    // Both sides are asked for the latest write. A paused node finds that request as it wakes up.
+    actions.push({ send: "read-latest", to: nodes, count: nodes.length, limitMs: toMs(ARRIVAL) });
+    changeTo(faults.filter(({ f }) => f !== "pause"));
+    if (step.reads > 0 && !end.countsMessages) {
+      actions.push({ send: "read", to: present, count: step.reads, limitMs: toMs(ANSWERS) });
+    }
+  }
+  return actions;
+}
+
+/**
+ * For each step of a walk, the positions of the actions that it needs: the beginning of the walk,
+ * its requests, and both ends of its faults. The actions of any of the steps are a walk again.
+ */
+export function findSteps(actions: readonly Action[]): readonly (readonly number[])[] {
+  const findEnds = (begin: number, name: string): readonly number[] => {
+    const end = actions.findIndex((one, i) => i > begin && "revert" in one && one.revert === name);
+    return end < 0 ? [begin] : [begin, end];
+  };
+
+  const beginning: number[] = [];
+  const steps: number[][] = [];
+  const active = new Map<string, readonly number[]>();
+  let isComplete = true;
+  for (const [i, action] of actions.entries()) {
+    if ("inject" in action) {
+      if (isComplete) steps.push([...beginning]);
+      isComplete = false;
+      active.set(action.as, findEnds(i, action.as));
+      steps.at(-1)!.push(...active.get(action.as)!);
+    } else if ("revert" in action) {
+      active.delete(action.revert);
+    } else {
+      (steps.at(-1) ?? beginning).push(i, ...[...active.values()].flat());
+      isComplete ||= "send" in action && action.send === "read-latest";
+    }
+  }
+  return steps.length === 0 ? [beginning] : steps;
+}
+
+/** Gives a fault the signal or the kind of cut that the test asks for. */
+function applySettings(input: PlanInput, fault: Fault, turn: number): Fault {
+  const [drawn] = drawFaults([fault.f], { ...describeDraws(input), forMs: 1, turn });
+  if (fault.f === "kill" && drawn?.f === "kill" && drawn.signal) {
+    return { ...fault, signal: drawn.signal };
+  }
+  if (fault.f === "partition" && drawn?.f === "partition" && drawn.mode) {
+    return { ...fault, mode: drawn.mode };
+  }
+  return fault;
+}

@@ -1,0 +1,16 @@
+import { loadDatabase } from "../../src/config/load.js";
+import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
+import { requirePlan } from "../../src/config/plan.js";
+
+/** Plans a test of an HTTP store whose definition has these further fields. */
+export async function planStore(
+  definition: object,
+  options: object = { trials: "all" },
+  seed = 1,
+): Promise<PlannedTest> {
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  const start = { command: "store", args: ["{port}", "{data}", "{peers}"] };
+  const loaded = await loadDatabase({ name: "store", start, http, ...definition }, ".");
+  if (!loaded.ok) throw new Error(loaded.problems.join("; "));
+  return requirePlan(withOptions(loaded.value, { network: "proxies", ...options }), seed);
+}

@@ -1,0 +1,126 @@
+/** What walks are drawn, and what they show on simulated stores. */
+
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { createPlan } from "../../src/config/choose-plan.js";
+import type { PlannedTest } from "../../src/config/loaded-test.js";
+import { runTest } from "../../src/config/run-test.js";
+import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
+import { findSteps } from "../../src/plan/walk.js";
+import { createNumbering } from "../../src/plan/written-plan.js";
+import { planReference } from "../config/plan-test.js";
+import { planStore } from "./plan-store.js";
+
+const arrange = (planned: PlannedTest, failoverMs = 1000) =>
+  createPlan(planned).arrange!({ leader: "n1", failover: { ms: failoverMs } });
+
+function drawWalks(planned: PlannedTest, failoverMs?: number): readonly Trial[] {
+  const { drawWalk } = arrange(planned, failoverMs);
+  return Array.from({ length: 20 }, (_, number) => drawWalk(number));
+}
+
+const listActions = (walks: readonly Trial[]) => walks.flatMap(({ actions }) => actions);
+const listKinds = (walks: readonly Trial[]): string =>
+  [...new Set(listFaults(walks).map(({ fault }) => fault.f))].sort().join();
+
+/** Each request of a walk, with the names of the faults that are in effect when it is sent. */
+function listRequests(actions: readonly Action[]): ReadonlyMap<Action, readonly string[]> {
+  const active = new Set<string>();
+  const requests = new Map<Action, readonly string[]>();
+  for (const action of actions) {
+    if ("inject" in action) active.add(action.as);
+    else if ("revert" in action) expect(active.delete(action.revert)).toBe(true);
+    else requests.set(action, [...active]);
+  }
+  return requests;
+}
+
+test("the seed and the number decide a walk, which is plain data", async () => {
+  const draw = async (seed: number) => drawWalks(await planStore({}, undefined, seed));
+  const walks = await draw(1);
+
+  expect(JSON.parse(JSON.stringify(walks))).toEqual(await draw(1));
+  expect(new Set([...walks, ...(await draw(2))].map((one) => JSON.stringify(one))).size).toBe(40);
+});
+
+test("a walk has no load, no roles, no aim and no recovery", async () => {
+  for (const { actions, hasRoles, aims } of drawWalks(await planStore({}))) {
+    expect([hasRoles, aims]).toEqual([undefined, undefined]);
+    expect(actions.filter((one) => "load" in one)).toEqual([{ load: { requests: "none" } }]);
+    expect(actions).not.toContainEqual({ until: "recovery" });
+  }
+});
+
+test.each(["pause", "kill", "partition,pause", "delay,kill,partition,pause"])(
+  "with the faults %s, walks have no other kind, and the first four have each",
+  async (nemesis) => {
+    const walks = drawWalks(await planStore({}, { nemesis, trials: "all" }));
+    expect([listKinds(walks), listKinds(walks.slice(0, 4))]).toEqual([nemesis, nemesis]);
+    expect(listActions(walks).some((one) => "pass" in one)).toBe(nemesis.includes("partition"));
+  },
+);
+
+test.each([
+  ["pause", "delay,kill,partition"],
+  ["kill-all", "delay,partition,pause"],
+])("if the definition excludes %s, walks have only %s", async (excluded, kinds) => {
+  expect(listKinds(drawWalks(await planStore({ withoutFaults: [excluded] })))).toBe(kinds);
+});
+
+test("of five nodes, a step takes one or two away", async () => {
+  const walks = drawWalks(await planStore({}, { nodes: 5, nemesis: "pause", trials: "all" }));
+  const sizes = listFaults(walks).map(({ fault }) => ("who" in fault ? fault.who.length : 0));
+  expect(new Set(sizes)).toEqual(new Set([1, 2]));
+});
+
+test("a step has time for a slow failover", async () => {
+  const actions = listActions(drawWalks(await planStore({}), 15_000));
+  const limits = actions.flatMap((one) => ("repeat" in one || "pass" in one ? one.limitMs : []));
+  expect(Math.min(...limits)).toBeGreaterThan(15_000);
+});
+
+test("where kvtest does not carry the traffic, walks count no messages, and the result says so", async () => {
+  const direct = await planStore({}, { network: "direct", trials: "all" });
+
+  expect(listKinds(drawWalks(direct))).toBe("kill,pause");
+  expect(listActions(drawWalks(direct)).filter((one) => "pass" in one)).toEqual([]);
+  expect(arrange(direct).untested).toContainEqual(UNCOUNTED_MESSAGES);
+  expect(arrange(await planStore({})).untested).not.toContainEqual(UNCOUNTED_MESSAGES);
+});
+
+test("whichever steps are left out, the requests of the others meet the same faults", async () => {
+  for (const { actions } of drawWalks(await planStore({})).map(createNumbering())) {
+    const steps = findSteps(actions);
+    expect([steps.length, new Set(steps.flat()).size]).toEqual([10, actions.length]);
+
+    const original = listRequests(actions);
+    const keepsFaults = (kept: typeof steps): void => {
+      const shorter = actions.filter((_, i) => kept.some((step) => step.includes(i)));
+      for (const [request, faults] of listRequests(shorter)) {
+        expect(faults).toEqual(original.get(request));
+      }
+    };
+    fc.assert(fc.property(fc.subarray([...steps]), keepsFaults), { numRuns: 3 });
+  }
+});
+
+const simulate = (options: object) =>
+  runTest(planReference({ simulate: true, nodes: 3, rate: 20, trials: "walk", ...options }, 1), {
+    out: null,
+  });
+
+test.each([
+  ["elections among five nodes", { mode: "raft", nodes: 5 }],
+  ["a fixed leader", { mode: "leader" }],
+  ["no leader", { mode: "abd" }],
+  ["eventual consistency", { mode: "quorum", readQuorum: 1, writeQuorum: 1, expect: "converges" }],
+  ["transactions", { mode: "leader", workload: "list-append" }],
+])("a correct store with %s passes its walks", async (_, options) => {
+  const { verdict } = await simulate(options);
+  expect(verdict.status, verdict.because).toBe("valid");
+});
+
+test("walks catch a leader that answers reads after it was replaced", async () => {
+  const { verdict } = await simulate({ mode: "raft", set: { bug: "raft-no-read-index" } });
+  expect(verdict.status).toBe("invalid");
+});
