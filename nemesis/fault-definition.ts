@@ -100,8 +100,6 @@ export interface DrawContext extends Draws {
    * each.
    */
   readonly patterns: readonly PartitionPattern[];
-  /** The nodes of each data centre, for the pattern `datacenter`. */
-  readonly datacenters?: readonly (readonly NodeName[])[];
   /**
    * The node that all traffic between nodes goes through, such as a fixed leader. Every partition
    * then cuts one of its links.

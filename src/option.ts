@@ -220,16 +220,6 @@ export const decimal = (bounds: Bounds) =>
     text === "" ? undefined : within(Number(text), bounds),
   );
 
-/** Parses a percentage such as "5" or "5 %" to a share of 1, here 0.05. */
-export const PERCENT = defineType<number | `${number}%`, number>(
-  "<percent>",
-  "0 to 100 percent",
-  (text) =>
-    text === ""
-      ? undefined
-      : within(Number(text.replace(/(?<=\d) *%$/, "")) / 100, { min: 0, max: 1 }),
-);
-
 const MS_PER_UNIT: { readonly [unit: string]: number } = {
   ms: 1,
   s: 1000,

@@ -69,7 +69,7 @@ export interface Figures extends Service {
   readonly latency: Latency | null;
 }
 
-/** The figures of the operations that one node got, or that one data centre's clients sent. */
+/** The figures of the operations that one node got. */
 export interface PlaceFigures extends Service {
   readonly name: string;
   readonly latency: Latency | null;
@@ -103,7 +103,6 @@ export interface KindFigures extends Figures {
   readonly outages: readonly TimeRange[];
   readonly trials: readonly TrialFigures[];
   readonly nodes: readonly PlaceFigures[];
-  readonly datacenters: readonly PlaceFigures[];
   /** Up to 60 windows of equal length. Those without a latency are left out. */
   readonly windows: readonly LatencyWindow[];
 }

@@ -256,10 +256,9 @@ class Selection {
   }
 
   measureAll(): KindFigures {
-    const { span, client } = this.#samples;
+    const { span } = this.#samples;
     const duringFaults = this.measure("faults");
     const visibleMs = span === null ? Infinity : VISIBLE_SHARE * lengthOf(span);
-    const places = readRunRecord(this.#history)?.load?.datacenters ?? [];
     const byTrial = this.#trials.map(({ rows }) => rows);
     const { seen } = this.#bound(this.#outages, []);
 
@@ -274,10 +273,7 @@ class Selection {
       trials: this.#trials.flatMap(({ trial, rows }) =>
         trial.name === "" ? [] : this.#measureTrial(trial, rows),
       ),
-      nodes: this.#measurePlaces(byTrial, this.#nameNode),
-      datacenters: this.#measurePlaces(byTrial, (row) => places[client[row]!]).toSorted(
-        (a, b) => places.indexOf(a.name) - places.indexOf(b.name),
-      ),
+      nodes: this.#measureNodes(byTrial),
       windows:
         span === null ? [] : measureWindows(this.#samples, this.#rows, { ...span, count: WINDOWS }),
     };
@@ -387,7 +383,7 @@ class Selection {
       name: trial.name,
       ...this.#measureService(isMeasured ? rows.filter(counts) : [], outages, periods),
       hasStopped: stops(seen) === stops(possible) ? stops(seen) : null,
-      nodes: this.#measurePlaces([rows], this.#nameNode, { counts, periods }),
+      nodes: this.#measureNodes([rows], { counts, periods }),
     };
   }
 
@@ -397,13 +393,12 @@ class Selection {
     return nodes[node[row] ?? -1];
   };
 
-  /** Measures each place separately. A place is a node or a data centre, as `placeOf` names it. */
-  #measurePlaces(
+  /** Measures each node separately. */
+  #measureNodes(
     byTrial: readonly (readonly number[])[],
-    placeOf: (row: number) => string | undefined,
     { counts, periods }: Scope = { counts: () => true, periods: this.#samples.periods },
   ): readonly PlaceFigures[] {
-    const groups = byTrial.map((rows) => groupRows(rows, placeOf));
+    const groups = byTrial.map((rows) => groupRows(rows, this.#nameNode));
     const names =
       this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];
 

@@ -235,8 +235,6 @@ const load = z.object({
   timeLimitMs: z.number(),
   /** Operations per second; null for as many as possible, in which case none is ever due. */
   rate: orNull(z.number()),
-  /** The data centre of each client; empty if there is only one data centre. */
-  datacenters: texts,
 });
 
 /** What the history records when a run begins. */

@@ -107,22 +107,16 @@ export const PARTITION: FaultDefinition<typeof fields> = {
   },
 };
 
-/**
- * The patterns that a statement can name. A statement has no pattern for data centres, and lists
- * them as groups of nodes instead.
- */
-const PATTERNS = PARTITION_PATTERNS.filter((pattern) => pattern !== "datacenter");
-
 function parsePartition(subject: string, options: StatementOptions): PartitionSubject {
   const { nodes, seed, index } = options;
-  const pattern = PATTERNS.find((known) => known === subject);
+  const pattern = PARTITION_PATTERNS.find((known) => known === subject);
   if (pattern !== undefined) {
     return { pattern, grudge: drawGrudge(pattern, nodes, createDraw(seed, index, "script")) };
   }
 
   if (!subject.includes("|")) {
     throw new StatementError(
-      `"partition ${subject}": expected groups such as n1 | n2,n3, or a pattern: ${PATTERNS.join(", ")}`,
+      `"partition ${subject}": expected groups such as n1 | n2,n3, or a pattern: ${PARTITION_PATTERNS.join(", ")}`,
     );
   }
 
@@ -184,12 +178,11 @@ function createGrudge(links: readonly LinkName[]): Grudge {
  * partitions.
  */
 function drawPartition(context: DrawContext): Values<typeof fields> {
-  const { patterns, seed, turn, nodes, pick, datacenters, hub } = context;
+  const { patterns, seed, turn, nodes, pick, hub } = context;
   const order = shuffle(patterns, createDraw(seed, 0, "partition"), "shapes");
   const pattern = order[turn % patterns.length]!;
-  const drawn = drawGrudge(pattern, nodes, pick, datacenters);
-  const grudge =
-    drawn === "isolate-leader" || pattern === "datacenter" ? drawn : includeHub(drawn, hub);
+  const drawn = drawGrudge(pattern, nodes, pick);
+  const grudge = drawn === "isolate-leader" ? drawn : includeHub(drawn, hub);
   return {
     pattern,
     grudge,

@@ -26,7 +26,6 @@ export const PARTITION_PATTERNS = [
   "leader",
   "minority-third",
   "clients",
-  "datacenter",
 ] as const;
 export type PartitionPattern = (typeof PARTITION_PATTERNS)[number];
 
@@ -57,7 +56,6 @@ export const NODES_MIN: Readonly<Record<PartitionPattern, number>> = {
   leader: 2,
   "minority-third": 4,
   clients: 1,
-  datacenter: 2,
 };
 
 /** Cuts all links between different components. Nodes in no component are not affected. */
@@ -105,14 +103,12 @@ export function drawGrudge(
   pattern: PartitionPattern,
   nodes: readonly NodeName[],
   pick: LabelledDraw,
-  datacenters: readonly (readonly NodeName[])[] = [],
 ): Grudge | "isolate-leader" {
   if (pattern === "leader") return "isolate-leader";
-  if (pattern === "datacenter") return isolateOne(datacenters, pick);
   return PATTERNS[pattern](shuffle(nodes, pick, "order"), pick);
 }
 
-type OrderedPattern = Exclude<PartitionPattern, "leader" | "datacenter">;
+type OrderedPattern = Exclude<PartitionPattern, "leader">;
 
 /** The grudge of each pattern for nodes in random order. */
 const PATTERNS: Readonly<
@@ -164,12 +160,6 @@ function cutOneWay(order: readonly NodeName[], pick: LabelledDraw): Grudge {
   const others = order.filter((other) => other !== node);
   if (pick("direction") < 0.5) return { [node]: others };
   return Object.fromEntries(others.map((other) => [other, [node]]));
-}
-
-/** Cuts one of these groups off from the others. Nodes in no group are not affected. */
-function isolateOne(groups: readonly (readonly NodeName[])[], pick: LabelledDraw): Grudge {
-  const alone = pickOne(groups, pick("datacenter"));
-  return completeGrudge([alone, groups.filter((group) => group !== alone).flat()]);
 }
 
 /** Cuts requests to these nodes (a third of the draws), their answers (a third), or both. */

@@ -556,8 +556,8 @@ function chooseUsualSweep(flags: Flags): Setting {
   const count = Number(nodes ?? usual?.nodes);
   if (usual === undefined || isComparing || !(count > 1)) return {};
 
-  const { database, placement } = splitSettings(normalizeOptions({ set }, () => undefined));
-  const isCustomized = hosts !== undefined || Object.keys({ ...database, ...placement }).length > 0;
+  const { database } = splitSettings(normalizeOptions({ set }, () => undefined));
+  const isCustomized = hosts !== undefined || Object.keys(database).length > 0;
   if (isCustomized) return {};
 
   const axes = usual.axes(count);

@@ -9,7 +9,6 @@ import { formatTable, toKebabCase } from "../../checker/base/text.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { FAULT_SETTINGS } from "../config/faults.js";
 import {
-  DATACENTER_SETTINGS,
   NEMESIS_OPTIONS,
   type GivenOptions,
   TEST_OPTIONS,
@@ -122,7 +121,6 @@ export function shortenHelp(command: Command, specs: Options, examples: string):
       ...modes.map((mode) => formatSettings(`--mode ${mode}`, MODES[mode].settings)),
       modes.length === 0 ? "" : formatSettings("all modes", SHARED_SETTINGS),
       formatBugs(modes),
-      isAll() ? formatSettings("data centres", DATACENTER_SETTINGS) : "",
       ...[...WORKLOADS]
         .filter(([name]) => "workload" in specs && (isAll() || valuesOf("workload").includes(name)))
         .map(([name, { options }]) =>

@@ -22,12 +22,11 @@ import {
 import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { poll } from "../../nemesis/timeout.js";
 import type { StartContext } from "../core/database.js";
-import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import { countMissing, type Log, logWait } from "../core/log.js";
 import type { NetworkKind } from "../core/network.js";
 import type { TestCluster } from "../core/test-cluster.js";
-import { type FaultNeeds, mergeNeeds, NO_NEEDS } from "../core/trial.js";
+import { type FaultNeeds, NO_NEEDS } from "../core/trial.js";
 import { ALLOW_MORE_TIME } from "./explain-not-ready.js";
 import type { NodeSpec } from "./launch.js";
 import { type Host, openLocalHost } from "./local-host.js";
@@ -39,10 +38,6 @@ import type { RemoteHost } from "./remote-host.js";
 
 /** Why a node may exit while it is not a member. */
 const REMOVED = "it was removed from the cluster";
-
-/** The distance between data centres is a delay of their links. */
-const addDistance = (needs: FaultNeeds): FaultNeeds =>
-  mergeNeeds(needs, { kinds: ["delay"], distributions: ["uniform"], clients: [] });
 
 /**
  * The longest that a node waits for a node in its `soonAfter` to become ready, or for a node in its
@@ -80,8 +75,6 @@ export interface ClusterOptions {
   readonly needs?: FaultNeeds;
   /** The single clients that get links of their own. Default: none. */
   readonly clients?: readonly string[];
-  /** Default: all nodes are in one data centre. */
-  readonly datacenters?: DatacenterConfig;
   /**
    * When this signal is aborted while the nodes start, the nodes are stopped, and the start fails.
    * Default: never.
@@ -135,9 +128,6 @@ export class Cluster implements TestCluster {
     try {
       const ports = await program.ports(options.nodes.length);
       network = await openNetwork(options, program, ports);
-      if (options.datacenters !== undefined) {
-        await setDistances(network, options.nodes, options.datacenters);
-      }
       nodes = await openNodes(options, { hosts, program, network, ports });
     } catch (error) {
       // An error while closing must not hide the error of the set-up.
@@ -298,7 +288,7 @@ export class Cluster implements TestCluster {
   }
 
   /**
-   * Opens a stream to the node. It takes the links of `from`, which is a node or a single client,
+   * Opens a stream to the node. It takes the links of `from`, which is a single client,
    * and by default the links that all clients share.
    */
   connect(node: string, from?: string): Duplex {
@@ -483,13 +473,13 @@ export function listHosts({ nodes, dir, journal, hosts }: ClusterOptions): reado
   return nodes.map(() => host);
 }
 
-/** Opens the network between the nodes, with what the faults and the data centres need. */
+/** Opens the network between the nodes, with what the faults need. */
 function openNetwork(
   options: ClusterOptions,
   program: NodeProgram,
   ports: readonly number[],
 ): Promise<ClusterNetwork> {
-  const { nodes, clients, datacenters, needs = NO_NEEDS } = options;
+  const { nodes, clients, needs = NO_NEEDS } = options;
   return openClusterNetwork(options.network ?? "proxies", {
     nodes,
     clients,
@@ -500,7 +490,7 @@ function openNetwork(
     recordMessages: options.recordMessages ?? false,
     loopbackPorts: program.expectsLoopback === true ? ports : undefined,
     hosts: options.hosts ?? [],
-    needs: datacenters === undefined ? needs : addDistance(needs),
+    needs,
   });
 }
 
@@ -562,20 +552,6 @@ async function openNodes(
   return nodes;
 }
 
-async function setDistances(
-  { faults }: ClusterNetwork,
-  nodes: readonly string[],
-  datacenters: DatacenterConfig,
-): Promise<void> {
-  const links = nodes.flatMap((from) =>
-    nodes.filter((to) => to !== from).map((to) => ({ from, to })),
-  );
-  for (const { from, to } of links) {
-    const distance = distanceBetween(datacenters, from, to);
-    if (distance !== null) await faults?.delay?.(from, to, distance);
-  }
-}
-
 /**
  * Opens the hardware of each node. If that fails for one node, closes the hardware of the others.
  */
@@ -606,7 +582,6 @@ export const describePlacement = ({
 }: StartContext): ClusterOptions => ({
   nodes: test.nodes,
   network: test.network,
-  datacenters: test.datacenters,
   needs,
   clients: needs.clients,
   dir,

@@ -42,7 +42,7 @@ export interface ClusterNetwork {
   address(from: string, to: string, port: number): Address;
   /**
    * Opens a client connection to the node from this process. It takes the link of `from`, which is
-   * one of `clients` or, in a network of proxies, a node.
+   * one of `clients`.
    */
   dial(to: string, port: number, from?: string): Duplex;
   place(node: string): NodePlacement;
@@ -167,7 +167,7 @@ async function openProxyNetwork({
     canBeBypassed: true,
     hostOf: () => HOST,
     address: (from, to) => links.address(from, to),
-    dial: (to, _, from = CLIENTS) => connect({ ...links.address(from, to), noDelay: true }),
+    dial: (to) => connect({ ...links.address(CLIENTS, to), noDelay: true }),
     place: () => ({}),
     setListenAddress: (node, at) =>
       links.setUpstream(node, at === null ? null : { host: HOST, ...at }),

@@ -3,7 +3,6 @@
  * supports the plan.
  */
 
-import { invalidValue } from "../../checker/base/text.js";
 import { definitionOf, listClients, nameFault, type TimedFault } from "../../nemesis/fault.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { DRAWN_KINDS, drawFaults } from "../../nemesis/schedule/draw-faults.js";
@@ -37,11 +36,10 @@ import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
  */
 export function readNemesis(
   options: GivenOptions,
-  test: Pick<TestSpec, "nodes" | "datacenters"> &
-    Pick<NemesisConfig, "own" | "leaseMs" | "intervalMs">,
+  test: Pick<TestSpec, "nodes"> & Pick<NemesisConfig, "own" | "leaseMs" | "intervalMs">,
   problems: string[],
 ): NemesisConfig {
-  const { nodes, datacenters, own, leaseMs, intervalMs } = test;
+  const { nodes, own, leaseMs, intervalMs } = test;
   const { nemesis, faults: script, trials } = readOptions(NEMESIS_OPTIONS, options, problems);
   const random = trials?.join() === RANDOM_TRIALS;
 
@@ -75,16 +73,10 @@ export function readNemesis(
   }
 
   // The settings have the types that their schemas return.
-  const {
-    "partition.patterns": patterns,
-    "partition.between": between,
-    ...ranges
-  } = settings as FaultParams & {
+  const { "partition.patterns": patterns, ...ranges } = settings as FaultParams & {
     readonly "partition.patterns"?: readonly PartitionPattern[];
-    readonly "partition.between"?: readonly string[];
   };
-  const partitions =
-    patterns ?? (datacenters === undefined ? listUsualPatterns(nodes) : ["datacenter"]);
+  const partitions = patterns ?? listUsualPatterns(nodes);
 
   const needsPeers = faults.filter(
     (kind) =>
@@ -97,17 +89,8 @@ export function readNemesis(
     );
   }
 
-  // A delayed link would lose its distance when the fault ends.
-  if (datacenters !== undefined && faults.includes("delay")) {
-    problems.push(
-      "--nemesis delay cannot be combined with --set datacenters (use --set wan-delay and --set wan-jitter)",
-    );
-  }
-
-  const places = Object.keys(datacenters?.nodes ?? {});
-  if (between !== undefined) problems.push(...findBetweenProblems(between, places));
   if (faults.includes("partition") && nodes.length > 1) {
-    problems.push(...findPatternProblems(partitions, nodes, places));
+    problems.push(...findPatternProblems(partitions, nodes));
   }
 
   const params = Object.entries(ranges).filter(([, value]) => value !== undefined);
@@ -115,7 +98,6 @@ export function readNemesis(
     faults,
     ...(own && own.length > 0 && { own }),
     partitions,
-    between,
     leaseMs,
     ...(params.length > 0 && { params: Object.fromEntries(params) }),
     ...(trials && !random && { trials }),
@@ -125,32 +107,11 @@ export function readNemesis(
   };
 }
 
-/** `partition.between` must name two of the data centres, whose names are `places`. */
-function findBetweenProblems(between: readonly string[], places: readonly string[]): string[] {
-  const named = places.filter((place) => between.includes(place));
-  if (between.length === 2 && named.length === 2) return [];
-
-  if (places.length < 2) {
-    return [`--set partition.between=${between.join()} requires --set datacenters`];
-  }
-  const expected = `expected two of ${places.join(", ")}`;
-  return [invalidValue("--set partition.between", between.join(), expected)];
-}
-
-/** Each pattern of partition needs a least number of nodes or data centres. */
-function findPatternProblems(
-  patterns: readonly PartitionPattern[],
-  nodes: readonly string[],
-  places: readonly string[],
-): string[] {
-  return patterns.flatMap((pattern) => {
-    const isDatacenter = pattern === "datacenter";
-    if ((isDatacenter ? places : nodes).length >= NODES_MIN[pattern]) return [];
-
-    const unit = isDatacenter ? "data centres" : "nodes";
-    return `the partition "${pattern}" requires at least ${NODES_MIN[pattern]} ${unit}`;
-  });
-}
+/** Each pattern of partition needs a least number of nodes. */
+const findPatternProblems = (patterns: readonly PartitionPattern[], nodes: readonly string[]) =>
+  patterns
+    .filter((pattern) => nodes.length < NODES_MIN[pattern])
+    .map((pattern) => `the partition "${pattern}" requires at least ${NODES_MIN[pattern]} nodes`);
 
 /** The kinds of faults that act on the links between nodes. */
 const LINK_KINDS = DRAWN_KINDS.filter(

@@ -10,7 +10,6 @@ import {
   timeRange,
   numberRange,
   someOf,
-  list,
   type Options,
   type Given,
   type Inputs,
@@ -38,7 +37,6 @@ const SETTINGS = {
       "which links are cut (default: the usual patterns that fit the number of nodes)",
       someOf(PARTITION_PATTERNS),
     ),
-    between: option("partition only these two data centres", list(), { placeholder: "<a,b>" }),
     modes: option("how a cut link behaves (default: drop)", someOf(CUT_MODES)),
   },
   flap: {

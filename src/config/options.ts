@@ -13,7 +13,6 @@ import {
   defineType,
   integer,
   option,
-  PERCENT,
   duration,
   orWord,
   decimal,
@@ -73,25 +72,6 @@ export const CLUSTER_OPTIONS = {
     { placeholder: "<n>", group: "Cluster:" },
   ),
   ...REFERENCE_OPTIONS,
-};
-
-/** The settings that spread the nodes of any database over data centres. */
-export const DATACENTER_SETTINGS = {
-  datacenters: option(
-    "places the nodes, such as eu=3,us=3,asia=1; the first one has the leader",
-    list(),
-    {
-      placeholder: "<sizes>",
-    },
-  ),
-  wanDelay: option(
-    "round trips between data centres, such as eu-us=80,eu-asia=160 (default: none)",
-    list(),
-    {
-      placeholder: "<ms>",
-    },
-  ),
-  wanJitter: option("maximum deviation of these delays", PERCENT, { default: "10%" }),
 };
 
 export const LOAD_OPTIONS = {
@@ -249,7 +229,7 @@ export function normalizeOptions(
 
 /**
  * Splits a value of `--set` into its settings: "a=1,b=2" has two, and "a=1,2" has one. A value that
- * has pairs itself, as in "datacenters=eu=3,us=3", takes the rest of the text.
+ * has pairs itself, as in "weights=a=3,b=1", takes the rest of the text.
  */
 function splitPairs(given: string): readonly string[] {
   const parts = given.split(/, *(?=[\w.-]+=)/);
@@ -303,7 +283,7 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   const choosesFaults = has("nemesis") || has("faults");
   if (choosesFaults) replaced.push("nemesis", "faults", "trials");
   if (PLAN_OPTIONS.some(has)) replaced.push(...PLAN_OPTIONS);
-  if (has("hosts") || has("endpoints") || isNamed("datacenters")) replaced.push("nodes");
+  if (has("hosts") || has("endpoints")) replaced.push("nodes");
 
   const inherited = base.set ?? {};
   const set = { ...omit(inherited, Object.keys(inherited).filter(isNamed)), ...given.set };
@@ -316,22 +296,19 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
 
 export const WORKLOAD_PREFIX = "workload.";
 
-/** Sorts `set` by its owners: `workload.keys`, `delay.latency`, `wan-delay`, and the database. */
+/** Sorts `set` by its owners: `workload.keys`, `delay.latency`, and the database. */
 export function splitSettings({ set = {} }: GivenOptions): {
-  readonly [owner in "database" | "workload" | "faults" | "placement"]: Given;
+  readonly [owner in "database" | "workload" | "faults"]: Given;
 } {
   const parts = {
     database: new Map(),
     workload: new Map(),
     faults: new Map(),
-    placement: new Map(),
   };
   for (const [name, value] of Object.entries(set)) {
     if (value === undefined) continue;
     if (name.startsWith(WORKLOAD_PREFIX)) {
       parts.workload.set(name.slice(WORKLOAD_PREFIX.length), value);
-    } else if (findOption(DATACENTER_SETTINGS, name) !== undefined) {
-      parts.placement.set(toKebabCase(name), value);
     } else {
       parts[isFaultSetting(name) ? "faults" : "database"].set(name, value);
     }
@@ -340,7 +317,6 @@ export function splitSettings({ set = {} }: GivenOptions): {
     database: Object.fromEntries(parts.database),
     workload: Object.fromEntries(parts.workload),
     faults: Object.fromEntries(parts.faults),
-    placement: Object.fromEntries(parts.placement),
   };
 }
 

@@ -4,25 +4,15 @@
 
 import { UsageError } from "../core/usage-error.js";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
-import { NODE_NAME } from "../../nemesis/system.js";
 import type { Placement, Database } from "../core/database.js";
-import type { DatacenterConfig } from "../core/datacenters.js";
-import { nameNodes, NODES_MAX } from "../core/test-spec.js";
-import {
-  type Values,
-  readOptions,
-  type Given,
-  formatValue,
-  parseValue,
-  duration,
-} from "../option.js";
+import { nameNodes } from "../core/test-spec.js";
+import { type Values, readOptions, type Given, formatValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
 import {
   HOST_OPTIONS,
   type GivenOptions,
   CLUSTER_OPTIONS,
-  DATACENTER_SETTINGS,
   PLACEMENT_OPTIONS,
   splitSettings,
 } from "./options.js";
@@ -66,28 +56,9 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
     problems.push(`--network ${read.network} cannot be combined with --hosts`);
   }
 
-  const settings = splitSettings(options).placement;
-  const datacenters = readDatacenters(settings, problems);
-  const placed = datacenters && Object.values(datacenters.nodes).flat();
-  const chosen = hosts === undefined ? (nodes ?? placed) : nameNodes(hosts.length);
-  if (placed !== undefined && placed.length !== chosen?.length) {
-    problems.push(
-      `--nodes ${chosen?.length} does not match --set datacenters=${formatValue(settings["datacenters"])}, which has ${placed.length} nodes`,
-    );
-  }
-
-  const network = hosts === undefined ? read.network : "hosts";
-  if (datacenters !== undefined && (network ?? "proxies") !== "proxies") {
-    const option = hosts === undefined ? `--network ${network}` : "--hosts";
-    problems.push(
-      `${option} cannot be combined with --set datacenters (only proxies delay messages between them)`,
-    );
-  }
-
   return {
-    nodes: chosen,
-    datacenters,
-    network,
+    nodes: hosts === undefined ? nodes : nameNodes(hosts.length),
+    network: hosts === undefined ? read.network : "hosts",
     simulated: read.simulate,
     bin: read.dbBin,
     image: read.dbImage,
@@ -128,81 +99,6 @@ export function readDatabaseSettings(
     }
   }
   return Object.fromEntries(settings);
-}
-
-function readDatacenters(settings: Given, problems: string[]): DatacenterConfig | undefined {
-  const { datacenters, wanDelay, wanJitter } = readOptions(
-    DATACENTER_SETTINGS,
-    settings,
-    problems,
-    "--set ",
-  );
-  if (datacenters === undefined) {
-    for (const [name, value] of Object.entries(settings)) {
-      problems.push(`--set ${name}=${formatValue(value)} requires --set datacenters`);
-    }
-    return undefined;
-  }
-
-  const givenJitter = settings["wan-jitter"];
-  if (givenJitter !== undefined && wanDelay === undefined) {
-    problems.push(`--set wan-jitter=${formatValue(givenJitter)} requires --set wan-delay`);
-  }
-
-  const nodes = placeNodes(datacenters, problems);
-  if (nodes === null) return undefined;
-  return { nodes, roundTrips: readRoundTrips(wanDelay, nodes, problems), jitter: wanJitter };
-}
-
-/** Gives each data centre of `--set datacenters` its nodes. Returns null after adding a problem. */
-function placeNodes(
-  datacenters: readonly string[],
-  problems: string[],
-): DatacenterConfig["nodes"] | null {
-  const nodes: { [name: string]: readonly string[] } = {};
-  let count = 0;
-  for (const part of datacenters) {
-    const [, name, digits] = /^([A-Za-z][\w.]*)=(\d+)$/.exec(part) ?? [];
-    const size = Number(digits);
-    const isNewName = name !== undefined && nodes[name] === undefined && NODE_NAME.test(name);
-    if (!isNewName || size < 1 || count + size > NODES_MAX) {
-      const expected = "expected names with numbers of nodes, such as eu=3,us=3,asia=1";
-      problems.push(invalidValue("--set datacenters", datacenters.join(), expected));
-      return null;
-    }
-
-    nodes[name] = nameNodes(count + size).slice(count);
-    count += size;
-  }
-  return nodes;
-}
-
-/** Reads the parts of `--set wan-delay`, such as eu-us=80. */
-function readRoundTrips(
-  wanDelay: readonly string[] | undefined,
-  nodes: DatacenterConfig["nodes"],
-  problems: string[],
-): DatacenterConfig["roundTrips"] {
-  return [...new Set(wanDelay)].flatMap((part, i, parts): DatacenterConfig["roundTrips"] => {
-    const [, a = "", b = "", time] = /^([^-=]+)-([^-=]+)=(.+)$/.exec(part) ?? [];
-    if (nodes[a] === undefined || nodes[b] === undefined || a === b) {
-      const names = Object.keys(nodes).join(", ");
-      const expected = `expected two data centres and ms, such as eu-us=80, among ${names}`;
-      problems.push(invalidValue("--set wan-delay", part, expected));
-      return [];
-    }
-    if (parts.slice(0, i).some((earlier) => earlier.startsWith(`${a}-${b}=`))) {
-      problems.push(`--set wan-delay: ${a}-${b} has several values (expected one)`);
-    }
-
-    const ms = parseValue(
-      "--set wan-delay",
-      time,
-      duration({ min: 0, max: 60_000 }, "ms"),
-      problems,
-    );
-    return [{ between: [a, b], ms: ms ?? 0 }];
-  });
 }
 
 /**

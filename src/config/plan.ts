@@ -119,7 +119,7 @@ export function configureCluster(
 
 export interface PlanContext {
   readonly database: ConfiguredDatabase;
-  readonly placement: Pick<Placement, "datacenters" | "simulated">;
+  readonly placement: Pick<Placement, "simulated">;
   readonly freshSeed: number;
 }
 
@@ -133,7 +133,7 @@ export function planOnCluster(
   problems: string[] = [],
 ): ParseResult<PlannedTest> {
   const { info, nodes, network, support } = database;
-  const { datacenters, simulated } = placement;
+  const { simulated } = placement;
   const defaults = normalizeOptions(database.defaults, (problem) =>
     problems.push(`run.${problem}, in the definition of ${info.name}`),
   );
@@ -148,7 +148,6 @@ export function planOnCluster(
   const cluster = {
     seed,
     nodes,
-    datacenters,
     network,
     ...(simulated === true && { simulated }),
     timeLimitMs,
@@ -383,11 +382,10 @@ export function restoreTest(
   { test, written }: ScheduledTest,
 ): ParseResult<PlannedTest> {
   const problems: string[] = [];
-  const { nodes, datacenters, network, simulated } = test;
+  const { nodes, network, simulated } = test;
   const placement = {
     ...readPlacement(loaded.options, problems),
     nodes,
-    datacenters,
     network,
     simulated,
   };

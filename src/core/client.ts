@@ -85,3 +85,7 @@ export const overrideClient = (client: Client, methods: Partial<Client>): Client
   close: () => client.close(),
   ...methods,
 });
+
+/** The node to which a client is assigned. Clients are distributed evenly. */
+export const homeOfThread = (nodes: readonly string[], thread: number): string =>
+  nodes[thread % nodes.length] ?? "n1";

@@ -11,7 +11,6 @@ import type { CustomFault, FaultSupport, Target, UndoJournal } from "../../nemes
 import type { Given } from "../option.js";
 import type { Workload, TxnMapping } from "../workload/workload.js";
 import type { Client, Completion, Exchange } from "./client.js";
-import type { DatacenterConfig } from "./datacenters.js";
 import type { Parsed } from "./fields.js";
 import type { Guarantees } from "./guarantees.js";
 import type { NetworkKind } from "./network.js";
@@ -52,7 +51,6 @@ export interface Database {
 /** Where the nodes run. The database chooses whatever is absent. */
 export interface Placement {
   readonly nodes?: readonly string[];
-  readonly datacenters?: DatacenterConfig;
   readonly network?: NetworkKind;
   readonly simulated?: boolean;
   /** The directory or the container image with the programs of the database. */

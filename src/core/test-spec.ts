@@ -53,29 +53,6 @@ const command = z
   );
 
 const words = z.array(text).readonly();
-const pair: z.ZodType<readonly string[]> = z.tuple([text, text]).readonly();
-const datacenterNodes = z.record(text, z.array(nodeName).min(1).readonly());
-
-const datacenters = z
-  .strictObject({
-    /** The nodes of each data centre. */
-    nodes: datacenterNodes,
-    /**
-     * Round trips between data centres, ms. Pairs that are not listed are as close as nodes of one
-     * data centre.
-     */
-    roundTrips: z
-      .array(
-        z.strictObject({
-          between: pair,
-          ms: z.number().min(0).max(60_000),
-        }),
-      )
-      .readonly(),
-    /** Maximum deviation of each delay, as a share of that delay. */
-    jitter: z.number().min(0).max(1),
-  })
-  .readonly();
 
 // Users see these types. The published declarations keep the docstrings only if the fields are a
 // plain object and the type is an interface.
@@ -237,8 +214,6 @@ const nemesisFields = {
    * lease. The field is absent if the workload has no leases.
    */
   leaseMs: z.number().positive().max(DAY_MS).exactOptional(),
-  /** Restricts partitions between data centres to these two. */
-  between: pair.exactOptional(),
   /** Severity of the faults, where it differs from the defaults. */
   params: faultParams.exactOptional(),
   /** The file that the schedule was read from. `faults` then lists the kinds that it contains. */
@@ -260,8 +235,6 @@ const testFields = {
     .max(NAMED_NODES_MAX)
     .refine((names) => new Set(names).size === names.length, "duplicate name")
     .readonly(),
-  /** If absent, all nodes are in one data centre. */
-  datacenters: datacenters.exactOptional(),
   database,
   /**
    * Whether the cluster is simulated on one thread, in virtual time. Otherwise the cluster consists

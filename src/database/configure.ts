@@ -174,10 +174,6 @@ export function placeNodes(
       named.length > 0 && (count ?? named.length) !== named.length,
       invalidValue("--nodes", String(count), `${name} has ${named.length}: ${named.join(", ")}`),
     );
-    refuse(
-      attach === undefined && placement.datacenters !== undefined,
-      "--set datacenters cannot be combined with named nodes",
-    );
   }
 
   const usualCount = parseValue(

@@ -4,7 +4,7 @@ import type * as z from "zod";
 import { formatCount } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RunConfig } from "../core/test-spec.js";
-import { formatDuration, formatList } from "./format.js";
+import { formatList } from "./format.js";
 import type { subjectSchema } from "./result-schemas.js";
 
 /** Describes the database and its settings, as in `etcd 3.4.23; reads=linearizable`. */

@@ -20,7 +20,7 @@ import { listRoles, type Measured, type Action, type Injection, type Wait } from
 export interface PlanInput {
   readonly test: Pick<
     TestSpec,
-    "nodes" | "datacenters" | "timeLimitMs" | "nemesis" | "seed" | "simulated" | "recoveryTimeoutMs"
+    "nodes" | "timeLimitMs" | "nemesis" | "seed" | "simulated" | "recoveryTimeoutMs"
   > &
     Partial<Pick<TestSpec, "workload">>;
   readonly database: Pick<ConfiguredDatabase, "support" | "tolerance">;

@@ -44,8 +44,8 @@ export function describeDraws(
   { test, database }: PlanInput,
   params: FaultParams = {},
 ): Omit<DrawOptions, "forMs" | "turn"> {
-  const { nemesis, nodes, seed, datacenters } = test;
-  const { leaseMs, between = Object.keys(datacenters?.nodes ?? {}) } = nemesis;
+  const { nemesis, nodes, seed } = test;
+  const { leaseMs } = nemesis;
   const { faults: supported, hub } = database.support;
   return {
     seed,
@@ -53,7 +53,6 @@ export function describeDraws(
     hub,
     hasLeader: supported.hasLeader,
     patterns: nemesis.partitions.filter((pattern) => pattern !== "leader" || supported.hasLeader),
-    datacenters: between.map((name) => datacenters?.nodes[name] ?? []),
     ...(leaseMs !== undefined && {
       clients: { names: AIMED_CLIENTS, kinds: supported.clientKinds ?? [], share: 0.5 },
     }),

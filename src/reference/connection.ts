@@ -40,8 +40,7 @@ export type DialResult =
 
 /**
  * Opens a channel to the named node. Resolves with the reason when the node does not answer in
- * time. With `from`, the client is in the data centre of that node and uses its links. Without
- * `from`, the client is next to the node that it asks.
+ * time. `from` names a client that has links of its own.
  */
 export type Dial = (node: string, timeoutMs: number, from?: string) => Promise<DialResult>;
 

@@ -19,7 +19,6 @@ import type {
   ConfiguredDatabase,
   DatabaseSupport,
 } from "../core/database.js";
-import { isRemote } from "../core/datacenters.js";
 import type { Guarantees } from "../core/guarantees.js";
 import type { NetworkKind } from "../core/network.js";
 import { type DatabaseInfo, isRegister } from "../core/test-spec.js";
@@ -80,7 +79,7 @@ const TIMEOUT_MS = 1000;
 
 function configure(settings: Given, placement: Placement, problems: string[]): ConfiguredDatabase {
   const store = configureStore(settings, placement, problems);
-  const { nodes, protocol, fsync, datacenters } = store;
+  const { nodes, protocol, fsync } = store;
   const { network = "proxies", simulated = false } = placement;
   problems.push(...findPlacementProblems(store, placement));
 
@@ -110,10 +109,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
         registers !== "linearizable" && { convergesUnder: LOSSLESS_FAULTS }),
     },
     defaults: {
-      timeout: scaleTimeout(
-        TIMEOUT_MS,
-        chooseTimeoutFactor(protocol.replicationDelayMs, datacenters),
-      ),
+      timeout: scaleTimeout(TIMEOUT_MS, chooseTimeoutFactor(protocol.replicationDelayMs)),
     },
     tolerance: {
       failoverMs,
@@ -170,7 +166,7 @@ function findPlacementProblems({ fsync }: StoreConfig, placement: Placement): re
 }
 
 function describeStoreSupport(
-  { protocol, nodes, datacenters }: StoreConfig,
+  { protocol, nodes }: StoreConfig,
   { network, simulated }: { readonly network: NetworkKind; readonly simulated: boolean },
 ): DatabaseSupport {
   const mode = modeOf(protocol);
@@ -210,9 +206,7 @@ function describeStoreSupport(
         : `expected --mode ${transactional.join(" or ")}`,
     },
     hasWeakCas: mode.cas === "weak",
-    // With data centres there are no faults of clients, because clients then share the links of
-    // their nodes.
-    faults: datacenters === undefined ? addClientKinds(faults) : faults,
+    faults: addClientKinds(faults),
     fixedLeader: typeof leadership === "object" ? leadership.always : undefined,
     hasFailover: typeof leadership !== "object" && !isManual && writeQuorum < copies,
     hub: mode.hub?.(protocol),
@@ -292,7 +286,7 @@ function listGuarantees(
   return bug === undefined && fsync && isTested ? guarantees : { meanings: guarantees.meanings };
 }
 
-type ClientConfig = Pick<StoreConfig, "protocol" | "nodes" | "datacenters"> & {
+type ClientConfig = Pick<StoreConfig, "protocol" | "nodes"> & {
   readonly timeoutMs: number;
 };
 type Reachable = { readonly dial: Dial; readonly time: Time };
@@ -342,17 +336,14 @@ function openClient(
   home: string,
   mapping: TxnMapping | null,
 ): Client {
-  const { protocol, nodes, timeoutMs, datacenters } = test;
+  const { protocol, nodes, timeoutMs } = test;
   const mode = modeOf(protocol);
   const leader = mode.hub?.(protocol);
   const shared = {
     home,
     nodes,
     timeoutMs,
-    // A client is in the data centre of its home node. It reaches other data centres over the links
-    // of that node.
-    dial: (node: string, dialTimeoutMs: number) =>
-      cluster.dial(node, dialTimeoutMs, isRemote(datacenters, home, node) ? home : undefined),
+    dial: cluster.dial,
     readFrom: mode.readsAnywhere?.(protocol) === true ? home : undefined,
   };
 

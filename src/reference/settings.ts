@@ -2,7 +2,6 @@
 
 import { toKebabCase, invalidValue } from "../../checker/base/text.js";
 import type { Placement } from "../core/database.js";
-import type { DatacenterConfig } from "../core/datacenters.js";
 import { nameNodes } from "../core/test-spec.js";
 import {
   choice,
@@ -114,7 +113,6 @@ export const findModes = (name: string): readonly ModeName[] =>
 
 export interface StoreConfig {
   readonly nodes: readonly string[];
-  readonly datacenters?: DatacenterConfig;
   readonly protocol: ProtocolConfig;
   /** Whether the store syncs every acknowledged write. */
   readonly fsync: boolean;
@@ -132,7 +130,7 @@ export const DEFAULT_STORE_NODES = 5;
  */
 export function configureStore(
   settings: Given,
-  { nodes = nameNodes(DEFAULT_STORE_NODES), datacenters }: Pick<Placement, "nodes" | "datacenters">,
+  { nodes = nameNodes(DEFAULT_STORE_NODES) }: Pick<Placement, "nodes">,
   problems: string[],
 ): StoreConfig {
   const entries = normalizeNames(settings, problems);
@@ -163,7 +161,7 @@ export function configureStore(
 
   const { quorumTimeout, fsync, bug } = readModeSettings(SHARED_SETTINGS, { given, problems });
   const replicationDelayMs = replicationDelay ?? null;
-  const timeoutFactor = chooseTimeoutFactor(replicationDelayMs, datacenters);
+  const timeoutFactor = chooseTimeoutFactor(replicationDelayMs);
   const quorumTimeoutMs =
     given["quorumTimeout"] === undefined
       ? scaleTimeout(quorumTimeout, timeoutFactor)
@@ -172,7 +170,6 @@ export function configureStore(
   const protocol = MODES[mode].configure({
     given,
     nodes: nodes.length,
-    datacenters: datacenters ?? null,
     shared,
     timeoutFactor,
     problems,
@@ -185,7 +182,6 @@ export function configureStore(
 
   return {
     nodes,
-    ...(datacenters && { datacenters }),
     protocol,
     fsync,
     ...(planted && { bug: planted.name }),
@@ -219,9 +215,6 @@ const DELAY_COVERED_MS = 200;
 /** By how much default timeouts grow, so that configured delays alone cause no timeout. */
 export function chooseTimeoutFactor(
   replicationDelayMs: ProtocolConfig["replicationDelayMs"],
-  datacenters: DatacenterConfig | undefined,
 ): number {
-  const roundTripMs = Math.max(0, ...(datacenters?.roundTrips ?? []).map(({ ms }) => ms));
-  const delayMs = (replicationDelayMs?.[1] ?? 0) + roundTripMs * (1 + (datacenters?.jitter ?? 0));
-  return Math.max(1, delayMs / DELAY_COVERED_MS);
+  return Math.max(1, (replicationDelayMs?.[1] ?? 0) / DELAY_COVERED_MS);
 }

@@ -10,9 +10,7 @@
 
 import { setImmediate as turn } from "node:timers/promises";
 import { CLIENTS, type System, type Time } from "../../nemesis/index.js";
-import { sampleDelayMs } from "../../nemesis/network/latency.js";
 import type { LinkName } from "../../nemesis/system.js";
-import { type DatacenterConfig, distanceBetween } from "../core/datacenters.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { createCore } from "./server/create-core.js";
 import type { BugName } from "./server/protocol/planted-bugs.js";
@@ -26,7 +24,6 @@ export interface SimulatedClusterOptions {
   readonly nodes: readonly string[];
   readonly protocol: ProtocolConfig;
   readonly seed: number;
-  readonly datacenters?: DatacenterConfig;
   /** Name of a planted bug that all nodes have. */
   readonly bug?: BugName;
   /**
@@ -60,7 +57,7 @@ export class SimulatedCluster implements TestCluster {
    */
   #hasWork = false;
 
-  constructor({ nodes, protocol, seed, datacenters, bug, network }: SimulatedClusterOptions) {
+  constructor({ nodes, protocol, seed, bug, network }: SimulatedClusterOptions) {
     this.nodes = nodes.map((name) => ({ name }));
     this.simulation = new Simulation({
       seed,
@@ -71,12 +68,6 @@ export class SimulatedCluster implements TestCluster {
       duplicateRate: 0,
       diskMs: DISK_WRITE_MS,
       clockSkewMs: 0,
-      distanceMs:
-        datacenters &&
-        ((from, to, draw) => {
-          const distance = distanceBetween(datacenters, from, to);
-          return distance === null ? 0 : sampleDelayMs(distance, draw);
-        }),
       ...network,
     });
 

@@ -26,7 +26,7 @@ const NAMES = { read: "Reads", write: "Writes" } as const;
 const STATISTICS = ["p50", "p95", "p99", "max"] as const;
 
 /**
- * The table has rows for at most this many places (nodes or datacenters), because histories of
+ * The table has rows for at most this many nodes, because histories of
  * other tools may have thousands of nodes.
  */
 const PLACES_MAX = 100;
@@ -49,10 +49,10 @@ export function renderPerformance(details: PerformanceDetails): Html {
     renderRow(name, figures),
     renderRow(`${name} during faults`, figures.duringFaults),
     renderRow(`${name} outside faults`, figures.outsideFaults),
-    // A single place would repeat the first row.
-    ...[figures.datacenters, figures.nodes]
-      .flatMap((places) => (places.length < 2 ? [] : places.slice(0, PLACES_MAX)))
-      .map((place) => renderRow(`${name}, ${truncate(place.name, 40)}`, place)),
+    // A single node would repeat the first row.
+    ...(figures.nodes.length < 2 ? [] : figures.nodes.slice(0, PLACES_MAX)).map((place) =>
+      renderRow(`${name}, ${truncate(place.name, 40)}`, place),
+    ),
   ]);
 
   return html`<section id="performance" aria-labelledby="performance-title">

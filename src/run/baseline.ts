@@ -8,8 +8,7 @@
 
 import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
 import { describeFailure, isConditional } from "../../checker/run/services.js";
-import { UNKNOWN_NODE } from "../core/client.js";
-import { homeOfThread } from "../core/datacenters.js";
+import { UNKNOWN_NODE, homeOfThread } from "../core/client.js";
 import { countMissing } from "../core/log.js";
 import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { findLeader, lookForLeader } from "./find-leader.js";

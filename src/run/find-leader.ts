@@ -4,7 +4,7 @@
  */
 
 import type { LinkCounters } from "../../nemesis/system.js";
-import { homeOfThread } from "../core/datacenters.js";
+import { homeOfThread } from "../core/client.js";
 import type { Prober } from "./prober.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 

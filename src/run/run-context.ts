@@ -15,7 +15,7 @@ import {
   type StartedDatabase,
   WRITES_UNTIL_SNAPSHOT,
 } from "../core/database.js";
-import { datacenterOf, homeOfThread } from "../core/datacenters.js";
+import { homeOfThread } from "../core/client.js";
 import type { Log } from "../core/log.js";
 import type { Learned, RunObserver } from "../core/observer.js";
 import { isRegister, needsSessions, hasStandardTrials } from "../core/test-spec.js";
@@ -269,9 +269,7 @@ export const mustReachAims = ({ test: { nemesis }, pickTrial }: RunInput): boole
 
 function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
   const { test, cluster, clients, workload, data, serving } = run;
-  const { concurrency, timeLimitMs, datacenters, nemesis } = test;
-  const locate = (thread: number) =>
-    datacenters && (datacenterOf(datacenters, homeOfThread(clients.homes, thread)) ?? "");
+  const { concurrency, timeLimitMs, nemesis } = test;
   return {
     nodes: test.nodes,
     hasRegisters: test.workload.isBuiltIn && isRegister(test.workload),
@@ -294,7 +292,6 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
       threads: run.threads.processes.length,
       timeLimitMs,
       rate,
-      datacenters: Array.from({ length: concurrency }, (_, thread) => locate(thread) ?? []).flat(),
     },
   };
 }

@@ -42,7 +42,7 @@ import {
 import { probeKeys } from "./probe-keys.js";
 import { TrialFaults } from "./trial-faults.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
-import { homeOfThread } from "../core/datacenters.js";
+import { homeOfThread } from "../core/client.js";
 import { hasFailedOver } from "../../checker/run/outages.js";
 
 export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages"> {

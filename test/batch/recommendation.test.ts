@@ -66,7 +66,6 @@ function kindOf(
     ok: 1000,
     throughput: 100,
     latency,
-    datacenters: [],
     trials: trials.map((name) => ({
       name,
       family: name.replace(/^(n\d|leader)/, "one node"),

@@ -123,10 +123,3 @@ test("a walk keeps its actions, which another seed would draw differently", asyn
 
   expect(kept!.planned.written).toEqual(createPlan(planned).known.slice(-1));
 });
-
-test("a test with data centres is not written down as another one", async () => {
-  const options = { set: { datacenters: "eu=2,us=1" }, nemesis: "kill" };
-  expect(
-    await write(requirePlan(withOptions(await requireDatabase("reference"), options))),
-  ).toBeNull();
-});

@@ -61,14 +61,6 @@ test.each([
   ["shell --mode raft --mode abd", "--mode raft contradicts --mode abd"],
   ["run --db redis --set wait=0 --set wait=1", "wait has several values"],
   ["run --set workload.mix=read:1,write:1,read:5", "invalid value for --set workload.mix"],
-  [
-    "run --set datacenters=a=2,b=1 --nemesis kill --set partition.between=a,b",
-    "--set partition.between=a,b requires --nemesis partition",
-  ],
-  [
-    "run --set datacenters=a=2,b=1 --set wan-jitter=5",
-    "--set wan-jitter=5 requires --set wan-delay",
-  ],
   ["run --mode abd --set workload.cas=on", "workload.cas=on: --mode abd has no compare-and-set"],
   ["sweep --simulate --db-bin /opt", "--db-bin /opt requires --db"],
   ["sweep --resume x --nodes 3", "--nodes has no effect with --resume"],

@@ -1,14 +1,7 @@
 import { expect, test } from "vitest";
 import type * as z from "zod";
 import { normalizeOptions, TEST_OPTIONS } from "../../src/config/options.js";
-import {
-  duration,
-  type Options,
-  parseValue,
-  PERCENT,
-  readMeta,
-  timeRange,
-} from "../../src/option.js";
+import { duration, type Options, parseValue, readMeta, timeRange } from "../../src/option.js";
 import { MODES } from "../../src/reference/modes/modes.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { listProblems, planReference } from "./plan-test.js";
@@ -44,12 +37,6 @@ test("every duration accepts units", () => {
       parse(timeRange({ min: 0, max: 60_000 }), text),
     ),
   ).toEqual([[5, 5], [0.1, 20], [200, 2000], [1000, 2000], "invalid", "invalid"]);
-  expect(["5", "5 %", "%", "101"].map((text) => parse(PERCENT, text))).toEqual([
-    0.05,
-    0.05,
-    "invalid",
-    "invalid",
-  ]);
 });
 
 test("every default is a valid value", () => {

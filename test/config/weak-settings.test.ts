@@ -28,12 +28,6 @@ test("each weak setting is listed as its command-line option", () => {
   ]);
   expect(weakOptionsOf({ mode: "quorum" })).toEqual(["--mode quorum"]);
   expect(
-    weakOptionsOf({
-      mode: "quorum",
-      set: { datacenters: "eu=3,us=3", consistencyLevel: "LOCAL_QUORUM" },
-    }),
-  ).toEqual(["--set consistency-level=LOCAL_QUORUM"]);
-  expect(
     weakOptionsOf({ workload: "list-append", set: { isolation: "snapshot-isolation" } }),
   ).toEqual(["--set isolation=snapshot-isolation"]);
   expect(weakOptionsOf({ mode: "sequencer", set: { reads: "eventual" } })).toEqual([

@@ -10,7 +10,6 @@ import { expect, test } from "vitest";
 import { toKebabCase } from "../../checker/base/text.js";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
 import { FAULT_SETTINGS } from "../../src/config/faults.js";
-import { DATACENTER_SETTINGS } from "../../src/config/options.js";
 import { databaseDefinition } from "../../src/database/definition-schema.js";
 import { type Options, readMeta } from "../../src/option.js";
 import { MODE_NAMES, MODES } from "../../src/reference/modes/modes.js";
@@ -118,8 +117,6 @@ test("the reference has every workload and setting", async () => {
     ),
     "## Faults",
     formatSettings([["faults", FAULT_SETTINGS]]),
-    "## Data centres",
-    formatSettings([["data centres", DATACENTER_SETTINGS]]),
     "## The reference store",
     formatSettings([
       ["all modes", SHARED_SETTINGS],

@@ -16,7 +16,7 @@ async function plan(given: Test) {
 
 test("every parameter of a fault is a setting with the same words", () => {
   expect(Object.keys(FAULT_SETTINGS).toSorted()).toEqual(
-    [...FAULT_PARAMS.keys(), "partition.patterns", "partition.between"].toSorted(),
+    [...FAULT_PARAMS.keys(), "partition.patterns"].toSorted(),
   );
   for (const [name, { among }] of FAULT_PARAMS) {
     if (among === undefined) continue;

@@ -10,10 +10,8 @@ export const FIVE_NODES = ["n1", "n2", "n3", "n4", "n5"];
  */
 export function drawTurn(kinds: readonly string[], options: Partial<DrawOptions> = {}) {
   const { nodes = FIVE_NODES } = options;
-  const datacenters = [nodes.slice(0, 1), nodes.slice(1)];
   const usual = {
     nodes,
-    datacenters,
     patterns: PARTITION_PATTERNS,
     params: {},
     hasLeader: true,

@@ -27,7 +27,7 @@ export interface SimulationSettings extends Pick<SimulatedClusterOptions, "netwo
     cluster: SimulatedCluster,
   ) => ClusterClients;
   /** Default: what the settings of the test configure. */
-  readonly store?: Pick<StoreConfig, "nodes" | "protocol" | "datacenters">;
+  readonly store?: Pick<StoreConfig, "nodes" | "protocol">;
 }
 
 /** The configuration of the reference store in this test. */

@@ -78,7 +78,7 @@ function pieces(span: Range, ranges: readonly Range[], isInside: boolean): Range
 function readRun(events: readonly Event[]) {
   const runEvents = (f: string) => events.filter((event) => event.phase === "run" && event.f === f);
   const { load } = runEvents("start")[0]!.value as {
-    load: { clients: number; rate: number; datacenters: string[] };
+    load: { clients: number; rate: number };
   };
   const unsent = runEvents("unsent").flatMap(({ value }) => value as [number, number, number][]);
   const all = events
@@ -476,7 +476,6 @@ function recountKind(run: Run, kind: Kind) {
       };
     }),
     nodes: recountPlaces(nodeOf),
-    datacenters: recountPlaces(({ client }) => load.datacenters[client]),
     windows: Array.from({ length: 60 }, (_, i) => ({
       ...toTimes([span[0] + i * width, span[0] + (i + 1) * width]),
       latency: timeOf(calls.filter(({ from }) => Math.floor((from - span[0]) / width) === i)),
@@ -779,9 +778,7 @@ export function recountFigures(dir: string): readonly string[] {
       ];
       expectRow(name, period, ...times, ...showLatency(one.latency), formatRate(one.throughput));
     }
-    for (const place of [figures.nodes, figures.datacenters]
-      .filter((places) => places.length > 1)
-      .flat()) {
+    for (const place of figures.nodes.length > 1 ? figures.nodes : []) {
       expectRow(
         `${name}, ${place.name}`,
         show(place.availability, formatPercent),

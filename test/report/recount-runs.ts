@@ -51,7 +51,8 @@ const SETTINGS: readonly Settings[] = [
   { mode: "raft", workload: "unique-register", rate: 30 },
   {
     mode: "quorum",
-    set: { datacenters: "eu=2,us=1", wanDelay: "eu-us=80" },
+    nodes: 3,
+    replicationDelay: "36..44",
     workload: "unique-register",
   },
   { workload: "bank", concurrency: 4 },

@@ -244,13 +244,13 @@ test("after all nodes were killed, the time to recover is that of an election", 
   ]).toEqual([1, 0]);
 });
 
-test("clients far from a cut-off data centre stay available", async () => {
-  const place =
-    "--mode quorum --set datacenters=eu=2,us=1 --set wan-delay=eu-us=20 --concurrency 12 --rate 200 --time-limit 6";
+test("the clients of the nodes that are not cut off stay available", async () => {
+  const place = "--mode quorum --nodes 3 --concurrency 12 --rate 200 --time-limit 6";
   const { write } = await simulate(place, "--faults", "at 2s isolate n3 for 3s");
-  expect(write.datacenters.map(({ name }) => name)).toEqual(["eu", "us"]);
-  expect(write.datacenters[0]?.availability).toBe(1);
-  expect(write.datacenters[1]?.availability).toBeCloseTo(0.45, 1);
+  const findAvailability = (node: string) =>
+    write.nodes.find(({ name }) => name === node)?.availability;
+  expect(["n1", "n2"].map(findAvailability)).toEqual([1, 1]);
+  expect(findAvailability("n3")).toBeCloseTo(0.45, 1);
 });
 
 test("default timeouts grow with the delays, and given ones do not", () => {
@@ -261,9 +261,6 @@ test("default timeouts grow with the delays, and given ones do not", () => {
   expect(parse({ replicationDelay: "0..1000" })).toMatchObject({
     timeoutMs: 5000,
     protocol: { quorumTimeoutMs: 2500, electionTimeoutMs: [1500, 3000] },
-  });
-  expect(parse({ set: { datacenters: "eu=2,us=1", wanDelay: "eu-us=1000" } })).toMatchObject({
-    timeoutMs: 5500,
   });
   expect(
     parse({ replicationDelay: "0..1000", timeout: "700", set: ["quorum-timeout=300"] }),

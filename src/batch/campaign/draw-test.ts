@@ -334,8 +334,8 @@ class Draft {
       clusters.length === 0 ? {} : pickOne(clusters, pick("cluster"));
 
     // Each of these options names or counts the nodes, so their number cannot be drawn.
-    const isPlaced = ["nodes", "faults", "hosts", "datacenters", "readQuorum", "writeQuorum"].some(
-      (name) => this.#has(name),
+    const isPlaced = ["nodes", "faults", "hosts", "readQuorum", "writeQuorum"].some((name) =>
+      this.#has(name),
     );
     this.#sizes = isPlaced ? [] : nodes.filter((size) => size !== null).map(Number);
     const listedSize = this.#request.listed?.options?.["nodes"];

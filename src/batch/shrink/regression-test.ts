@@ -39,7 +39,7 @@ export interface RegressionInput {
 /** The share of CI runs that would miss the defect if it came back at the measured rate. */
 const MISS_SHARE = 0.05;
 
-/** Returns null if the test has something that a suite cannot express, such as data centres. */
+/** Returns null if the test has something that a suite cannot express. */
 export async function writeRegressionTest(input: RegressionInput): Promise<RegressionTest | null> {
   const { planned, title, rate, rateFile } = input;
   const target = await findTarget(planned);

@@ -45,7 +45,6 @@ const kindFigures = z.object({
   ),
   /** The share of the due operations that were sent, outside faults. */
   sent: measured,
-  datacenters: z.array(z.object({ name: z.string(), latency, availability: measured })),
 });
 
 /** The figures of a run. They are validated because a sweep's folder may come from anyone. */
@@ -134,9 +133,4 @@ const selectFigures = (
     return { name, family, hasRoles: cast !== undefined, longestOutageMs, hasStopped, stall };
   }),
   sent: measureSent(all.outsideFaults ?? all),
-  datacenters: all.datacenters.map(({ name, latency: own, availability }) => ({
-    name,
-    latency: own,
-    availability,
-  })),
 });

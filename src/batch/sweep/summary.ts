@@ -76,8 +76,6 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly assumes: string | null;
   /** If one of its runs is invalid, the reason. */
   readonly invalid: string | null;
-  /** The figures for the clients in each data centre, if there are several. */
-  readonly datacenters: readonly (ByKind<PlaceSummary> & { readonly name: string })[];
   /** The situations that its runs have reached. Null if they had no faults. */
   readonly reached: Reached | null;
   /** Folders of its runs within `runs/`. */
@@ -184,7 +182,6 @@ export function summarizeSweep(
       trials: trials[i]!,
       assumes,
       invalid: own.filter(({ status }) => status === "invalid").map(explainInvalid)[0] ?? null,
-      datacenters: summarizeDatacenters(own),
       reached: sumReached(own.map(({ reached }) => reached)),
       folders: own.flatMap(({ dir }) => dir ?? []),
     };
@@ -293,23 +290,6 @@ function explainUnknown({ problem, scorecard, advice }: MeasuredRun): string {
     open?.detail ??
     "the database promises nothing with this setting and these faults";
   return `${reason.replace(/\.$/, "")}. ${advice ?? ""}`.trim();
-}
-
-function summarizeDatacenters(runs: readonly MeasuredRun[]): SettingSummary["datacenters"] {
-  const places = (kind: OperationKind) => runs.flatMap((run) => run[kind]?.datacenters ?? []);
-  const summarize = (kind: OperationKind, place: string) => {
-    const own = places(kind).filter(({ name }) => name === place);
-    return {
-      latency: meanLatency(own.map(({ latency }) => latency)),
-      availability: meanOf(own.map(({ availability }) => availability)),
-    };
-  };
-  const names = new Set([...places("read"), ...places("write")].map(({ name }) => name));
-  return [...names].map((name) => ({
-    name,
-    read: summarize("read", name),
-    write: summarize("write", name),
-  }));
 }
 
 /** A median and a 99th percentile need so many samples, as in a single run. */

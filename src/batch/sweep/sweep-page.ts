@@ -119,7 +119,7 @@ const linkReport = (dir: string, label: Content): Html =>
 
 /** Renders what the row of a setting has no room for. */
 function renderDetails(setting: SettingSummary, plan: SweepPlan): Html {
-  const { meaning, properties, trials, datacenters, reached, folders, runs, planned } = setting;
+  const { meaning, properties, trials, reached, folders, runs, planned } = setting;
   // The legend has the reason of each "?".
   const findings = properties
     .filter(({ status }) => status !== "unknown")
@@ -131,10 +131,10 @@ function renderDetails(setting: SettingSummary, plan: SweepPlan): Html {
   const guarantees = properties
     .filter(({ guarantee }) => guarantee !== null)
     .map((property): Entry => [formatGuarantees([property]), property.guarantee]);
-  const speeds = [{ ...setting, name: "" }, ...datacenters].flatMap((place): Entry[] => [
-    [`${place.name} writes`, describeSpeed(place.write)],
-    [`${place.name} reads`, describeSpeed(place.read)],
-  ]);
+  const speeds: Entry[] = [
+    ["writes", describeSpeed(setting.write)],
+    ["reads", describeSpeed(setting.read)],
+  ];
   const services = trials.map(
     ({ name, read, write }): Entry => [name, describeTrialService(read, write) || NOT_MEASURED],
   );

@@ -7,7 +7,6 @@
 import { majorityOf } from "../../../checker/base/quorum.js";
 import { invalidValue } from "../../../checker/base/text.js";
 import type { Choices, Tolerance } from "../../core/database.js";
-import type { DatacenterConfig } from "../../core/datacenters.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import {
   choice,
@@ -129,7 +128,6 @@ export interface ModeInput {
   /** The settings that were given, by their names in camel case. */
   readonly given: Given;
   readonly nodes: number;
-  readonly datacenters: DatacenterConfig | null;
   readonly shared: Shared;
   /**
    * The factor by which default timeouts are stretched for configured delays. See `scaleTimeout`.

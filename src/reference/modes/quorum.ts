@@ -24,18 +24,8 @@ import {
 const SLOWER_THAN_TIMEOUT = { "workload.keys": "1", replicationDelay: "0..200" } as const;
 
 /** The quorums of reads and writes, as Cassandra names them. */
-const CONSISTENCY_LEVELS = ["ONE", "LOCAL_QUORUM", "QUORUM", "EACH_QUORUM", "ALL"] as const;
-const LEVELS: { readonly [level in (typeof CONSISTENCY_LEVELS)[number]]: LevelConfig } = {
-  ONE: { quorum: "1" },
-  LOCAL_QUORUM: { quorum: "majority", scope: "local" },
-  QUORUM: { quorum: "majority" },
-  EACH_QUORUM: { quorum: "majority", scope: "each" },
-  ALL: { quorum: "all" },
-};
-interface LevelConfig {
-  readonly quorum: string;
-  readonly scope?: NonNullable<QuorumConfig["quorumScope"]>;
-}
+const CONSISTENCY_LEVELS = ["ONE", "QUORUM", "ALL"] as const;
+const LEVELS = { ONE: "1", QUORUM: "majority", ALL: "all" };
 
 export const QUORUM_SETTINGS = {
   replicas: option(
@@ -164,9 +154,9 @@ export const QUORUM_MODE: Mode<QuorumConfig> = {
 };
 
 function configureQuorum(input: ModeInput): QuorumConfig {
-  const { given, nodes, datacenters, shared, problems } = input;
+  const { given, nodes, shared, problems } = input;
   const setting = readModeSettings(QUORUM_SETTINGS, input);
-  const { quorum, scope } = readLevel(setting.consistencyLevel, input) ?? {};
+  const quorum = readLevel(setting.consistencyLevel, input);
   const { replicas } = setting;
   if (replicas !== undefined && replicas > nodes) {
     problems.push(
@@ -176,8 +166,6 @@ function configureQuorum(input: ModeInput): QuorumConfig {
 
   const optional = {
     replicas,
-    datacenters: datacenters?.nodes,
-    quorumScope: scope,
     virtualNodes: setting.virtualNodes,
     siblings: unless("client", setting.siblings),
     sloppyQuorum: unless(false, setting.sloppyQuorum),
@@ -190,7 +178,7 @@ function configureQuorum(input: ModeInput): QuorumConfig {
     versionsMax: unless(null, setting.versionsMax),
   };
 
-  const quorums = quorum === undefined ? given : { readQuorum: quorum, writeQuorum: quorum };
+  const quorums = quorum === null ? given : { readQuorum: quorum, writeQuorum: quorum };
   const protocol: QuorumConfig = {
     mode: "quorum",
     ...parseReplicaQuorums(quorums, Math.min(replicas ?? nodes, nodes), problems),
@@ -215,8 +203,8 @@ const unless = <Value, const Usual extends Value>(
 
 function readLevel(
   level: keyof typeof LEVELS | undefined,
-  { given, datacenters, problems }: ModeInput,
-): LevelConfig | null {
+  { given, problems }: ModeInput,
+): string | null {
   if (level === undefined) return null;
 
   const flags = { "--read-quorum": given["readQuorum"], "--write-quorum": given["writeQuorum"] };
@@ -228,17 +216,11 @@ function readLevel(
     }
   }
 
-  if (LEVELS[level].scope !== undefined && datacenters === null) {
-    problems.push(`--set consistency-level=${level} requires --set datacenters`);
-  }
   return LEVELS[level];
 }
 
 /** Rejects settings that have no effect in combination with the others. */
-function checkCombinations(
-  protocol: QuorumConfig,
-  { given, nodes, datacenters, problems }: ModeInput,
-): void {
+function checkCombinations(protocol: QuorumConfig, { given, nodes, problems }: ModeInput): void {
   const reject = (
     name: keyof typeof QUORUM_SETTINGS,
     isInvalid: boolean,
@@ -258,11 +240,6 @@ function checkCombinations(
     tombstoneConfirm,
   } = protocol;
   const needsFewerReplicas = `requires --set replicas below ${nodes} (otherwise every node holds every key)`;
-  reject(
-    "replicas",
-    datacenters !== null,
-    "cannot be combined with --set datacenters (every node holds every key)",
-  );
   reject("virtualNodes", replicas >= nodes, needsFewerReplicas);
   reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, needsFewerReplicas);
 
@@ -293,7 +270,7 @@ function describeQuorum(protocol: QuorumConfig, nodes: number): readonly string[
   } = protocol;
   const n = replicas === undefined ? `${nodes}` : `${replicas} of ${nodes}`;
   const parts = [
-    `leaderless, N = ${n}, ${describeQuorums(protocol)}`,
+    `leaderless, N = ${n}, R = ${protocol.readQuorum}, W = ${protocol.writeQuorum}`,
     protocol.versioning === "lww" ? "the last write wins" : "vector clocks with siblings",
   ];
   if (siblings !== undefined) {
@@ -315,24 +292,13 @@ function describeQuorum(protocol: QuorumConfig, nodes: number): readonly string[
   return parts;
 }
 
-function describeQuorums({ quorumScope, readQuorum, writeQuorum }: QuorumConfig): string {
-  if (quorumScope === undefined) return `R = ${readQuorum}, W = ${writeQuorum}`;
-  return quorumScope === "local"
-    ? "a majority in the client's data centre"
-    : "a majority in every data centre";
-}
-
 const describeInterval = (ms: number | undefined, name: string): readonly string[] =>
   ms === undefined ? [] : [`${name} ${formatDuration(ms)}`];
 
 function listWeakSettings(protocol: QuorumConfig, nodes: number): readonly SettingProblem[] {
-  const { readQuorum, writeQuorum, quorumScope, replicas = nodes } = protocol;
+  const { readQuorum, writeQuorum, replicas = nodes } = protocol;
   const weakSettings: SettingProblem[] = [];
-  if (quorumScope === "local") {
-    const reason = "A read in one data centre and a write in another use different replicas.";
-    weakSettings.push({ option: "--set consistency-level=LOCAL_QUORUM", reason });
-  }
-  if (quorumScope === undefined && readQuorum + writeQuorum <= replicas) {
+  if (readQuorum + writeQuorum <= replicas) {
     weakSettings.push({
       option: `--read-quorum ${readQuorum} --write-quorum ${writeQuorum}`,
       reason: `A read and a write can use different replicas, because R + W is not greater than N = ${replicas}.`,
@@ -355,21 +321,13 @@ function listWeakSettings(protocol: QuorumConfig, nodes: number): readonly Setti
 }
 
 function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
-  const {
-    readQuorum,
-    writeQuorum,
-    quorumScope,
-    replicas = nodes,
-    sloppyQuorum,
-    tombstoneConfirm,
-  } = protocol;
+  const { readQuorum, writeQuorum, replicas = nodes, sloppyQuorum, tombstoneConfirm } = protocol;
   const isStrict =
     tombstoneConfirm !== false &&
     listWeakSettings(protocol, nodes).every(({ option }) => option === "--mode quorum");
 
   const unit = `of ${replicas} replicas`;
-  // A local quorum does not make a write durable, because a data centre may have a single node.
-  const isDurable = writeQuorum > 1 && quorumScope !== "local" && sloppyQuorum !== true;
+  const isDurable = writeQuorum > 1 && sloppyQuorum !== true;
   // A write from a node whose clock is behind loses against an older write.
   const needsClocks =
     (isStrict || isDurable) && [protocol.versioning, protocol.siblings].includes("lww");
@@ -381,7 +339,7 @@ function listGuarantees(protocol: QuorumConfig, nodes: number): Guarantees {
     },
     ...(isStrict && { fresh: "every read asks a replica that has the latest write" }),
     ...(isDurable && {
-      durable: `each write is stored on ${quorumScope === undefined ? writeQuorum : "several"} nodes`,
+      durable: `each write is stored on ${writeQuorum} nodes`,
     }),
     ...(needsClocks && {
       assumes:

@@ -49,7 +49,7 @@ function recorded(lines: readonly Line[], unsent: Json, rate: number | null = 10
     phase: "run",
     value,
   });
-  const load = { clients: 1, timeLimitMs: 60_000, rate, datacenters: [] };
+  const load = { clients: 1, timeLimitMs: 60_000, rate };
   return { ...history(lines), run: [event("start", { load }), event("unsent", unsent)] };
 }
 

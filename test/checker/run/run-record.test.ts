@@ -7,7 +7,7 @@ import { call, exit, fault, type Line, note, toHistory } from "./complete-run.js
 
 const read = (...pieces: readonly (readonly Line[])[]) =>
   readRunRecord(toHistory(...pieces, call("n1", "read", null)))!;
-const LOAD = { clients: 2, timeLimitMs: 1000, rate: 10, datacenters: ["east"] };
+const LOAD = { clients: 2, timeLimitMs: 1000, rate: 10 };
 
 test("the plan, the baseline and the trials are read as they were recorded", () => {
   const plan = {

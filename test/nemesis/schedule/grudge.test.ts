@@ -105,10 +105,7 @@ test("every pattern cuts links between the given nodes, and never a node from it
       fc.integer(),
       (pattern, more, at) => {
         const nodes = names(NODES_MIN[pattern] + more);
-        const grudge = drawGrudge(pattern, nodes, createDraw(at, 0, "test"), [
-          nodes.slice(0, 1),
-          nodes.slice(1),
-        ]);
+        const grudge = drawGrudge(pattern, nodes, createDraw(at, 0, "test"));
         if (pattern === "leader") {
           expect(grudge).toBe("isolate-leader");
           return;

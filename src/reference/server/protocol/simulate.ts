@@ -24,8 +24,6 @@ export interface SimulationOptions {
   readonly createCore: (members: Members) => Core;
   /** Latency of messages between nodes, and between clients and nodes. */
   readonly latencyMs: RangeMs;
-  /** Additional latency of a message between two nodes, ms. `draw` returns numbers in [0, 1). */
-  readonly distanceMs?: (from: NodeName, to: NodeName, draw: () => number) => number;
   /** The probability, 0 to 1, that a message between nodes is lost. */
   readonly lossRate: number;
   /** The probability, 0 to 1, that a message between nodes arrives twice. */
@@ -150,8 +148,7 @@ export class Simulation {
   /**
    * Sends a client's request to a node. If the node crashes, there may never be a reply.
    *
-   * `from` is the node from whose data centre the client asks. Its messages then share the links of
-   * that node. By default the client is next to the asked node.
+   * `from` names a client that has links of its own.
    */
   request(
     to: NodeName,
@@ -440,7 +437,7 @@ export class Simulation {
     for (let copy = 0; copy < copies; copy++) {
       if (this.#draw("loss") < this.#options.lossRate && this.#losesMessages) continue;
       for (const lateMs of this.links.drawDelays(from, to, bytes, (label) => this.#draw(label))) {
-        const afterMs = this.#drawLatencyMs("latency", from, to) + lateMs;
+        const afterMs = this.#drawLatencyMs("latency") + lateMs;
         this.after(afterMs, () => this.#arrive(from, to, message, bytes));
       }
     }
@@ -479,14 +476,12 @@ export class Simulation {
       this.links.countPassed(from, to, bytes);
       deliver();
     };
-    this.after(this.#drawLatencyMs(label, from, to) + lateMs, arrive);
+    this.after(this.#drawLatencyMs(label) + lateMs, arrive);
   }
 
   /** Draws the time that a message takes on a link without faults. */
-  #drawLatencyMs(label: string, from: NodeName, to: NodeName): number {
-    const latencyMs = this.#drawMs(label, this.#options.latencyMs);
-    const distanceMs = this.#options.distanceMs?.(from, to, () => this.#draw("distance")) ?? 0;
-    return latencyMs + distanceMs;
+  #drawLatencyMs(label: string): number {
+    return this.#drawMs(label, this.#options.latencyMs);
   }
 
   #setTimer(node: SimulatedNode, name: string, afterMs: number): void {

@@ -194,13 +194,6 @@ export interface QuorumConfig {
   readonly mode: "quorum";
   readonly readQuorum: number;
   readonly writeQuorum: number;
-  /** The nodes of each data centre, for `quorumScope`. */
-  readonly datacenters?: { readonly [name: string]: readonly NodeName[] };
-  /**
-   * Replaces both quorums. "local" needs a majority of the replicas in the coordinator's data
-   * centre, and "each" needs a majority in every data centre.
-   */
-  readonly quorumScope?: "local" | "each";
   /** last-write-wins by (timestamp, node), or vector clocks with siblings. */
   readonly versioning: "lww" | "vector-clock";
   readonly readRepair: boolean;

@@ -8,7 +8,6 @@
 
 import type { Json, NodeName } from "../protocol/wire.js";
 import { Deadlines } from "../protocol/deadlines.js";
-import { majorityOf } from "../../../../checker/base/quorum.js";
 import { sameJson } from "../../../../checker/base/json.js";
 import type { Effect, Now } from "../protocol/protocol.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
@@ -21,7 +20,6 @@ import {
   type PendingOperation,
   timeoutReply,
   isReached,
-  type Quorum,
   type PendingRead,
   type PendingWrite,
 } from "./operation.js";
@@ -179,7 +177,7 @@ export class Coordinator<State extends Json> {
       key,
       state,
       replicas,
-      quorums: groups.flatMap((group) => this.#quorumsOf(group, write.w, config.writeQuorum)),
+      quorums: groups.map((nodes) => ({ nodes, needed: write.w ?? config.writeQuorum })),
       version: placement.view.at,
       storedFor: new Set(isCopyCounted ? [standIn ?? members.self] : []),
       standIns: new Map(standIn === null ? [] : [[members.self, standIn]]),
@@ -192,27 +190,6 @@ export class Coordinator<State extends Json> {
     this.#pending.add(op, open, now.nowMs, effects);
     this.#replaceFailed(op, open, now, effects);
     this.#stored(op, open, effects);
-  }
-
-  /**
-   * The quorums that an operation needs. `asked` is the size that the request names. It overrides
-   * both the `configured` size and the scope of data centres.
-   */
-  #quorumsOf(
-    replicas: readonly NodeName[],
-    asked: number | undefined,
-    configured: number,
-  ): readonly Quorum[] {
-    const { config, members } = this.#context;
-    const { quorumScope, datacenters = {} } = config;
-    if (asked !== undefined || quorumScope === undefined) {
-      return [{ nodes: replicas, needed: asked ?? configured }];
-    }
-    return Object.values(datacenters)
-      .filter((nodes) => quorumScope === "each" || nodes.includes(members.self))
-      .map((nodes) => nodes.filter((node) => replicas.includes(node)))
-      .filter((nodes) => nodes.length > 0)
-      .map((nodes) => ({ nodes, needed: majorityOf(nodes.length) }));
   }
 
   /** Numbers the write, and returns the state of the key after it. */
@@ -271,7 +248,7 @@ export class Coordinator<State extends Json> {
       key,
       next,
       replicas,
-      quorums: this.#quorumsOf(replicas, request.r, config.readQuorum),
+      quorums: [{ nodes: replicas, needed: request.r ?? config.readQuorum }],
       version: placement.view.at,
       states: new Map(isReplica ? [[members.self, own]] : []),
       answeredFor: new Set(isReplica ? [members.self] : []),

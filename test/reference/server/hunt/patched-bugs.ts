@@ -245,8 +245,8 @@ export const PATCHED_BUGS = [
     patch: [
       {
         file: "quorum/coordinator.ts",
-        from: "this.#quorumsOf(group, write.w, config.writeQuorum)",
-        to: "[{ nodes: group, needed: 1 }]",
+        from: "write.w ?? config.writeQuorum",
+        to: "1",
       },
     ],
   },
@@ -258,7 +258,7 @@ export const PATCHED_BUGS = [
     patch: [
       {
         file: "quorum/coordinator.ts",
-        from: "this.#quorumsOf(replicas, request.r, config.readQuorum)",
+        from: "[{ nodes: replicas, needed: request.r ?? config.readQuorum }]",
         to: "next !== null ? [{ nodes: replicas, needed: 1 }] : $&",
       },
     ],
