@@ -21,12 +21,7 @@ import {
   PLAN_OPTIONS,
   splitSettings,
 } from "./options.js";
-import {
-  describeDraws,
-  drawIntervals,
-  listUsualPatterns,
-  findKinds,
-} from "../plan/drawn-faults.js";
+import { describeDraws, listUsualPatterns, findKinds } from "../plan/drawn-faults.js";
 import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
 
@@ -36,10 +31,10 @@ import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
  */
 export function readNemesis(
   options: GivenOptions,
-  test: Pick<TestSpec, "nodes"> & Pick<NemesisConfig, "own" | "leaseMs" | "intervalMs">,
+  test: Pick<TestSpec, "nodes"> & Pick<NemesisConfig, "own" | "leaseMs">,
   problems: string[],
 ): NemesisConfig {
-  const { nodes, own, leaseMs, intervalMs } = test;
+  const { nodes, own, leaseMs } = test;
   const { nemesis, faults: script, trials } = readOptions(NEMESIS_OPTIONS, options, problems);
   const random = trials?.join() === RANDOM_TRIALS;
 
@@ -102,7 +97,6 @@ export function readNemesis(
     ...(params.length > 0 && { params: Object.fromEntries(params) }),
     ...(trials && !random && { trials }),
     ...(random && { random }),
-    intervalMs,
     script,
   };
 }
@@ -126,10 +120,9 @@ export function createPlan(input: PlanInput & ScheduledTest, problems: string[] 
   if (input.written !== null) return createWrittenPlan(input.written);
   if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);
   if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);
-  if (nemesis.intervalMs !== undefined) {
-    return createWrittenPlan([drawIntervals(input, nemesis.intervalMs)]);
-  }
-  return createStandardPlan(input, problems);
+
+  const schedule = input.database.writeSchedule?.(input.test);
+  return schedule ? createWrittenPlan([schedule]) : createStandardPlan(input, problems);
 }
 
 /** Why the plan of this test cannot run on its database and with its clients. */

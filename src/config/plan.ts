@@ -158,11 +158,7 @@ export function planOnCluster(
     ),
   };
   const own = loaded.faults.map(({ name }) => name);
-  const drawn = readNemesis(
-    options,
-    { ...cluster, own, leaseMs: chosen?.leaseMs, intervalMs: database.faultIntervalMs },
-    problems,
-  );
+  const drawn = readNemesis(options, { ...cluster, own, leaseMs: chosen?.leaseMs }, problems);
 
   const written = problems.length > 0 ? null : readWritten(loaded, drawn.script, cluster, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how

@@ -153,7 +153,7 @@ export function expandAllFaults(
     return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
   }
 
-  const isDrawn = calm.database.faultIntervalMs !== undefined;
+  const isDrawn = calm.database.writeSchedule !== undefined;
   const defaults = {
     timeLimit: Math.max(calm.test.timeLimitMs / 1000, TURN_S * faults.length),
     set: mergeParams(faults.filter(({ kind }) => isDrawn || !PLANNED_KINDS.includes(kind))),

@@ -18,7 +18,7 @@ import type { Log } from "./log.js";
 import type { RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
-import type { FaultNeeds } from "./trial.js";
+import type { FaultNeeds, Trial } from "./trial.js";
 
 /**
  * A database that kvtest can test, before its settings are applied. Presets such as `etcd()` and
@@ -76,8 +76,11 @@ export interface ConfiguredDatabase {
   readonly workloads?: { readonly [name: string]: Workload };
   /** Which faults the database must survive, and how quickly it reacts. */
   readonly tolerance: Tolerance;
-  /** If set, faults come at this interval in a single trial, as Maelstrom has them. */
-  readonly faultIntervalMs?: number;
+  /**
+   * Writes the schedule of a test that names no trials, in place of the standard plan. Such a
+   * database need not use its links, so the faults of its tests need no effect.
+   */
+  writeSchedule?(test: TestSpec): Trial;
   /** Whether a cluster from `start` can serve several runs. Default: no. */
   readonly canReconnect?: boolean;
   /**

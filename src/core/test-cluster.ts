@@ -20,11 +20,6 @@ export interface TestCluster {
    */
   readonly failed?: AbortSignal;
   /**
-   * Whether faults may have no effect, because the nodes need not talk to each other. Default:
-   * false.
-   */
-  readonly allowsIdleFaults?: boolean;
-  /**
    * For nodes whose reads change what later reads return: waits until they are idle, and resolves
    * with true.
    */

@@ -178,11 +178,6 @@ const nemesisFields = {
   own: z.array(nodeName).readonly().exactOptional(),
   /** The patterns that `partition` draws from. */
   partitions: z.array(z.enum(PARTITION_PATTERNS)).readonly(),
-  /**
-   * Faults of each kind begin at this interval, in one trial. Without an interval, each trial has
-   * its own faults.
-   */
-  intervalMs: z.number().positive().max(DAY_MS).exactOptional(),
   /** Set if the trials are drawn during the run instead of being planned. */
   random: z.literal(true).exactOptional(),
   /** Set if blocked keys and missed situations are results, as in a sweep, and allow a pass. */
@@ -195,6 +190,8 @@ const nemesisFields = {
     .array(z.strictObject({ what: text, why: text }))
     .readonly()
     .exactOptional(),
+  /** Runs of earlier versions have this field. It has no effect, since their faults are recorded. */
+  intervalMs: z.number().exactOptional(),
   /**
    * The trials that `--trials` names. By default, trials begin until the time limit.
    */
@@ -346,14 +343,8 @@ export const chooseCommand = ({ command, like }: RunConfig, status: Validity): s
   status === "invalid" ? (like ?? command) : command;
 
 /** Whether the trials of a test are those of the standard plan, or were when it first ran. */
-export const hasStandardTrials = ({
-  trials,
-  faults,
-  script,
-  random,
-  intervalMs,
-}: NemesisConfig): boolean =>
-  trials !== undefined || (faults.length > 0 && (script ?? random ?? intervalMs) === undefined);
+export const hasStandardTrials = ({ trials, faults, script, random }: NemesisConfig): boolean =>
+  trials !== undefined || (faults.length > 0 && (script ?? random) === undefined);
 
 /**
  * The clients that planned and drawn faults hit. With leases, the first client mostly holds a

@@ -21,17 +21,15 @@ export const describeWorkload = ({
     ? [name, ...description].join(", ")
     : `${name}: ${Object.keys(operations).join(", ")}`;
 
-/** Lists the kinds of faults, and says how often they come. */
+/** Lists the kinds of faults. */
 export const describeNemesis = (config: RunConfig): string => {
-  const { faults, partitions, intervalMs } = config.nemesis;
+  const { faults, partitions } = config.nemesis;
   if (faults.length === 0) return "no faults";
 
   const names = faults.map((f) =>
     f === "partition" && partitions.length > 0 ? `partition (${partitions.join(", ")})` : f,
   );
-  const pace =
-    intervalMs === undefined ? "" : `, one of a kind about every ${formatDuration(intervalMs)}`;
-  return formatList(names) + pace;
+  return formatList(names);
 };
 
 /** What a verdict is about. */

@@ -114,10 +114,6 @@ export function describeMaelstromSupport(): FaultSupport {
 export class MaelstromCluster implements TestCluster {
   readonly nodes: readonly { readonly name: string }[];
   readonly time = REAL_TIME;
-  /**
-   * A fault may have no effect, because the nodes of some challenges need not talk to each other.
-   */
-  readonly allowsIdleFaults = true;
   readonly messageLog = new MaelstromMessageLog();
   readonly #failed = new AbortController();
   readonly failed: AbortSignal = this.#failed.signal;

@@ -36,6 +36,7 @@ import { LATENCY_DISTRIBUTIONS, CLIENT_NAME } from "./network.js";
 import { formatProblem, NodeFailure } from "./node-problem.js";
 import { TOPOLOGIES } from "./topology.js";
 import type { MaelstromWorkload } from "./workload.js";
+import { drawIntervals } from "./schedule.js";
 import { MAELSTROM_WORKLOADS, type MaelstromWorkloadName } from "./workloads.js";
 
 const count = (max: number) => integer({ min: 1, max });
@@ -150,7 +151,9 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
           ]),
         ),
         tolerance: {},
-        faultIntervalMs: settings.nemesisInterval,
+        writeSchedule(test) {
+          return drawIntervals({ test, database: this }, settings.nemesisInterval);
+        },
         guarantees: () => ({}),
         async start({ test, dir, journal, needs, log, observer: runObserver }) {
           // The workload of the test is one of `workloads` above.

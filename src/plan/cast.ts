@@ -23,7 +23,7 @@ export interface PlanInput {
     "nodes" | "timeLimitMs" | "nemesis" | "seed" | "simulated" | "recoveryTimeoutMs"
   > &
     Partial<Pick<TestSpec, "workload">>;
-  readonly database: Pick<ConfiguredDatabase, "support" | "tolerance">;
+  readonly database: Pick<ConfiguredDatabase, "support" | "tolerance" | "writeSchedule">;
 }
 
 /** A node or a role, and the words for it in the name of a trial, such as "one follower". */

@@ -199,7 +199,7 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
     concurrency,
     homes: clients.homes.length,
     timeLimitMs,
-    isThorough: hasStandardTrials(test.nemesis) || repeatsTrials,
+    isThorough: (hasStandardTrials(test.nemesis) && !database.writeSchedule) || repeatsTrials,
   };
   const rate = chooseRate(connected, baseline);
 
@@ -277,9 +277,7 @@ function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
     serving,
     // Where clusters share a plan, each kind must take effect on one of them, and not on each.
     optional:
-      cluster.allowsIdleFaults === true || run.pickTrial
-        ? nemesis.faults
-        : (nemesis.optional ?? []),
+      run.pickTrial || run.database.writeSchedule ? nemesis.faults : (nemesis.optional ?? []),
     requires: nemesis.mayMissAims ? [] : ["takeovers", ...(mustReachAims(run) ? ["aims"] : [])],
     ...data,
     untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],

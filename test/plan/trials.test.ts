@@ -7,7 +7,7 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
 import { listFaults, dropRepeated, listWaits, estimateDuration } from "../../src/core/trial.js";
 import { listKnownFaults, listProblems, planReference, unfoldPlan } from "../config/plan-test.js";
-import { drawIntervals } from "../../src/plan/drawn-faults.js";
+import { drawIntervals } from "../../src/maelstrom/schedule.js";
 
 /** The trials of a run whose baseline has this leader, besides the measurement. */
 function unfold(planned: PlannedTest, leader: string | null = null, ms: number | null = 1000) {

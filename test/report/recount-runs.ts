@@ -9,7 +9,7 @@ import { workloads } from "../../src/workload/presets.js";
 import { recountFigures } from "./recount-figures.js";
 import { recountExplanations } from "./recount.js";
 import { normalizeOptions } from "../../src/config/options.js";
-import { drawIntervals } from "../../src/plan/drawn-faults.js";
+import { drawIntervals } from "../../src/maelstrom/schedule.js";
 import { planReference } from "../config/plan-test.js";
 import { freshDir } from "../cli/kvtest.js";
 

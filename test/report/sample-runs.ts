@@ -216,7 +216,6 @@ export const CONFIG: RunConfig = {
   nemesis: {
     faults: ["partition", "kill", "pause"],
     partitions: ["one", "halves", "bridge"],
-    intervalMs: 5000,
   },
   expectedChecks: ["linearizable"],
   command:
@@ -452,7 +451,7 @@ export const validRun = (): ReportInput => {
       seed: 8,
       timeLimitMs: 10_000,
       database: describeStore({ mode: "leader", writeQuorum: 2, replicationDelay: "0.1..1000" }),
-      nemesis: { faults: ["partition", "kill"], partitions: ["halves"], intervalMs: 4000 },
+      nemesis: { faults: ["partition", "kill"], partitions: ["halves"] },
       expectedChecks: ["linearizable", "converges"],
     },
     history,
