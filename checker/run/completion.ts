@@ -37,6 +37,8 @@ import {
 export interface Untested {
   readonly what: readonly string[];
   readonly why: string;
+  /** Set if `why` says how the user can have them tested. */
+  readonly isOptIn?: boolean;
 }
 
 /** What a run covered, in words. Each field is empty if there is nothing to say. */
@@ -345,7 +347,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
   const tested: string[] = [];
   const ineffective: Remark[] = [];
 
-  for (const { name, from, to, cast } of record.trials) {
+  for (const { name, from, to, cast, isWalk } of record.trials) {
     if (cast?.isConfirmed === false) {
       ineffective.push({ what: name, why: "no leader was found, so it may have hit other nodes" });
       continue;
@@ -358,7 +360,8 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
     const missed = kinds.filter((kind) => !isEffective(kind));
     // A trial without faults counts as tested too.
     if (missed.length === 0 || missed.length < kinds.length) tested.push(name);
-    if (missed.length > 0) {
+    // A step of a walk may be over before any message has met its fault. Other walks make up for it.
+    if (missed.length > 0 && !isWalk) {
       ineffective.push({
         what: kinds.length > 1 || name === "" ? missed.join(", ") : name,
         why: "no effect",
@@ -388,7 +391,11 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
       .join(", "),
     served: describeServed(history, record),
     readBack: describeReadBack(history, record),
-    untested: [...byReason].map(([why, all]) => ({ what: [...new Set(all)], why })),
+    untested: [...byReason].map(([why, all]) => ({
+      what: [...new Set(all)],
+      why,
+      isOptIn: remarks.find((one) => one.why === why)!.isOptIn,
+    })),
   };
 }
 

@@ -208,7 +208,12 @@ const trialStart = z.object({
  * about it.
  */
 export type Remark = Parsed<typeof remark>;
-const remark = z.object({ what: z.string(), why: z.string() });
+const remark = z.object({
+  what: z.string(),
+  why: z.string(),
+  /** Set if `why` says how the user can have it tested. */
+  isOptIn: maybe(z.boolean()),
+});
 const remarks = listOf(remark);
 
 /** Which data an external database gets, and what the run leaves out. */

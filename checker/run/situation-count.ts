@@ -17,7 +17,11 @@ const situationCount = z.object({
 /** How often a situation happened in one or more runs. */
 export type SituationCount = Readonly<z.output<typeof situationCount>>;
 
-export const reachedSchema = z.object({ situations: z.readonly(z.array(situationCount)) });
+export const reachedSchema = z.object({
+  situations: z.readonly(z.array(situationCount)),
+  /** The times that nodes were away, that one was restarted, and that counted messages were held. */
+  totals: z.optional(z.object({ outages: z.int(), restarts: z.int(), holds: z.int() })),
+});
 
 /** What the database went through. */
 export type Reached = Readonly<z.output<typeof reachedSchema>>;

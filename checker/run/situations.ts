@@ -31,8 +31,6 @@ export const LONG_MS = 10_000;
 type Obstacle = (observed: ObservedRun) => string | false;
 
 interface Situation {
-  /** A few words for a list of what was not tested. */
-  readonly label: string;
   readonly name: string;
   readonly obstacles: readonly Obstacle[];
   /** Whether the situation came about during this outage, or just after it. */
@@ -145,32 +143,27 @@ const needsEarlyAnswers: Obstacle = ({ outages }) => {
 
 const SITUATIONS = {
   "all-served": {
-    label: "service without a node",
     name: "the other nodes served every key that kvtest tried while a node was away",
     obstacles: [needsPeers, needsFailover, needsServedKeys],
     occursIn: ({ keys }) => findFailoverMs(keys) !== null,
   },
   failover: {
-    label: "takeovers",
     name: "other nodes took over the keys of a node that was away",
     obstacles: OF_ELECTIONS,
     occursIn: hasFailedOver,
   },
   "deposed-read": {
-    label: "reads at a deposed leader",
     name: "a deposed leader, still cut off, was asked for a key that its successor had written",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn: (outage) => hasFailedOver(outage) && isAskedWhileCutOff(outage),
   },
   "resumed-read": {
-    label: "reads at a resumed leader",
     name: "a deposed leader, just resumed, was asked for a key that its successor had written",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn: (outage) =>
       hasFailedOver(outage) && outage.how === "paused" && asksForMissed(outage, outage.atReturn),
   },
   "open-write": {
-    label: "writes during a takeover",
     name: "a write was open at a leader when it lost office, and its key was read afterwards",
     obstacles: [...OF_ELECTIONS, ...OF_READS],
     occursIn: (outage, observed) =>
@@ -185,13 +178,11 @@ const SITUATIONS = {
       ),
   },
   "early-read": {
-    label: "reads during a takeover",
     name: "a read was answered that had arrived before a new leader's first acknowledged write",
     obstacles: [...OF_ELECTIONS, ...OF_READS, needsEarlyAnswers],
     occursIn: (outage) => listEarlyReads(outage).some(({ type }) => type === "ok"),
   },
   "behind-votes": {
-    label: "elections with a lagging node",
     name: "a node that had missed writes was back for the next election",
     obstacles: OF_ELECTIONS,
     occursIn: (outage, { outages }) =>
@@ -204,7 +195,6 @@ const SITUATIONS = {
       ),
   },
   "second-loss": {
-    label: "outages during a takeover",
     name: "a second node was lost before the leader had been replaced",
     obstacles: OF_ELECTIONS,
     occursIn: (outage, { outages }) =>
@@ -212,20 +202,17 @@ const SITUATIONS = {
       outages.some((second) => follows(second, outage, Math.min(outage.to, findTakeover(outage)))),
   },
   conflict: {
-    label: "conflicting writes",
     name: "both sides of a partition acknowledged a write of the same key",
     obstacles: [...OF_READS, needsWritesOnBothSides],
     occursIn: ({ own, missed }) => own.some((a) => missed.some((b) => shareKey(a, b))),
   },
   "delete-conflict": {
-    label: "conflicting deletes",
     name: "one side of a partition deleted a key that the other side wrote",
     obstacles: [...OF_READS, needsWritesOnBothSides, needsDeletes],
     occursIn: ({ own, missed }) =>
       own.some((a) => missed.some((b) => a.isDelete !== b.isDelete && shareKey(a, b))),
   },
   "isolated-write": {
-    label: "writes at an isolated node",
     name: "a write was sent to a node that was cut off from the majority",
     obstacles: [needsPeers],
     occursIn: (outage) =>
@@ -233,13 +220,11 @@ const SITUATIONS = {
       outage.during.some((one) => one.isWrite && one.sent >= outage.from && isAt(outage, one)),
   },
   "isolated-read": {
-    label: "reads at an isolated node",
     name: "a node that was cut off was asked for a key that the others had written",
     obstacles: [...OF_READS, needsWritesWithoutNode],
     occursIn: isAskedWhileCutOff,
   },
   "long-isolated-read": {
-    label: "reads in a long partition",
     name: `a node was asked for a write that it had missed, in a partition of ${LONG_MS / 1000} s or more`,
     obstacles: [...OF_READS, needsWritesWithoutNode],
     occursIn: (outage) =>
@@ -247,19 +232,16 @@ const SITUATIONS = {
       isAskedWhileCutOff(outage),
   },
   "returning-read": {
-    label: "reads at a returning node",
     name: "a node that had missed writes was asked for them as it came back",
     obstacles: [...OF_READS, needsWritesWithoutNode],
     occursIn: (outage) => asksForMissed(outage, outage.atReturn),
   },
   "far-behind": {
-    label: "a node that is far behind",
     name: "a node missed many writes (writesUntilSnapshot)",
     obstacles: [needsPeers, needsWritesWithoutNode],
     occursIn: ({ missed }, { record }) => missed.length >= record.writesUntilSnapshot,
   },
   "no-majority": {
-    label: "writes without a majority",
     name: "a write was sent while most nodes, but not all, were down",
     obstacles: [needsPeers],
     occursIn: (outage, { record: { nodes: all, serving } }) =>
@@ -275,7 +257,6 @@ const SITUATIONS = {
       ),
   },
   "all-down": {
-    label: "a crash of all nodes",
     name: "all nodes died just after an acknowledgement",
     obstacles: [],
     occursIn: ({ how, nodes, isAfterWrite }, { record }) =>
@@ -328,7 +309,14 @@ export function countSituations(history: History): Reached | null {
       };
     },
   );
-  return { situations };
+
+  const killed = observed.outages.filter(({ how }) => how === "down").flatMap(({ nodes }) => nodes);
+  const totals = {
+    outages: dropOverlaps(observed.outages).length,
+    restarts: killed.length,
+    holds: history.run!.filter(({ f }) => f === "held").length,
+  };
+  return { situations, totals };
 }
 
 /** A node that two faults keep away at the same time counts once. */
@@ -362,7 +350,12 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
     };
   });
 
-  return { situations };
+  const sum = (name: "outages" | "restarts" | "holds"): number =>
+    all.reduce((count, { totals }) => count + (totals?.[name] ?? 0), 0);
+  return {
+    situations,
+    totals: { outages: sum("outages"), restarts: sum("restarts"), holds: sum("holds") },
+  };
 }
 
 /**
@@ -387,16 +380,18 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
   if (count > 0) return "";
   if (obstacle !== null) return obstacle;
   return trials.length === 0
-    ? "no trial of this test waits for it; try --trials all"
+    ? "no trial of this test waits for it"
     : `it did not come about in ${quoteTrials(trials)}; try a higher --rate or another --seed`;
 }
 
-/** Such as `12 tricky situations seen, with 26 takeovers`. */
-export function describeReached({ situations }: Reached): string {
-  const seen = situations.filter(({ count }) => count > 0);
-  const takeovers = seen.find(({ id }) => id === "failover");
-  const rest = takeovers ? `, with ${formatCount(takeovers.count, "takeover")}` : "";
-  return `${formatCount(seen.length, "tricky situation")} seen${rest}`;
+/** Such as `212 outages, 40 restarts, 61 cuts between two messages`. */
+export function describeReached({ totals }: Reached): string {
+  if (totals === undefined) return "outages were not counted";
+
+  const parts = [formatCount(totals.outages, "outage")];
+  if (totals.restarts > 0) parts.push(formatCount(totals.restarts, "restart"));
+  if (totals.holds > 0) parts.push(`${formatCount(totals.holds, "cut")} between two messages`);
+  return parts.join(", ");
 }
 
 /** The situations that happened, or those that did not for the same reason. */
@@ -425,14 +420,10 @@ export const listSituationLines = (reached: Reached | null): readonly string[] =
     ...situations.map(({ count, name }) => `${formatNumber(count).padStart(4)}  ${name}`),
   ]);
 
-/** The situations that did not happen, by their reason. */
+/** Says so if something ruled out takeovers. They matter most, and the page has the other situations. */
 export function listUnreached(reached: Reached | null) {
-  const byReason = new Map<string, string[]>();
-  for (const [id, { label }] of Object.entries(SITUATIONS)) {
-    const found = reached?.situations.find((one) => one.id === id);
-    if (found?.count === 0) addTo(byReason, explainZero(found), label);
-  }
-  return [...byReason].map(([why, what]) => ({ what, why }));
+  const { count, obstacle } = reached?.situations.find(({ id }) => id === "failover") ?? {};
+  return count === 0 && obstacle ? [{ what: ["takeovers"], why: obstacle }] : [];
 }
 
 /** The situations that happened in each trial of a run. */

@@ -440,7 +440,9 @@ function report(
     if (skipped > 0) parts.push(`${skipped} ${interrupted ? "not finished" : "skipped"}`);
     const total = `${interrupted ? "interrupted: " : ""}${parts.join(", ")} (seed ${seed})`;
     process.stdout.write(
-      ["", ...formatSuiteNotes(results, page, readTerminalStyle()), total, ""].join("\n"),
+      ["", ...formatSuiteNotes(results, page, readTerminalStyle(), flags.verbose), total, ""].join(
+        "\n",
+      ),
     );
   }
 

@@ -22,8 +22,6 @@ import { paint, type Style } from "./verdict-text.js";
 
 const MARKS = { pass: "valid", fail: "invalid", unknown: "unknown" } as const;
 const WORDS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
-/** With so many lines for what was not tested, the output of a test that passes has 15. */
-const UNTESTED_LINES = 4;
 
 const INDENT = " ".repeat(9);
 
@@ -99,6 +97,7 @@ export function formatSuiteNotes(
   results: readonly TestResult[],
   page: string | null,
   style: Style,
+  isVerbose = false,
 ): readonly string[] {
   const outlines = results.flatMap(({ attempts }) => attempts.at(-1)?.outline ?? []);
   const byReason = new Map<string, string[]>();
@@ -106,15 +105,19 @@ export function formatSuiteNotes(
     .flatMap(({ attempts }) => attempts.slice(-1))
     .filter(({ verdict }) => verdict === "valid");
   const unreached = passed.flatMap(({ outline }) => listUnreached(outline?.reached ?? null));
-  for (const { what, why } of [...unreached, ...outlines.flatMap(({ untested }) => untested)]) {
+  const all: Outline["untested"] = [...unreached, ...outlines.flatMap(({ untested }) => untested)];
+  for (const { what, why } of all) {
     for (const item of what) addTo(byReason, why, item);
   }
-  const untested = [...byReason].map(([why, what]) => ({ why, what: [...new Set(what)] }));
+  const untested = [...byReason].map(([why, what]) => ({
+    ...all.find((one) => one.why === why)!,
+    what: [...new Set(what)],
+  }));
   const scope =
     untested.length > 0 && outlines.length > 1 ? ["  In at least one of the tests:"] : [];
   const lines = [
     ...scope,
-    ...formatUntested(untested, UNTESTED_LINES, style),
+    ...formatUntested(untested, style, isVerbose),
     ...(page === null ? [] : [`  page       ${relative(".", page)}`]),
   ];
   return lines.length === 0 ? [] : [...lines, ""];

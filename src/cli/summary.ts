@@ -3,7 +3,7 @@
  * that was checked), and then each defect, the missing evidence, or what a pass rests on.
  */
 
-import { formatCount } from "../../checker/base/text.js";
+import { formatCount, formatList } from "../../checker/base/text.js";
 import {
   describeLateness,
   describeUnsent,
@@ -30,9 +30,6 @@ import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 import { findDetails, hasAllowedExits } from "../../checker/details.js";
 import type { Untested } from "../../checker/run/completion.js";
-
-/** The output of a pass should fit in 15 lines. The command adds two lines to the summary. */
-const PASS_LINES_MAX = 13;
 
 /** With `isVerbose`, the summary has the table of trials and every check, whatever the verdict. */
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
@@ -85,18 +82,16 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("warning", showsLateness ? describeLateness(statistics) : ""),
   ];
 
-  const room = isVerbose ? Infinity : PASS_LINES_MAX - lines.length;
   const unreached = isValid ? listUnreached(reached) : [];
-  return [...lines, ...formatUntested([...untested, ...unreached], room, style)].join("\n");
+  return [...lines, ...formatUntested([...unreached, ...untested], style, isVerbose)].join("\n");
 }
 
-/** What was not tested gets the lines that are left, but it is never left out. */
-export function formatUntested(untested: readonly Untested[], room: number, style: Style) {
-  const format = (count: number) =>
-    formatField("not tested", abbreviateUntested(untested, count), style);
-  let count = untested.length;
-  while (count > 1 && format(count).length > room) count--;
-  return format(count);
+/** What was not tested gets two lines, or with `isVerbose` as many as it needs. */
+export function formatUntested(untested: readonly Untested[], style: Style, isVerbose = false) {
+  const texts = isVerbose
+    ? untested.map(({ what, why }) => `${formatList(what)} (${why})`)
+    : abbreviateUntested(untested, limitColumns(style) - LABEL_COLUMNS);
+  return formatField("not tested", texts, style);
 }
 
 const FAILED_TRIALS_MAX = 3;
@@ -142,6 +137,9 @@ export function formatScorecard(
   });
 }
 
+/** The width of the label of a field, with its indentation. */
+const LABEL_COLUMNS = 13;
+
 const limitColumns = ({ columns }: Style): number => Math.max(40, Math.min(100, columns));
 
 /**
@@ -154,5 +152,7 @@ export const formatField = (
   style: Style,
 ): readonly string[] =>
   texts
-    .flatMap((text) => (text === "" ? [] : wrap(escapeInvisible(text), limitColumns(style) - 13)))
+    .flatMap((text) =>
+      text === "" ? [] : wrap(escapeInvisible(text), limitColumns(style) - LABEL_COLUMNS),
+    )
     .map((line, i) => `  ${(i === 0 ? name : "").padEnd(11)}${line.replaceAll("\u00a0", " ")}`);

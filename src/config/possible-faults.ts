@@ -211,7 +211,8 @@ export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
       what: hazard,
       why: survives.includes(hazard)
         ? explain(HAZARDOUS[hazard].kind, HAZARDOUS[hazard])
-        : "to test them, list them under `survives` in the definition of the database",
+        : "list them under `survives` in the definition",
+      isOptIn: !survives.includes(hazard),
     })),
   ].filter((remark): remark is Remark => remark.why !== null);
 

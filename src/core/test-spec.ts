@@ -187,7 +187,7 @@ const nemesisFields = {
    * if the user chose the kinds.
    */
   omitted: z
-    .array(z.strictObject({ what: text, why: text }))
+    .array(z.strictObject({ what: text, why: text, isOptIn: z.boolean().exactOptional() }))
     .readonly()
     .exactOptional(),
   /** Runs of earlier versions have this field. It has no effect, since their faults are recorded. */

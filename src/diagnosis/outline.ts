@@ -14,7 +14,7 @@ import type { Reached } from "../../checker/run/situation-count.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes } from "../../checker/run/tested.js";
 import type { RunConfig } from "../core/test-spec.js";
-import { capitalize } from "./format.js";
+import { capitalize, truncate } from "./format.js";
 import { describeSubject, formatSubject } from "./describe.js";
 import { findNextStep, type NextStep } from "./next-step.js";
 import { type Scorecard, scoreVerdict } from "./scorecard.js";
@@ -131,24 +131,40 @@ function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   if (completion === null) return [];
 
   const hasNoFault = findDetails(verdicts, "tested")?.began === 0;
-  const faults = { what: ["faults"], why: "none was injected; see --nemesis" };
+  const faults = { what: ["faults"], why: "none was injected; see --nemesis", isOptIn: true };
   return [...(hasNoFault ? [faults] : []), ...completion.untested];
 }
 
-/** Shortens a list to `a and b`, or `a and 9 more`. */
-const abbreviateList = (items: readonly string[]): string =>
-  items.length <= 2 ? formatList(items) : `${items[0]} and ${formatNumber(items.length - 1)} more`;
+/** Lists as many of the items as fit into `columns`, at least one, and counts the others. */
+function abbreviateList(items: readonly string[], columns: number): string {
+  const format = (count: number): string =>
+    count === items.length
+      ? formatList(items)
+      : `${items.slice(0, count).join(", ")} and ${formatNumber(items.length - count)} more`;
+  let count = items.length;
+  while (count > 1 && format(count).length > columns) count--;
+  return format(count);
+}
 
-/** A line for each of the first reasons, and a last line for all the other reasons. */
+/**
+ * Says in at most two lines what was not tested. What the user can switch on comes first. The second
+ * line has a reason too, unless there are several.
+ */
 export function abbreviateUntested(
   untested: readonly Untested[],
-  linesMax: number,
+  columns: number,
 ): readonly string[] {
-  const others = {
-    what: untested.slice(linesMax - 1).flatMap(({ what }) => what),
-    why: "the report says why",
-  };
-  const shown =
-    untested.length <= linesMax ? untested : [...untested.slice(0, linesMax - 1), others];
-  return shown.map(({ what, why }) => `${abbreviateList(what)} (${why})`);
+  const [first, ...others] = untested.toSorted(
+    (a, b) => Number(b.isOptIn ?? 0) - Number(a.isOptIn ?? 0),
+  );
+  if (first === undefined) return [];
+
+  const explain = ({ what, why }: Untested): string =>
+    `${abbreviateList(what, columns - why.length - 3)} (${why})`;
+  const rest = [...new Set(others.flatMap(({ what }) => what))];
+  const lines =
+    others.length < 2
+      ? [first, ...others].map(explain)
+      : [explain(first), abbreviateList(rest, columns)];
+  return lines.map((line) => truncate(line, columns));
 }

@@ -141,7 +141,7 @@ class PlanProgress {
     const { trials, untested } = arrangeTrials(this.#input, this.#run);
     const late = (pickTrial === undefined ? trials : [])
       .filter(({ name }) => !this.#done.some((done) => done.name === name))
-      .map(({ name }) => ({ what: name, why: "no time; add --trials all" }));
+      .map(({ name }) => ({ what: name, why: "no time; add --trials all", isOptIn: true }));
     return [...late, ...untested];
   }
 

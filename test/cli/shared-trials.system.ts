@@ -42,11 +42,12 @@ test("two clusters together run every trial once, and have one table", async () 
   }
 });
 
-test("a gate of walks has one folder", async () => {
+test("a gate of walks has one folder, and says what the store went through", async () => {
   const dir = project("run: { mode: raft, nodes: 3, rate: 50, trials: walk }");
   const { exitCode, stdout, stderr } = await kvtest(["ci", "--for", "0", "--seed", "1"], dir);
 
   expect(exitCode, stdout + stderr).toBe(0);
+  expect(stdout).toMatch(/\d+ outages, \d+ restarts?, \d+ cuts? between two messages/);
   expect(readdirSync(join(dir, "runs")).filter((name) => /^\d/.test(name))).toHaveLength(1);
   expect((await kvtest(["report", "--list"], dir)).stdout).toMatch(/^valid +\w+-suite .*$/);
   expect(listProcesses(dir)).toEqual([]);

@@ -163,17 +163,15 @@ test("no two isolation levels have the same explanation", () => {
   );
 });
 
-test("a long list of what was not tested is shortened, and says how much it leaves out", () => {
-  const trials = { what: ["a", "b", "c", "d", "e"], why: "no time" };
+test("a long list of what was not tested takes two lines, and begins with what can be switched on", () => {
+  const trials = { what: ["a", "b", "c", "d", "e"], why: "no time", isOptIn: true };
   const edgeCases = ["s1", "s2", "s3", "s4", "s5", "s6", "s7"].map((name) => ({
     what: [name],
     why: `no ${name}`,
   }));
-  expect(abbreviateUntested([trials, ...edgeCases], 4)).toEqual([
+  expect(abbreviateUntested([...edgeCases, trials], 22)).toEqual([
     "a and 4 more (no time)",
-    "s1 (no s1)",
-    "s2 (no s2)",
-    "s3 and 4 more (the report says why)",
+    "s1, s2, s3 and 4 more",
   ]);
 });
 
@@ -190,8 +188,8 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   expect(lines[0]).toBe(
     "VALID  kvtest's own reference store, leader mode, 3 nodes, simulated: linearizable, converges",
   );
-  expect(brief).toMatch(/not tested one follower isolated and \d+ more \(no time/);
-  expect(brief).toMatch(/^ {2}faults +1 took effect; \d tricky situations? seen$/m);
+  expect(brief).toMatch(/not tested one follower isolated, .* and \d+ more \(no time/);
+  expect(brief).toMatch(/^ {2}faults +1 took effect; 1 outage$/m);
   const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
     /\s+/g,
     " ",
@@ -235,7 +233,7 @@ test("a pass with many reasons for what was not tested folds them", () => {
   } as const;
   const verdict = { ...judged, verdicts: [...judged.verdicts, completed] };
   const lines = summarize({ history, verdict }).split("\n");
-  expect(lines.at(-1)).toBe("             c and 2 more (the report says why)");
+  expect(lines.at(-1)).toBe("             a, b, c, d and e");
 });
 
 test("a pass says that it had no fault, and which anomalies the test has allowed", async () => {

@@ -58,10 +58,10 @@ test.runIf(HAS_NAMESPACES)("a follower that never gets what it missed has diverg
  * clients waits for its reply. At a fixed rate, requests would pile up on a busy machine, and a
  * refusal cannot be proven wrong while a write of its key is open.
  */
-const runRefusing = (edit: (text: string) => string) =>
+const runRefusing = (edit: (text: string) => string, more: readonly string[]) =>
   runStore(
     "refusals",
-    ["--rate", "max", "--concurrency", "6", "--operations", "1200", "--time-limit", "120"],
+    ["--rate", "max", "--concurrency", "6", "--operations", "1200", "--time-limit", "120", ...more],
     edit,
   );
 
@@ -83,11 +83,12 @@ test.runIf(HAS_NAMESPACES).each([
     "in words that claim nothing is valid, and not tested for that",
     "same-reply",
     "notDone: [409],",
-    /^VALID[^]*the refusals of cas/,
+    /^VALID[^]*the\s+refusals\s+of\s+cas/,
   ],
 ])("a store that refuses a cas %s", async (_, quirk, rule, expected) => {
-  const { stdout, stderr } = await runRefusing((text) =>
-    text.replace("none", quirk).replace("cas: {", `cas: { ${rule}`),
+  const { stdout, stderr } = await runRefusing(
+    (text) => text.replace("none", quirk).replace("cas: {", `cas: { ${rule}`),
+    rule === "" ? [] : ["--verbose"],
   );
   expect(stdout, stderr).toMatch(expected);
 });

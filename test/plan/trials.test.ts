@@ -56,6 +56,7 @@ test("trials that did not begin are listed, and time that is left gets drawn fau
   expect(short.untested).toContainEqual({
     what: "long partition of leader",
     why: "no time; add --trials all",
+    isOptIn: true,
   });
 
   const long = await unfoldPlan(planReference({ nemesis: "partition", timeLimit: "2m" }));
@@ -87,7 +88,7 @@ test("without a leader, the whole plan hits every node, and says which faults th
   expect([names[0], names.at(-1)]).toEqual(["no fault", "restart after many writes"]);
   expect(names.filter((name) => name === "all nodes killed")).toHaveLength(3);
   expect(listUntested(planned)).toContain(
-    "power-failure: to test them, list them under `survives` in the definition of the database",
+    "power-failure: list them under `survives` in the definition",
   );
   expect(planned.test.workload.name).toBe("unique-register");
 });

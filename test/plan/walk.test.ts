@@ -6,6 +6,7 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { runTest } from "../../src/config/run-test.js";
 import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
+import { findReached } from "../../src/diagnosis/outline.js";
 import { findSteps } from "../../src/plan/walk.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { planReference } from "../config/plan-test.js";
@@ -115,9 +116,13 @@ test.each([
   ["no leader", { mode: "abd" }],
   ["eventual consistency", { mode: "quorum", readQuorum: 1, writeQuorum: 1, expect: "converges" }],
   ["transactions", { mode: "leader", workload: "list-append" }],
-])("a correct store with %s passes its walks", async (_, options) => {
+])("a correct store with %s passes its walks, which are counted", async (_, options) => {
   const { verdict } = await simulate(options);
   expect(verdict.status, verdict.because).toBe("valid");
+
+  const { outages, restarts, holds } = findReached([verdict])!.totals!;
+  expect(outages).toBeGreaterThanOrEqual(30);
+  expect(Math.min(restarts, holds)).toBeGreaterThan(0);
 });
 
 test("walks catch a leader that answers reads after it was replaced", async () => {

@@ -15,6 +15,7 @@ test.each([
   ["reading", "1000"],
   ["linearizability", "1000"],
   ["isolation", "growth", "100"],
+  ["walks", "0"],
   ["planted-bugs", "2", "abd-no-"],
 ])("%s", (name, ...sizes) => {
   const words = [join(repoRoot, `test/bench/${name}.mjs`), ...sizes];

@@ -3,6 +3,7 @@
 import { mkdirSync } from "node:fs";
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
+import { findDetails } from "../../../checker/details.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
@@ -243,7 +244,15 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
 
   // If a planned situation was never reached, a pass would claim more than was tested.
   const reached = findReached(runs.map((run) => run.verdict));
-  const missed = verdict.status === "valid" ? describeMissed(listMissed(reached)) : "";
+  const { planned } = test;
+  const needsEffects =
+    canShareTrials(planned) &&
+    verdict.expectedChecks.includes("tested") &&
+    !planned.database.writeSchedule;
+  const missed =
+    verdict.status === "valid"
+      ? describeMissed(listMissed(reached)) || (needsEffects ? describeIdleKinds(runs) : "")
+      : "";
   const status = missed === "" ? verdict.status : "unknown";
 
   return {
@@ -269,6 +278,19 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
       outcomes: describeLoad(runs.map((run) => run.verdict)),
     },
   };
+}
+
+/** Of clusters that share a plan, one must show an effect of each kind of fault that needs one. */
+function describeIdleKinds(runs: readonly RunResult[]): string {
+  const { optional = [] } = runs[0]!.config.nemesis;
+  const faults = runs.flatMap(
+    ({ verdict }) => findDetails(verdict.verdicts, "tested")?.faults ?? [],
+  );
+  const idle = faults.find(
+    ({ f }) =>
+      !optional.includes(f ?? "") && faults.every((one) => one.f !== f || one.effective === false),
+  );
+  return idle === undefined ? "" : `No ${idle.f} had an effect (${idle.evidence}).`;
 }
 
 /** Returns null if no trial is to blame, as when a limit of the whole run was missed. */

@@ -125,7 +125,7 @@ test("each zero has its reason, and only a possible situation that a trial waite
     'it did not come about in "outages"; try a higher --rate or another --seed',
     1,
   ]);
-  expect(explain({})).toEqual(["no trial of this test waits for it; try --trials all", 0]);
+  expect(explain({})).toEqual(["no trial of this test waits for it", 0]);
   expect(explain({ ...AIMED, baseline: { canProbeKeys: false } })).toEqual([
     "kvtest cannot send writes of its own to single nodes; try --workload register",
     0,
@@ -277,21 +277,23 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
   const one = tell("leader n1, kill n1, write n2, back n1");
 
   expect(listSituationLines(sumReached([one, null, one])).slice(0, 4)).toEqual([
-    "2 tricky situations seen, with 2 takeovers:",
+    "2 outages, 2 restarts:",
     "   2  the other nodes served every key that kvtest tried while a node was away",
     "   2  other nodes took over the keys of a node that was away",
-    "not tested, because no trial of this test waits for it; try --trials all:",
+    "not tested, because no trial of this test waits for it:",
   ]);
 });
 
-test("the summary begins with the total even if nothing happened", () => {
-  expect(listSituationLines(tell(STALLED))[0]).toBe("0 tricky situations seen:");
+test("the summary begins with the totals even if no situation came about", () => {
+  expect(listSituationLines(tell(STALLED))[0]).toBe("1 outage, 1 restart:");
 });
 
 test("a trial that missed its situation on several clusters is named once", () => {
   const one = tell(STALLED, AIMED);
 
-  expect(listMissed(sumReached([one, one]))).toMatchObject([{ id: "failover", trials: ["outages"] }]);
+  expect(listMissed(sumReached([one, one]))).toMatchObject([
+    { id: "failover", trials: ["outages"] },
+  ]);
 });
 
 test("saved counts are read back unchanged, with what was ruled out", () => {
@@ -300,13 +302,11 @@ test("saved counts are read back unchanged, with what was ruled out", () => {
   expect(reachedSchema.parse(JSON.parse(JSON.stringify(reached)))).toEqual(reached);
 });
 
-test("a suite counts the situations that were not tested by their reason", () => {
+test("the summary says why takeovers were not tested", () => {
   const reached = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
 
-  expect(listUnreached(reached).map(({ what, why }) => `${what.length}: ${why}`)).toEqual([
-    "8: the database states that it has no failover",
-    "5: no trial of this test waits for it; try --trials all",
-    "4: no write succeeded while a node was away; try a longer outage with --faults",
+  expect(listUnreached(reached)).toMatchObject([
+    { what: ["takeovers"], why: "the database states that it has no failover" },
   ]);
 });
 
@@ -376,32 +376,8 @@ test("what a run has only seen rules nothing out", () => {
   }
 });
 
-test("what was not tested is listed in a few words, without what happened", () => {
-  expect(listUnreached(tell("kill n1, write n2, back n1", { aims: ["all-down"] }))).toEqual([
-    {
-      why: "no trial of this test waits for it; try --trials all",
-      what: [
-        "reads at a deposed leader",
-        "reads at a resumed leader",
-        "writes during a takeover",
-        "reads during a takeover",
-        "elections with a lagging node",
-        "outages during a takeover",
-        "conflicting writes",
-        "conflicting deletes",
-        "writes at an isolated node",
-        "reads at an isolated node",
-        "reads in a long partition",
-        "reads at a returning node",
-        "a node that is far behind",
-        "writes without a majority",
-      ],
-    },
-    {
-      why: 'it did not come about in "outages"; try a higher --rate or another --seed',
-      what: ["a crash of all nodes"],
-    },
-  ]);
+test("the summary leaves the other situations that were not tested to the page", () => {
+  expect(listUnreached(tell("kill n1, write n2, back n1"))).toEqual([]);
 });
 
 test("every situation has a name and a label", () => {
