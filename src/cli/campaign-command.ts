@@ -15,20 +15,25 @@ import { withOptions, type LoadedTest } from "../config/loaded-test.js";
 import { requirePlan } from "../config/plan.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { requireResourcesOfAll } from "../config/requirements.js";
-import { loadSuite, formatSuiteCommand } from "../config/suite.js";
+import { listsTests, loadSuite, formatSuiteCommand } from "../config/suite.js";
 import type { ConfiguredDatabase } from "../core/database.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { requireNoInput } from "../core/inputs.js";
 import type { Part } from "../batch/campaign/campaign-file.js";
-import { formatCampaign, formatProgress, renderCampaign } from "../batch/campaign/campaign-page.js";
+import {
+  describeSearch,
+  formatCampaign,
+  formatProgress,
+} from "../batch/campaign/describe-campaign.js";
+import { isContained } from "../batch/runner.js";
+import { renderSearch } from "../batch/search-page.js";
 import { listKnownFailures } from "../batch/campaign/campaign-report.js";
 import { judgeCampaign } from "../batch/campaign/judge-campaign.js";
 import { judgePart, mergeResults, readKnown } from "../batch/campaign/campaign-results.js";
 import { readPart } from "../batch/campaign/campaign-part.js";
 import { type CampaignRun, type CampaignTest, runPart } from "../batch/campaign/campaign.js";
-import { orderTestMatrix } from "../batch/campaign/test-matrix.js";
-import { createTestMatrix, type DrawRequest, drawTest } from "../batch/campaign/draw-test.js";
+import { type DrawRequest, drawTest } from "../batch/campaign/draw-test.js";
 import { readProgramState } from "../batch/campaign/program-state.js";
 import {
   combineSettings,
@@ -84,7 +89,7 @@ export function campaignCommand(): Command {
     .option("--runs <n>", "runs of each test, in all parts together")
     .option("--shard <k/n>", "run part k of n (default: from the scheduler)")
     .option("--seed <n>", "first seed, the same in all parts", "1")
-    .option("--jobs <n>", "parallel runs (default: one for each core)")
+    .option("--jobs <n>", "parallel runs (default: as many as the machine can carry)")
     .option("--known <file>", "repeat the failures of an earlier campaign first (failures.jsonl)")
     .option("--merge <paths...>", "combine the results of all parts, and run nothing")
     .option("--html <file>", "write the page to this file")
@@ -96,9 +101,9 @@ export function campaignCommand(): Command {
     .addHelpText(
       "after",
       `
-A campaign is a long series of runs: each workload in each trial of kvtest ci,
-then random clusters, workloads and trials. Options of kvtest run are held
-fixed. Without any, the tests of a suite run as they are written.
+A campaign is the search of kvtest ci for longer, with drawn clusters, workloads
+and further faults. Options of kvtest run are held fixed. Without any, the
+tests that a suite lists run as they are written.
 
 Examples:
   kvtest campaign --db etcd --for 10m
@@ -122,7 +127,9 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
         }
 
         const isDescribed = givenRunFlags(command).length > 0;
-        const isDrawn = suite === undefined && (isDescribed || findSuiteFile(".") === null);
+        const isDrawn =
+          suite === undefined &&
+          (isDescribed || findSuiteFile(".") === null || !(await listsTests()));
         if (isDrawn) await addProjectDatabase(command);
         process.exitCode = await run({ suite, isDrawn }, command.opts(), givenRunFlags(command));
       },
@@ -143,8 +150,7 @@ function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly stri
   const time = flags.for ?? (runs === null ? DEFAULT_TIME : undefined);
   const forMs =
     parseValue("--for", time, duration({ min: 1, max: 30 * 86_400 }, "s"), problems) ?? null;
-  const cores = Math.ceil(countCores());
-  const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems) ?? cores;
+  const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems);
   const known = flags.known === undefined ? [] : readKnown(flags.known, problems);
 
   if (part.count > 1 && flags.html !== undefined) {
@@ -179,7 +185,7 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
   const parsed = parseFlags(source, flags, runFlags);
   const { part, seed, runs, time, forMs, jobs, known } = parsed;
 
-  const { tests, databases, file, unknownMax } = isDrawn
+  const { tests, databases, file, unknownMax, followsMachine } = isDrawn
     ? await readSettings(flags, seed)
     : await readSuite(suite);
   const missingTests = new Set(
@@ -211,7 +217,7 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
     const outcome = await runPart({
       out,
       header: {
-        format: 8,
+        format: 9,
         kind: "part",
         version: readVersionOfKvtest(),
         program: readProgramState(databases, file),
@@ -223,7 +229,8 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
       budget: { forMs, runs },
       unknownMax,
       known,
-      jobs,
+      jobs: jobs ?? (followsMachine ? null : Math.ceil(countCores())),
+      onWarning: warn,
       signal: shutdown.signal,
       failFast: flags.failFast === true,
       onProgress: (step, spentMs) =>
@@ -275,10 +282,8 @@ function describeStart(
 function describeTests(tests: readonly CampaignTest[]): string {
   if (!tests.some(({ drawn }) => drawn)) return `${formatCount(tests.length, "test")} of the suite`;
 
-  const hasTestMatrix = tests.some(({ testMatrix }) => testMatrix !== null);
-  const first = hasTestMatrix ? "working through the test matrix, then " : "";
   const settings = tests.length === 1 ? "" : ` and each of ${tests.length} settings`;
-  return `${first}drawing a test for each seed${settings}`;
+  return `drawing a test for each seed${settings}`;
 }
 
 interface CampaignSubject {
@@ -288,6 +293,11 @@ interface CampaignSubject {
   readonly file: string | null;
   /** The share of the runs of each test that may end without a verdict. */
   readonly unknownMax: number;
+  /**
+   * Whether the number of runs follows the machine. Otherwise each gets a core: a simulation uses
+   * all of it, and a written test may have limits on its latency.
+   */
+  readonly followsMachine: boolean;
 }
 
 const say = (text: string): void => void process.stderr.write(`${text}\n`);
@@ -308,8 +318,6 @@ async function readSuite(path: string | undefined): Promise<CampaignSubject> {
       simulated: planned.test.simulated === true,
       drawn: false,
       command,
-      testMatrix: null,
-      findListed: () => undefined,
       plan: ({ seed }) => ({
         test: requirePlan(withOptions(planned.loaded, { seed })),
         command: `${command} --seed ${seed}`,
@@ -322,6 +330,7 @@ async function readSuite(path: string | undefined): Promise<CampaignSubject> {
     databases: suiteTests.map(({ planned }) => planned.database),
     file,
     unknownMax: suiteTests.every(({ unknown }) => unknown === "pass") ? 1 : 0,
+    followsMachine: false,
   };
 }
 
@@ -351,8 +360,6 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
     // Each setting has a first test, or else a problem was thrown above.
     const { database, simulated } = firstTests[i]!.test;
     const loaded = databases.get(setting.db)!;
-    const testMatrix = createTestMatrix(loaded, setting);
-    const order = testMatrix === null ? [] : orderTestMatrix(testMatrix, seed);
     const databaseName = database.name === REFERENCE ? "the reference store" : database.name;
     return {
       name: axes.length > 0 ? formatSetting(hideInOptions(own)) : databaseName,
@@ -360,8 +367,6 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
       simulated: simulated === true,
       drawn: true,
       command: `npx kvtest run ${formatArguments(setting)}`,
-      testMatrix,
-      findListed: (runSeed) => order[runSeed - seed] ?? undefined,
       plan: (request) => drawRun(loaded, setting, request),
     };
   });
@@ -370,16 +375,19 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
     databases: firstTests.map(({ database }) => database),
     file: null,
     unknownMax: DRAWN_UNKNOWN_MAX,
+    followsMachine:
+      !tests.some(({ simulated }) => simulated) &&
+      (await Promise.all(firstTests.map(isContained))).every(Boolean),
   };
 }
 
 function drawRun(loaded: LoadedTest, fixed: Setting, request: DrawRequest): CampaignRun {
-  const { seed, listed } = request;
+  const { seed } = request;
   const drawn = drawTest(loaded, fixed, request);
   if (!drawn.ok) throw new UsageError(`cannot draw a test for seed ${seed}:`, drawn.problems);
   const { setting, planned } = drawn.value;
   const command = `npx kvtest run ${formatArguments(setting)} --seed ${seed}`;
-  return { test: planned, command, listed };
+  return { test: planned, command };
 }
 
 const locateFailures = (html: string): string => join(dirname(html), "failures.jsonl");
@@ -407,7 +415,7 @@ function mergeParts(paths: readonly string[], flags: Flags): number {
       : `${formatCampaign(report)}\n`,
   );
   if (html !== undefined) {
-    writeOutput(html, renderCampaign(report));
+    writeOutput(html, renderSearch(describeSearch(report)));
     const failuresFile = locateFailures(html);
     if (failures.length > 0) {
       writeOutput(failuresFile, failures.map((failure) => `${JSON.stringify(failure)}\n`).join(""));

@@ -173,6 +173,9 @@ export async function loadOrigin({ database, cwd, test }: Origin): Promise<Loade
   return loaded;
 }
 
+/** Whether the suite in the current directory has `tests`, and does not only define a database. */
+export const listsTests = async (): Promise<boolean> => (await readSuite(undefined)).hasList;
+
 /** Reads a suite and loads its tests, without planning them. `report` adds to its `problems`. */
 async function readSuite(given = ".") {
   const file = findSuiteFile(given);
@@ -284,7 +287,7 @@ async function readSuite(given = ".") {
       line: read.lineOf(suite.tests ? ["tests", i] : []),
     });
   }
-  return { file, tests, problems, report };
+  return { file, tests, problems, report, hasList: suite.tests !== undefined };
 }
 
 /** Formats a path like `tests[0].run`. */

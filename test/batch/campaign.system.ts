@@ -33,7 +33,7 @@ async function runUntilResult(
   await runPart({
     out,
     header: {
-      format: 8,
+      format: 9,
       kind: "part",
       version: "1",
       program,
@@ -48,8 +48,6 @@ async function runUntilResult(
         simulated: false,
         drawn: false,
         command: "kvtest run",
-        testMatrix: null,
-        findListed: () => undefined,
         plan,
       },
     ],
@@ -57,6 +55,7 @@ async function runUntilResult(
     unknownMax: 0,
     known: [],
     jobs: 2,
+    onWarning() {},
     failFast: false,
     signal: interruption.signal,
     onProgress: () => interruption.abort(),

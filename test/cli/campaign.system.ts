@@ -127,36 +127,6 @@ test("a killed part continues from its file, and the merged campaign contains ev
   ]);
 });
 
-test("a run of the test matrix counts as covered, and a known failure keeps its share of the test matrix", async () => {
-  const options = [
-    "--nodes",
-    "1",
-    "--nemesis",
-    "pause",
-    "--workload",
-    "unique-register",
-    "--rate",
-    "100",
-    "--json",
-  ];
-  const listed = { workload: "unique-register", trials: ["no fault"] };
-  const failure = {
-    test: "the reference store",
-    checker: "linearizable",
-    seed: 7,
-    listed,
-    commit: null,
-  };
-  writeFileSync(join(dir, "known.jsonl"), JSON.stringify(failure));
-  const { exitCode, stdout } = await campaign(...options, "--runs", "1", "--known", "known.jsonl");
-  const { tests, known } = JSON.parse(stdout) as CampaignReport;
-  expect(tests[0]?.testMatrix?.workloads[0]?.covered).toEqual(
-    expect.arrayContaining(["no fault", "one node paused"]),
-  );
-  expect(known).toMatchObject([{ listed, status: "valid" }]);
-  expect(exitCode).toBe(0);
-});
-
 test("a database that does not start ends the campaign early, and never passes", async () => {
   const definition =
     "name: dead\nnetwork: direct\nrun: { nodes: '1' }\nstart: { command: 'false', args: ['{port}'] }\n";

@@ -30,7 +30,7 @@ const TEST_FILES = [
   "checker/run/situations",
   "check/limits",
   "checker/judge",
-  "batch/campaign-page",
+  "batch/describe-campaign",
   "batch/ci/policy",
   "batch/ci/trial-queue",
   "batch/ci/share-trials",

@@ -6,7 +6,6 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
 import { openResults, readResults } from "../results-file.js";
-import { testMatrixRunSchema, testMatrixSchema } from "./test-matrix.js";
 import { programStateSchema } from "./program-state.js";
 import { exercised, violation } from "./run-outcome.js";
 
@@ -18,7 +17,7 @@ export type Part = Readonly<CampaignHeader["part"]>;
 const countSchema = z.int().nonnegative();
 
 const headerSchema = z.object({
-  format: z.literal(8),
+  format: z.literal(9),
   kind: z.literal("part"),
   version: z.string(),
   program: programStateSchema,
@@ -39,8 +38,6 @@ const headerSchema = z.object({
         drawn: z.boolean(),
         /** What the commands of all its runs have in common. */
         command: z.string(),
-        /** Null if the test has no test matrix. */
-        testMatrix: testMatrixSchema.nullable(),
       }),
     )
     .min(1),
@@ -49,8 +46,6 @@ export type CampaignHeader = Readonly<z.output<typeof headerSchema>>;
 
 const failureSchema = violation.extend({
   seed: countSchema,
-  /** The share of the test matrix that the run tested. Absent for other runs. */
-  listed: testMatrixRunSchema.optional(),
   /** The command that repeats the run. */
   command: z.string(),
   costMs: z.number(),
@@ -89,8 +84,6 @@ const blockSchema = z.object({
   /** The time of the part since its previous line. */
   tookMs: z.number(),
   exercised,
-  /** For each valid run of the test matrix, the trials that it has tested. */
-  passed: z.array(testMatrixRunSchema),
   /** The reason and the command of the first run without a verdict. */
   firstInconclusive: z.object({ because: z.string(), command: z.string() }).nullable(),
   /** The first uncaught exception of each run in which a client library threw one. */
@@ -129,8 +122,6 @@ export const knownFailureSchema = z.object({
   test: z.string(),
   checker: z.string(),
   seed: countSchema,
-  /** The share of the test matrix that failed. In another campaign, its seed would get another. */
-  listed: testMatrixRunSchema.optional(),
   commit: z.string().nullable(),
 });
 export type KnownFailure = Readonly<z.output<typeof knownFailureSchema>>;

@@ -4,7 +4,6 @@ import { wilsonInterval } from "../../../checker/staleness/wilson.js";
 import { formatList } from "../../diagnosis/format.js";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDifference, isSameFailure } from "./campaign.js";
-import { measureCoverage, type WorkloadCoverage } from "./test-matrix.js";
 import { type Exercised, isViolation, NO_RECOVERY, sumExercised } from "./run-outcome.js";
 import { shortCommit } from "./program-state.js";
 import type {
@@ -49,12 +48,6 @@ export interface TestReport extends RunCounts {
   readonly drawn: boolean;
   readonly command: string;
   readonly exercised: Exercised;
-  /** How much of the test matrix the runs have covered. Null if the test has no test matrix. */
-  readonly testMatrix: {
-    /** The options of the cluster that the test matrix runs on. */
-    readonly cluster: string;
-    readonly workloads: readonly WorkloadCoverage[];
-  } | null;
   /** The first run without a verdict. */
   readonly firstInconclusive: CampaignBlock["firstInconclusive"];
   /** The first uncaught exception of each run in which a client library threw one. */
@@ -284,13 +277,8 @@ function reportTest(
   const checkerByTitle = new Map(failures.map(({ title, checker }) => [title, checker]));
   const kinds = [...checkerByTitle].map(([title, checker]) => reportViolation(title, checker));
 
-  const passed = blocks.flatMap((block) => block.passed);
   return {
     ...test,
-    testMatrix: test.testMatrix && {
-      ...test.testMatrix,
-      workloads: measureCoverage(test.testMatrix, passed),
-    },
     runs: sumOf(blocks, "runs"),
     valid,
     invalid,
@@ -326,11 +314,10 @@ export function listKnownFailures({
 }: CampaignReport): readonly KnownFailure[] {
   const found = tests.flatMap(({ name, violations }) =>
     violations.flatMap(({ checker, failures }) =>
-      failures.map(({ seed, listed }) => ({
+      failures.map(({ seed }) => ({
         test: name,
         checker,
         seed,
-        listed,
         commit: header.program.commit,
       })),
     ),
@@ -340,13 +327,7 @@ export function listKnownFailures({
     (one) => one.status !== "valid" && !found.some((other) => isSameFailure(one, other)),
   );
   return [
-    ...unfixed.map(({ test, checker, seed, listed, commit }) => ({
-      test,
-      checker,
-      seed,
-      listed,
-      commit,
-    })),
+    ...unfixed.map(({ test, checker, seed, commit }) => ({ test, checker, seed, commit })),
     ...found,
   ];
 }

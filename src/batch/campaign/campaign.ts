@@ -28,13 +28,13 @@ import {
   type PartFile,
   partFileName,
 } from "./campaign-file.js";
-import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { isViolation, type RunOutcome, sumExercised } from "./run-outcome.js";
 import { type Rerun, findHit, removeFolders, repeatTest } from "../shrink/repeat-test.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
+import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
 import { type RerunsInput, makeReruns } from "../shrink/reruns.js";
 
@@ -47,19 +47,15 @@ export interface CampaignTest {
   readonly drawn: boolean;
   /** What all its runs have in common. */
   readonly command: string;
-  readonly testMatrix: TestMatrix | null;
-  /** The share of the test matrix that a seed has in this campaign, if any. */
-  readonly findListed: (seed: number) => TestMatrixRun | undefined;
   readonly plan: (request: DrawRequest) => CampaignRun;
 }
 
 export interface CampaignRun
-  extends Pick<RunRequest, "mayShareCluster" | "usesLearned" | "onWaiting"> {
+  extends Pick<RunRequest, "mayShareCluster" | "usesLearned" | "onWaiting" | "onLateness"> {
   readonly test: PlannedTest;
   /** The command with which the user can repeat the run. */
   readonly command: string;
   readonly suite?: SuiteTestReference;
-  readonly listed?: TestMatrixRun;
 }
 
 export interface RunPartOptions {
@@ -71,8 +67,9 @@ export interface RunPartOptions {
   readonly unknownMax: number;
   /** Failures of earlier campaigns, which are repeated first. */
   readonly known: readonly KnownFailure[];
-  /** The number of runs at once. */
-  readonly jobs: number;
+  /** The number of runs at once, or null for as many as the machine has room for. */
+  readonly jobs: number | null;
+  readonly onWarning: (text: string) => void;
   /** Whether the part stops at the first violation, without repeating it. */
   readonly failFast: boolean;
   readonly signal: AbortSignal;
@@ -141,8 +138,8 @@ export const isSameFailure = (a: KnownFailure, b: KnownFailure): boolean =>
   a.test === b.test && a.checker === b.checker && a.seed === b.seed;
 
 function describeTest(test: CampaignTest): CampaignHeader["tests"][number] {
-  const { name, expected, simulated, drawn, command, testMatrix } = test;
-  return { name, expected, simulated, drawn, command, testMatrix };
+  const { name, expected, simulated, drawn, command } = test;
+  return { name, expected, simulated, drawn, command };
 }
 
 /** What makes two campaigns different, in words; null if they are the same. */
@@ -184,7 +181,6 @@ interface TestProgress {
 /** A run that has ended, with what the file records about it. */
 interface Ended extends EndedRun<RunOutcome> {
   readonly seed: number;
-  readonly listed: TestMatrixRun | undefined;
   /** The command that draws the same test. */
   readonly command: string;
   /** The command that repeats the run in `dir`. Null if the run has no directory. */
@@ -218,6 +214,8 @@ class PartRun {
   readonly #runner: Runner;
   readonly #repeats: RepeatedFailure[];
   readonly #scheduler: Scheduler;
+  /** The runs of the search, each with how late its timers are, or null while it starts. */
+  readonly #running = new Map<SeedJob, number | null>();
   /** Aborted when the overtime is used up. */
   readonly #overdue: AbortSignal;
   /** When the last line was written. The time since then belongs to the next one. */
@@ -232,7 +230,7 @@ class PartRun {
     this.#file = file;
     this.#append = append;
     this.#runner = runner;
-    this.#scheduler = new Scheduler(options.jobs, options.signal);
+    this.#scheduler = new Scheduler(options.jobs ?? 1, options.signal);
     this.#repeats = [...(earlier?.repeats ?? [])];
     this.#progress = options.tests.map((test, i) => {
       const own = (earlier?.blocks ?? []).filter((block) => block.test === i);
@@ -294,11 +292,17 @@ class PartRun {
 
   /** Returns whether the part has done what it was asked to do. */
   async run(): Promise<boolean> {
-    const { signal, budget, jobs } = this.#options;
-    await this.#scheduler.run(
-      () => this.#takeSeed(),
-      (job, stepAside) => this.#runSeed(job, stepAside),
-    );
+    const { signal, budget, jobs, out, onWarning } = this.#options;
+    const listLateness = () =>
+      this.#running.size === this.#scheduler.places ? [...this.#running.values()] : null;
+    const stopFollowing =
+      jobs === null ? followMachine(this.#scheduler, { dir: out, listLateness, onWarning }) : null;
+    await this.#scheduler
+      .run(
+        () => this.#takeSeed(),
+        (job, stepAside) => this.#runSeed(job, stepAside),
+      )
+      .finally(() => stopFollowing?.());
     for (const progress of this.#progress) this.#writeBlock(progress);
     if (this.#hasFailedFast) return true;
     if (signal.aborted || this.#neverStarts) return false;
@@ -310,7 +314,7 @@ class PartRun {
       () => findings.shift(),
       ({ progress, failure }) => {
         // The findings that are still waiting get their share of the remaining time.
-        const turns = 1 + Math.floor(findings.length / jobs);
+        const turns = 1 + Math.floor(findings.length / this.#scheduler.places);
         const turnEndMs = this.#spentMs + (untilMs - this.#spentMs) / turns;
         return this.#repeat(progress, failure, turnEndMs);
       },
@@ -382,18 +386,27 @@ class PartRun {
     return job;
   }
 
-  async #runSeed({ progress, position, leftMs }: SeedJob, onWaiting: () => void): Promise<void> {
+  async #runSeed(job: SeedJob, stepAside: () => void): Promise<void> {
+    const { progress, position, leftMs } = job;
     const { test, unfinished, unwritten } = progress;
     const seed = seedAt(this.#options.header, position);
-    const run = test.plan({ seed, leftMs, listed: test.findListed(seed) });
+    const run = test.plan({ seed, leftMs });
     // What an unpromised fault has broken must not be held against the database in a later run.
     const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
+    const running = this.#running.set(job, null);
     const ended = await this.#runOnce(test, {
       ...run,
       mayShareCluster,
       usesLearned: test.drawn,
-      onWaiting,
+      onLateness: (ms) => running.has(job) && running.set(job, ms),
+      onWaiting: () => {
+        running.delete(job);
+        stepAside();
+      },
     });
+    running.delete(job);
+    // If the place of this run is gone, no other run takes over its cluster.
+    if (running.size >= this.#scheduler.places) await this.#runner.closeIdle();
     if (ended === null) return;
 
     unfinished.delete(position);
@@ -511,7 +524,6 @@ class PartRun {
       one.findings.map((found) => ({
         ...found,
         seed: one.seed,
-        listed: one.listed,
         command: one.command,
         costMs: Math.round(one.costMs),
         foundAfterMs: Math.round(one.endedMs),
@@ -545,11 +557,6 @@ class PartRun {
       error: failed === undefined ? null : `${failed.error}${failedIn}`,
       costMs: Math.round(ended.reduce((sum, { costMs }) => sum + costMs, 0)),
       exercised: sumExercised(outcomes.map(({ exercised }) => exercised)),
-      passed: ended.flatMap(({ listed, result }) =>
-        listed && result?.status === "valid"
-          ? { workload: listed.workload, trials: [...result.trials] }
-          : [],
-      ),
       firstInconclusive: undecided?.result
         ? { because: undecided.result.because, command: undecided.command }
         : null,
@@ -593,7 +600,15 @@ class PartRun {
     run: CampaignRun,
     isKept = !test.simulated,
   ): Promise<Ended | null> {
-    const { test: planned, command, suite, listed, mayShareCluster, usesLearned, onWaiting } = run;
+    const {
+      test: planned,
+      command,
+      suite,
+      mayShareCluster,
+      usesLearned,
+      onWaiting,
+      onLateness,
+    } = run;
     const like = formatLikeCommand(planned);
     const out = this.#runsFolder;
     // After a violation the cluster may be broken, so a run on a new one is more useful.
@@ -605,7 +620,7 @@ class PartRun {
       ? undefined
       : AbortSignal.any([this.#scheduler.signal, this.#overdue]);
     let ended = await this.#runner.evaluate(
-      { ...request, mayShareCluster, onWaiting },
+      { ...request, mayShareCluster, onWaiting, onLateness },
       "outcome",
       stop,
     );
@@ -618,7 +633,6 @@ class PartRun {
       ended && {
         ...ended,
         seed: planned.test.seed,
-        listed,
         command,
         like: ended.dir && appendDirectory(like, ended.dir),
         endedMs: this.#spentMs,

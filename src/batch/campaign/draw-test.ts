@@ -9,10 +9,9 @@
  */
 
 import { addTo } from "../../../checker/base/lists.js";
-import { formatCount, toKebabCase } from "../../../checker/base/text.js";
+import { toKebabCase } from "../../../checker/base/text.js";
 import { checkerForWorkload } from "../../../checker/judge.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../../nemesis/schedule/draw.js";
-import { DRAWN_KINDS } from "../../../nemesis/schedule/draw-faults.js";
 import { type PlannedTest, withOptions, type LoadedTest } from "../../config/loaded-test.js";
 import {
   TEST_OPTIONS,
@@ -30,7 +29,6 @@ import {
   type PlanContext,
   replanTest,
 } from "../../config/plan.js";
-import { createPlan } from "../../config/choose-plan.js";
 import { PLANNED_KINDS } from "../../plan/scripts.js";
 import {
   expectsSomething,
@@ -40,12 +38,10 @@ import {
 } from "../../config/possible-faults.js";
 import type { Choices } from "../../core/database.js";
 import type { TestSpec, ParseResult } from "../../core/test-spec.js";
-import { estimateDuration, type Trial, hasLoad } from "../../core/trial.js";
 import { readMeta } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";
-import { formatArguments, type Setting, toOptions } from "../sweep/settings.js";
-import type { TestMatrix, TestMatrixRun } from "./test-matrix.js";
+import { type Setting, toOptions } from "../sweep/settings.js";
 import { RANDOM_TRIALS } from "../../plan/standard-plan.js";
 import { isPromised } from "../../config/expected-checks.js";
 
@@ -65,11 +61,6 @@ export interface DrawRequest {
   readonly seed: number;
   /** The time that is left, ms. It shortens a real run. Default: enough. */
   readonly leftMs?: number;
-  /**
-   * The test has this workload and these trials, on the cluster of the test matrix. Default: they
-   * are drawn too.
-   */
-  readonly listed?: TestMatrixRun;
 }
 
 /**
@@ -95,62 +86,6 @@ export function drawTest(
   const [first = []] = problems;
   const common = first.filter((problem) => problems.every((others) => others.includes(problem)));
   return { ok: false, problems: common.length > 0 ? common : first };
-}
-
-/**
- * Lists each workload that a campaign may draw, with the trials of its standard plan. One workload
- * also gets all other kinds of faults, and the other numbers of nodes that the database offers.
- *
- * Returns null if the options say which trials a run has or how long it takes, or if it is
- * simulated. Simulations are so many that random trials soon reach every situation more cheaply.
- */
-export function createTestMatrix(source: LoadedTest, given: Setting): TestMatrix | null {
-  // Nothing is drawn yet: this request only selects the cluster of the test matrix.
-  const pick = createDraw(0, 0, "test");
-  const request = { seed: 0, listed: { workload: "", trials: [] } };
-  const subject = new Draft(source, given, request, { pick, spread: pick }).describeTestMatrix();
-  if (subject === null) return null;
-
-  const listTrials = (workload: string, options?: Setting) => {
-    const whole = drawTest(source, given, {
-      seed: 0,
-      listed: { workload, options, trials: ["all"] },
-    });
-    const families = new Map<string, Trial[]>();
-    for (const trial of whole.ok ? createPlan(whole.value.planned).known : []) {
-      if (!trial.measuresFailover) addTo(families, trial.family ?? trial.name, trial);
-    }
-    return [...families].map(([name, trials]) => ({
-      name,
-      forMs: estimateDuration(trials),
-      isFullSpeed: hasLoad(trials[0]!, "max") || hasLoad(trials[0]!, "fill"),
-    }));
-  };
-
-  const workloads = subject.tests
-    .map((test) => ({
-      name: test.workload.name,
-      kind: findKind(test),
-      trials: listTrials(test.workload.name),
-    }))
-    .filter(({ trials }) => trials.length > 0);
-
-  // Other sizes and other faults test code that all workloads share, so one workload is enough.
-  // With unique values, every lost write shows.
-  const base = workloads.find(({ name }) => name === "unique-register") ?? workloads[0];
-  if (base === undefined) return null;
-  const usualSize = subject.tests[0]!.nodes.length;
-  const variants = [...new Set([usualSize, ...subject.sizes])].flatMap((size) => {
-    const isUsual = size === usualSize;
-    const name = `${base.name} ${isUsual ? "with other faults" : `on ${formatCount(size, "node")}`}`;
-    const options = { workload: base.name, nodes: String(size), nemesis: "all" };
-    const trials = listTrials(name, options).filter(
-      (one) => !isUsual || base.trials.every((other) => other.name !== one.name),
-    );
-    return trials.length === 0 ? [] : { name, kind: name, options, trials };
-  });
-
-  return { cluster: subject.cluster, workloads: [...workloads, ...variants] };
 }
 
 /**
@@ -217,8 +152,6 @@ class Draft {
   #inherited: GivenOptions;
   /** Kinds of faults that nobody asked for. The run counts as a test of those that took effect. */
   #optional: readonly string[] = [];
-  /** The cluster sizes from which the number of nodes was drawn. */
-  #sizes: readonly number[] = [];
 
   constructor(
     source: LoadedTest,
@@ -263,28 +196,6 @@ class Draft {
     };
   }
 
-  /**
-   * Returns the options of the cluster, and a test without faults for each workload. Returns null
-   * if the campaign has no test matrix.
-   */
-  describeTestMatrix(): {
-    readonly cluster: string;
-    readonly sizes: readonly number[];
-    readonly tests: readonly TestSpec[];
-  } | null {
-    const cluster = this.#drawCluster([]);
-    if (cluster === null || cluster.placement.simulated === true) return null;
-    const isFixed = ["faults", "timeLimit", "operations"].some((name) => this.#has(name));
-    if (isFixed || "trials" in this.#options || this.#givenKinds === "none") return null;
-
-    const options = formatArguments(this.#options);
-    if (!this.#bringsWorkload(cluster) && !this.#has("workload")) {
-      return { cluster: options, sizes: this.#sizes, tests: this.#listWorkloads(cluster) };
-    }
-    const only = this.#planWithoutFaults(cluster);
-    return only.ok ? { cluster: options, sizes: this.#sizes, tests: [only.value.test] } : null;
-  }
-
   #load(more: Setting = {}): LoadedTest {
     return withOptions(this.#source, {
       ...toOptions({ ...this.#options, ...more }),
@@ -325,11 +236,8 @@ class Draft {
     const clusters =
       database.listChoices?.(readDatabaseSettings(database, this.#load().options, problems)) ?? [];
 
-    // The test matrix runs on the first value of each choice.
-    const pick: LabelledDraw = (name) => {
-      if (this.#request.listed) return 0;
-      return name === "nodes" || name === "cluster" ? this.#spread(name) : this.#pick(name);
-    };
+    const pick: LabelledDraw = (name) =>
+      name === "nodes" || name === "cluster" ? this.#spread(name) : this.#pick(name);
     const { nodes = [null], ...settings }: Choices =
       clusters.length === 0 ? {} : pickOne(clusters, pick("cluster"));
 
@@ -337,10 +245,7 @@ class Draft {
     const isPlaced = ["nodes", "faults", "hosts", "readQuorum", "writeQuorum"].some((name) =>
       this.#has(name),
     );
-    this.#sizes = isPlaced ? [] : nodes.filter((size) => size !== null).map(Number);
-    const listedSize = this.#request.listed?.options?.["nodes"];
-    const sizeChoices = this.#sizes.includes(Number(listedSize)) ? [listedSize!] : nodes;
-    this.#choose(isPlaced ? settings : { nodes: sizeChoices, ...settings }, pick);
+    this.#choose(isPlaced ? settings : { nodes, ...settings }, pick);
 
     const cluster = configureCluster(this.#load(), this.#seed, problems);
     if (cluster === null || problems.length > 0) return null;
@@ -400,22 +305,14 @@ class Draft {
     if (this.#bringsWorkload(cluster)) return this.#planWithoutFaults(cluster);
 
     const tests = this.#has("workload") ? [] : this.#listWorkloads(cluster);
-    const { listed } = this.#request;
-    if (tests.length > 0) {
-      const listedWorkload = listed?.options?.["workload"] ?? listed?.workload;
-      this.#add({ workload: listedWorkload ?? chooseWorkload(tests, this.#spread("workload")) });
-    }
+    if (tests.length > 0) this.#add({ workload: chooseWorkload(tests, this.#spread("workload")) });
     this.#subject = this.#options;
 
     const name = this.#options["workload"] ?? String(this.#inherited["workload"]);
     // A delete is a write of null, and a definition does not say whether its store reads that back
-    // as absent. The test matrix calls a workload covered, so none of its operations is left out.
-    const undrawn = [
-      ...(database.info.name === REFERENCE ? [] : ["deleteRate"]),
-      ...(listed === undefined ? [] : ["mix"]),
-    ];
+    // as absent.
     const options = Object.entries(WORKLOADS.get(name)?.options ?? {}).filter(
-      ([option]) => !undrawn.includes(option),
+      ([option]) => option !== "deleteRate" || database.info.name === REFERENCE,
     );
     const drawn = options.flatMap(([option, schema]) =>
       readMeta(schema).drawn ? [[option, readMeta(schema).drawn]] : [],
@@ -433,8 +330,7 @@ class Draft {
     const drawnClients = pickOne([4, 10, 16, 32], this.#pick("concurrency"));
     this.#add({ concurrency: Math.max(2 * test.nodes.length, drawnClients) });
 
-    const hasLimit =
-      this.#has("timeLimit") || this.#has("faults") || this.#request.listed !== undefined;
+    const hasLimit = this.#has("timeLimit") || this.#has("faults");
     if (test.simulated !== true) {
       // Starting a cluster and checking its history should take a small part of the time.
       const limitMs = Math.min(
@@ -467,21 +363,7 @@ class Draft {
   /** Chooses the kinds of faults and their parameters. */
   #drawFaults(planned: PlannedTest): void {
     const given = this.#givenKinds;
-    const { listed } = this.#request;
     const { trials = RANDOM_TRIALS } = this.#options;
-    if (listed !== undefined) {
-      const nemesis = given ?? listed.options?.["nemesis"];
-      if (nemesis !== given) {
-        this.#optional = DRAWN_KINDS.filter((kind) => !PLANNED_KINDS.includes(kind));
-      }
-      this.#options = {
-        ...this.#options,
-        ...(nemesis && { nemesis }),
-        trials: listed.trials.join(","),
-      };
-      return;
-    }
-
     const areFaultsFixed =
       this.#has("faults") || given === "none" || (given === undefined && "trials" in this.#options);
     if (areFaultsFixed) return;
@@ -518,7 +400,11 @@ class Draft {
   }
 
   #drawFaultParams(faults: readonly ChosenFault[]): void {
-    const params = faults.flatMap((fault) => Object.entries<readonly string[]>(fault.params));
+    // A kind with parameters has no scripts, so in most tests such a kind gets none.
+    const keepsScripts = this.#pick("scripts") < SCRIPTED_SHARE;
+    const params = faults
+      .filter(({ kind }) => !keepsScripts || !PLANNED_KINDS.includes(kind))
+      .flatMap((fault) => Object.entries<readonly string[]>(fault.params));
     for (const [param, words] of params) {
       // The first word is the usual one, such as SIGKILL.
       const isUsual = this.#pick(`usual/${param}`) < 0.5;
@@ -529,6 +415,8 @@ class Draft {
 }
 
 type ChosenFault = Pick<PossibleFault, "params"> & { readonly kind: string };
+
+const SCRIPTED_SHARE = 0.6;
 
 /** A shorter run would hardly get beyond its first trial. */
 export const RUN_MIN_MS = 5000;

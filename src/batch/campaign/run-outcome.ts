@@ -9,7 +9,7 @@ import { countEach } from "../../../checker/base/lists.js";
 import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
 import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
-import { listTrials, markLoad, readRunRecord } from "../../../checker/run/run-record.js";
+import { listTrials, markLoad } from "../../../checker/run/run-record.js";
 import { reachedSchema } from "../../../checker/run/situation-count.js";
 import { sumReached } from "../../../checker/run/situations.js";
 import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
@@ -119,11 +119,6 @@ export interface RunOutcome {
    */
   readonly stall: FoundViolation | null;
   readonly exercised: Exercised;
-  /**
-   * The families of trials in which every fault took effect, and which got all the writes that they
-   * need.
-   */
-  readonly trials: readonly string[];
 }
 
 const PICTURE_COLUMNS = 80;
@@ -151,7 +146,6 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
             trial: listTrials(history).length - 1,
           },
     exercised: measureExercised(run),
-    trials: listEffectiveFamilies(history),
     status: verdict.status,
     inconclusive: isUnknown ? (missingEvidence?.because ?? null) : null,
     because: verdict.because,
@@ -189,19 +183,6 @@ const listEnded = (history: History, isEffective: boolean) =>
   history.faults.filter(
     ({ phase, value }) => phase === "end" && fieldOf(value, "effective") === isEffective,
   );
-
-function listEffectiveFamilies(history: History): readonly string[] {
-  const effective = new Set(listEnded(history, true).map(({ fault }) => fault));
-  const untested = new Set(readRunRecord(history)?.untested?.map(({ what }) => what));
-
-  // A family counts only if all of its trials do.
-  const families = new Map<string, boolean>();
-  for (const { name, family = name, faults } of listTrials(history)) {
-    const isTested = !untested.has(name) && faults.every((id) => effective.has(id));
-    families.set(family, families.get(family) !== false && isTested);
-  }
-  return [...families].flatMap(([family, isEffective]) => (isEffective ? family : []));
-}
 
 function measureExercised({ config, history, verdict }: JudgedHistory): Exercised {
   const effective = listEnded(history, true);

@@ -2,25 +2,20 @@
 
 import { dirname, join, relative } from "node:path";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
-import { groupSituations } from "../../../checker/run/situations.js";
-import type { Validity } from "../../../checker/verdict.js";
+import { describeReached } from "../../../checker/run/situations.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
 import { formatDuration, formatList } from "../../diagnosis/format.js";
-import { type Content, html, type Html } from "../../report/chart/html.js";
-import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
 import { PAGE_FILES } from "../../report/page-summary.js";
-import {
-  NONE,
-  renderDiagram,
-  renderExperimentPage,
-  renderExperimentTable,
-  renderScores,
-  renderSection,
-} from "../../report/runs-page.js";
 import { writeFileAtomically } from "../../directory/create-run.js";
 import { updateIndex } from "../../directory/update-index.js";
-import { renderSituations } from "../../report/sections.js";
+import {
+  type Evidence,
+  renderSearch,
+  type ReportLink,
+  type Search,
+  type SearchedTest,
+} from "../search-page.js";
 import { type TestOutcome, listLogged } from "./policy.js";
 import type { TestResult } from "./run-suite.js";
 
@@ -46,7 +41,7 @@ export function writeSuitePage(
 ): string | null {
   try {
     const file = join(dir, PAGE_FILES.suite);
-    writeFileAtomically(file, renderSuite(suite, dir));
+    writeFileAtomically(file, renderSearch(describeSuite(suite, dir)));
     updateIndex(dirname(dir), observer);
     return file;
   } catch (error) {
@@ -60,15 +55,7 @@ const OUTCOMES = ["fail", "unknown", "pass"] as const;
 const LABELS = { fail: "failed", unknown: "unknown", pass: "passed" } as const;
 const STATUSES = { fail: "invalid", unknown: "unknown", pass: "valid" } as const;
 
-const COLUMNS = [
-  { title: "Test" },
-  { title: "Result" },
-  { title: "Summary" },
-  { title: "Time", isNumber: true },
-  { title: "Report" },
-];
-
-function renderSuite(suite: FinishedSuite, dir: string): string {
+function describeSuite(suite: FinishedSuite, dir: string): Search {
   const { file, startedAt, seed, tests, results, interrupted } = suite;
   const select = (outcome: TestOutcome) => results.filter((result) => result.outcome === outcome);
   const sorted = OUTCOMES.flatMap(select);
@@ -80,18 +67,8 @@ function renderSuite(suite: FinishedSuite, dir: string): string {
   ];
   const worst = STATUSES[sorted[0]?.outcome ?? "unknown"];
   const specs = tests.map(({ test }) => test.planned.test);
-  const rows = [
-    ...sorted.map((result) => listCells(result, dir)),
-    ...unfinished.map(({ test }) => [
-      test.name,
-      renderLabel("unknown", "not finished"),
-      NONE,
-      NONE,
-      NONE,
-    ]),
-  ];
 
-  return renderExperimentPage({
+  return {
     kind: "suite",
     startedAt: startedAt.toISOString(),
     tested: [...new Set(specs.map(({ database }) => database.title ?? database.name))].join("; "),
@@ -102,12 +79,20 @@ function renderSuite(suite: FinishedSuite, dir: string): string {
       .flatMap(({ count, label }) => (count === 0 ? [] : `${count} ${label}`))
       .join(", "),
     because: explainResult(sorted, interrupted),
-    facts: [html`<code>${file}</code>`, formatCount(tests.length, "test"), `seed ${seed}`],
-    sections: [
-      renderSection("tests", "Tests", null, renderExperimentTable("Tests", COLUMNS, rows)),
-      ...sorted.map((result, i) => renderEvidence(result, `test-${i}`, dir)),
+    facts: [file, formatCount(tests.length, "test"), `seed ${seed}`],
+    tests: [
+      ...sorted.map((result) => describeTest(result, dir)),
+      ...unfinished.map(
+        ({ test: { name } }): SearchedTest => ({
+          name,
+          status: "unknown",
+          label: "not finished",
+          reports: [],
+          evidence: [],
+        }),
+      ),
     ],
-  });
+  };
 }
 
 /** Returns the sentences under the title of the page. */
@@ -125,59 +110,49 @@ function explainResult(results: readonly TestResult[], isInterrupted: boolean): 
   return sentences.filter(Boolean).join(" ") || "Every test had the result that the suite expects.";
 }
 
-const renderLabel = (status: Validity, text: string): Html =>
-  html`<span class="verdict ${status}">${renderVerdictIcon(status)} ${text}</span>`;
-
-function listCells(result: TestResult, suiteDir: string): readonly Content[] {
+function describeTest(result: TestResult, suiteDir: string): SearchedTest {
   const { name, outcome, flaky, expected, expect, attempts } = result;
-  const label = flaky ? `flaky: passed at attempt ${attempts.length}` : LABELS[outcome];
-  const note =
-    expected === "invalid"
-      ? "a violation is expected"
-      : `expected: ${expect.join(", ") || "nothing"}`;
-
-  const links = attempts.map(({ dir }, i) =>
-    renderLink(suiteDir, dir, attempts.length > 1 ? `attempt ${i + 1}` : "report"),
-  );
-
-  return [
+  return {
     name,
-    html`${renderLabel(STATUSES[outcome], label)}<small>${note}</small>`,
-    renderScores(attempts.at(-1)!.outline?.scorecard),
-    formatDuration(attempts.reduce((sum, { tookMs }) => sum + tookMs, 0)),
-    links.some((link) => link !== null) ? links : NONE,
-  ];
+    status: STATUSES[outcome],
+    label: flaky ? `flaky: passed at attempt ${attempts.length}` : LABELS[outcome],
+    note:
+      expected === "invalid"
+        ? "a violation is expected"
+        : `expected: ${expect.join(", ") || "nothing"}`,
+    scorecard: attempts.at(-1)!.outline?.scorecard,
+    time: formatDuration(attempts.reduce((sum, { tookMs }) => sum + tookMs, 0)),
+    reports: attempts.flatMap(({ dir }, i) =>
+      linkTo(suiteDir, dir, attempts.length > 1 ? `attempt ${i + 1}` : "report"),
+    ),
+    evidence: [describeEvidence(result, suiteDir)],
+  };
 }
 
-function renderLink(suiteDir: string, runDir: string | null, text: string): Html | null {
-  if (runDir === null) return null;
-  const path = relative(suiteDir, runDir).split("/").map(encodeURIComponent).join("/");
-  return html`<a href="${path}/${PAGE_FILES.run}">${text}</a> `;
-}
+const linkTo = (suiteDir: string, runDir: string | null, text: string): readonly ReportLink[] =>
+  runDir === null ? [] : [{ text, dir: relative(suiteDir, runDir) }];
 
-function renderEvidence(
-  { name, because, attempts }: TestResult,
-  id: string,
-  suiteDir: string,
-): Html {
-  const last = attempts.at(-1)!;
-  const { outline } = last;
+function describeEvidence({ name, because, attempts }: TestResult, suiteDir: string): Evidence {
+  const { outline, outcome, verdict, details, dir, otherDirs, command } = attempts.at(-1)!;
   // A test can also pass with an unknown verdict, or with the violation that it expects.
-  const isClean = last.outcome === "pass" && last.verdict === "valid" && outline !== undefined;
+  const isClean = outcome === "pass" && verdict === "valid" && outline !== undefined;
+  const counts = [outline?.reached && describeReached(outline.reached), outline?.outcomes];
   const untested = new Set(
     outline?.untested.map(({ what, why }) => `${formatList(what)} (${why})`),
   );
-  return renderSection(
-    id,
-    name,
-    null,
-    html`<p>${isClean ? `It held: ${outline.title}.` : because}</p>
-${outline?.outcomes ? html`<p>${outline.outcomes}.</p>` : null}
-${renderSituations(groupSituations(outline?.reached ?? null))}
-${listLogged(attempts).map((text) => html`<p>${text}</p>`)}
-${untested.size === 0 ? null : html`<p>Not tested: ${[...untested].join("; ")}.</p>`}
-<p>${renderLink(suiteDir, last.dir, last.otherDirs.length > 0 ? `Open the report of one of the ${last.otherDirs.length + 1} clusters` : "Open the report")}</p>
-${last.details.length === 0 ? null : html`<details><summary>${isClean ? "Trials" : "Trials and counterexamples"}</summary>${renderDiagram(last.details)}</details>`}
-<p class="note">To repeat it:</p><pre tabindex="0">${last.command}</pre>`,
-  );
+  const ofCluster = otherDirs.length > 0 ? ` of one of the ${otherDirs.length + 1} clusters` : "";
+
+  return {
+    title: name,
+    paragraphs: [
+      isClean ? `It held: ${outline.title}.` : because,
+      ...counts.flatMap((text) => (text ? `${text}.` : [])),
+      ...listLogged(attempts),
+      ...(untested.size === 0 ? [] : [`Not tested: ${[...untested].join("; ")}.`]),
+    ],
+    diagram: details,
+    reached: outline?.reached,
+    reports: linkTo(suiteDir, dir, `Open the report${ofCluster}`),
+    commands: [["To repeat it", command]],
+  };
 }

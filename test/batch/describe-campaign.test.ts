@@ -4,7 +4,8 @@ import type {
   CampaignHeader,
   PartFile,
 } from "../../src/batch/campaign/campaign-file.js";
-import { formatCampaign, renderCampaign } from "../../src/batch/campaign/campaign-page.js";
+import { describeSearch, formatCampaign } from "../../src/batch/campaign/describe-campaign.js";
+import { renderSearch } from "../../src/batch/search-page.js";
 import { listKnownFailures, reportCampaign } from "../../src/batch/campaign/campaign-report.js";
 import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
 import { judgeCampaign } from "../../src/batch/campaign/judge-campaign.js";
@@ -14,7 +15,7 @@ function partOf(
   tests: readonly { readonly expected: "valid" | "invalid"; readonly invalid: number }[],
 ): PartFile {
   const header: CampaignHeader = {
-    format: 8,
+    format: 9,
     kind: "part",
     version: "1",
     program: { commit: null, sources: {}, programs: {}, host: "a" },
@@ -27,7 +28,6 @@ function partOf(
       simulated: true,
       drawn: true,
       command: "kvtest run",
-      testMatrix: null,
     })),
   };
   const blocks = tests.map(({ invalid }, test): CampaignBlock => {
@@ -51,7 +51,6 @@ function partOf(
       failures: [],
       error: null,
       exercised: sumExercised([]),
-      passed: [],
       firstInconclusive: null,
       costMs: 100,
       tookMs: 100,
@@ -171,40 +170,15 @@ test("the summary gives rates per minute, and the measured failover time", () =>
   expect(text).toContain("failover    250 ms, the mean of 4");
 });
 
-test("the summary and the page say which workloads and trials the parts have covered, and which not", () => {
-  const part = partOf([{ expected: "valid", invalid: 0 }]);
-  const trials = ["no fault", "one node down", "slow links"].map((name) => ({
-    name,
-    forMs: 1,
-    isFullSpeed: false,
-  }));
-  const workloads = ["bank", "set", "watch"].map((name) => ({ name, kind: name, trials }));
-  const tests = part.header.tests.map((one) => ({
-    ...one,
-    testMatrix: { cluster: "--nodes 3", workloads },
-  }));
-  const report = reportCampaign(
-    [
-      [{ workload: "bank", trials: ["no fault"] }],
-      [
-        { workload: "bank", trials: ["no fault", "one node down"] },
-        { workload: "set", trials: ["no fault"] },
-      ],
-    ].map((passed, index) => ({
-      ...part,
-      header: { ...part.header, part: { index, count: 2 }, tests },
-      blocks: part.blocks.map((block) => ({ ...block, passed })),
-    })),
-  );
-  const text = formatCampaign(report);
-  expect(text).toMatch(/^VALID.* The runs covered 3 of 9 pairs of a workload and a trial\.\n/);
-  expect(text).toContain(`    test matrix: 3 of 9 pairs of a workload and a trial, with --nodes 3
-      Trials covered: bank 2 of 3, set 1 of 3.
-      Workloads not covered: watch.
-      Trials not covered: slow links.`);
-  expect(renderCampaign(report)).toMatch(
-    /not covered: watch[^]*bank.*all except: slow links.*\n.*set.*only: no fault/,
-  );
+test("the page has the counts of each test, its known failures, and what is missing", () => {
+  const known = [
+    { kind: "known", test: "t0", checker: "linearizable", seed: 99, commit: null, status: "valid" },
+  ] as const;
+  const part = { ...partOf([{ expected: "valid", invalid: 3 }]), known, isFinished: false };
+  const page = renderSearch(describeSearch(reportCampaign([part])));
+  expect(page).toMatch(/class="verdict invalid".*3 of 10 runs violated/);
+  expect(page).toContain("seed 99 (linearizable) passes");
+  expect(page).toContain("the part stopped after 10 runs");
 });
 
 test("a campaign on single nodes says nothing about takeovers", () => {

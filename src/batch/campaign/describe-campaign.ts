@@ -1,11 +1,8 @@
-/** Renders a campaign as a page, and as lines for the terminal. */
+/** Puts the results of a campaign into words, for the terminal and for the page of a search. Pure. */
 
 import { formatCount } from "../../../checker/base/text.js";
-import {
-  sumReached,
-  groupSituations,
-  listSituationLines,
-} from "../../../checker/run/situations.js";
+import { sumReached, listSituationLines } from "../../../checker/run/situations.js";
+import { toValidity } from "../../../checker/verdict.js";
 import {
   formatDuration,
   formatList,
@@ -13,46 +10,18 @@ import {
   formatPercent,
   escapeInvisible,
 } from "../../diagnosis/format.js";
-import { type Content, type Html, html } from "../../report/chart/html.js";
-import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
-import { renderSituations } from "../../report/sections.js";
+import type { Evidence, Labelled, Search, SearchedTest } from "../search-page.js";
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
 import { type CampaignReport, type TestReport, type ViolationReport } from "./campaign-report.js";
 import { judgeCampaign, listOpenQuestions, listRepeated } from "./judge-campaign.js";
-import type { WorkloadCoverage } from "./test-matrix.js";
-import {
-  NONE,
-  renderDiagram,
-  renderExperimentPage,
-  renderExperimentTable,
-  renderSection,
-} from "../../report/runs-page.js";
 import { type Exercised, sumExercised } from "./run-outcome.js";
 
-export function renderCampaign(report: CampaignReport): string {
-  const { header, parts, runs, costMs, tests, known, commits } = report;
-  const problems = listProblems(report);
+export function describeSearch(report: CampaignReport): Search {
+  const { header, parts, runs, costMs, tests } = report;
   const { commit } = header.program;
   const status = judgeCampaign(report);
 
-  const sections: Html[] = [];
-  if (problems.length > 0) sections.push(renderProblems(problems));
-  sections.push(
-    renderTests(tests),
-    ...tests.flatMap((test, i) =>
-      listFindings(test).map((found, k) => renderViolation(test, found, `v${i}-${k}`, commits)),
-    ),
-    ...tests.flatMap((test, i) => renderTestMatrix(test, `test-matrix-${i}`) ?? []),
-    renderExercised(tests),
-  );
-  if (commits.length > 0) {
-    sections.push(renderSection("history", "Commits", HISTORY_NOTE, renderHistoryTable(report)));
-  }
-  if (known.length > 0) {
-    sections.push(renderSection("known", "Known failures", null, renderKnownTable(known)));
-  }
-
-  return renderExperimentPage({
+  return {
     kind: "campaign",
     startedAt: header.startedAt,
     tested: tests.length === 1 ? tests[0]!.name : formatCount(tests.length, "test"),
@@ -61,62 +30,35 @@ export function renderCampaign(report: CampaignReport): string {
     status,
     title: TITLES[status],
     because: describeCampaign(report),
+    more: listFurtherProblems(report),
     facts: [
       formatCount(runs, "run"),
       `${formatCost(costMs)} of computing time`,
       `${formatNumber(parts.reported)} of ${formatCount(parts.count, "part")}`,
-      ...(commit === null ? [] : [html`commit <code>${commit.slice(0, 10)}</code>`]),
+      ...(commit === null ? [] : [`commit ${commit.slice(0, 10)}`]),
       `seeds from ${header.seed}`,
       `kvtest ${header.version}`,
     ],
-    sections,
-  });
+    tests: tests.map((test) => describeTest(report, test)),
+  };
 }
-
-const renderProblems = (problems: readonly string[]): Html =>
-  renderSection(
-    "problems",
-    "Incomplete",
-    "The results below are correct, but do not cover what was planned.",
-    html`<ul class="plain">${problems.map((problem) => html`<li class="unknown">${problem}</li>`)}</ul>`,
-  );
-
-const renderTests = (tests: readonly TestReport[]): Html =>
-  renderSection(
-    "tests",
-    "Tests",
-    tests.some(({ inconclusive }) => inconclusive > 0)
-      ? `${RATE_NOTE} ${INCONCLUSIVE_NOTE}`
-      : RATE_NOTE,
-    html`${renderTestsTable(tests)}<details><summary>Commands</summary><pre tabindex="0">${tests.map(({ command }) => command).join("\n")}</pre></details>`,
-  );
-
-const renderExercised = (tests: readonly TestReport[]): Html =>
-  renderSection(
-    "exercised",
-    "Exercised",
-    EXERCISED_NOTE,
-    html`<dl>${describeRuns(tests).map(([what, amount]) => html`<dt>${what}</dt><dd>${amount}</dd>`)}</dl>${renderSituations(groupSituations(sumSituations(tests)))}`,
-  );
 
 const TITLES = {
   valid: "No violation found",
   invalid: "Violations found",
   unknown: "Inconclusive",
 } as const;
-const RATE_NOTE = "Rate: violations among the runs that proved something, with the 95 % interval.";
-const INCONCLUSIVE_NOTE =
-  "Inconclusive runs tested too little, because a fault had no effect or no operation succeeded.";
 const EXERCISED_NOTE =
   "Faults count if they took effect. Restarts and takeovers are lower bounds: a crash loop counts once, and kvtest does not look for a takeover in every outage. Minutes are added up over the parts of the campaign, not over parallel runs.";
-const TEST_MATRIX_NOTE =
-  "A pair is covered once its faults have taken effect in a valid run of the test matrix. Runs with random faults do not count.";
-const HISTORY_NOTE = "Runs with a violation, of those that proved something.";
 
 const listProblems = (report: CampaignReport): readonly string[] => [
   ...report.problems,
   ...listOpenQuestions(report),
 ];
+
+/** The headline of an inconclusive campaign already has the first problem. */
+const listFurtherProblems = (report: CampaignReport): readonly string[] =>
+  listProblems(report).slice(judgeCampaign(report) === "unknown" ? 1 : 0);
 
 /**
  * Describes the result in a few sentences. An inconclusive campaign begins with the reason, and
@@ -174,10 +116,6 @@ function describeCampaign(report: CampaignReport): string {
     );
   }
 
-  const listed = tests.flatMap(({ testMatrix }) => testMatrix?.workloads ?? []);
-  if (status === "valid" && listed.length > 0) {
-    sentences.push(`The runs covered ${describePairs(listed)}.`);
-  }
   if (status === "unknown" && judged > 0) {
     sentences.push(`No expectation was violated in ${formatCount(judged, "run")}.`);
   }
@@ -208,7 +146,7 @@ const sumSituations = (tests: readonly TestReport[]) =>
   sumReached(tests.map(({ exercised }) => exercised.reached));
 
 /** Describes what the runs did to the database, as labels and texts. */
-function describeRuns(tests: readonly TestReport[]): readonly (readonly [string, string])[] {
+function describeRuns(tests: readonly TestReport[]): readonly Labelled[] {
   const all = sumExercised(tests.map(({ exercised }) => exercised));
   const { workloads, nodes, faults, idle, restarts, operations, succeeded } = all;
   if (operations === 0) return [["operations", "none"]];
@@ -217,7 +155,7 @@ function describeRuns(tests: readonly TestReport[]): readonly (readonly [string,
     ([size, runs]) => `${formatCount(runs, "run")} with ${size}`,
   );
   const successRate = formatPercent(succeeded / operations);
-  const rows: (readonly [string, string])[] = [
+  const rows: Labelled[] = [
     ["workloads", listCounts(workloads)],
     ["nodes", clusters.join(", ")],
     ["trials", formatNumber(all.trials)],
@@ -267,61 +205,6 @@ function describeFailovers({ failovers, failoversMs, missedFailovers }: Exercise
   }
   if (missedFailovers > 0) parts.push(`none in time in ${formatCount(missedFailovers, "trial")}`);
   return parts.join("; ");
-}
-
-function describePairs(workloads: readonly WorkloadCoverage[]): string {
-  const covered = workloads.flatMap((one) => one.covered).length;
-  const all = covered + workloads.flatMap((one) => one.missing).length;
-  return `${formatNumber(covered)} of ${formatCount(all, "pair")} of a workload and a trial`;
-}
-
-const formatCovered = ({ covered, missing }: WorkloadCoverage): string =>
-  `${covered.length} of ${covered.length + missing.length}`;
-
-/** Returns sentences about the workloads and the trials that were never tested. */
-function describeGaps(workloads: readonly WorkloadCoverage[]): readonly string[] {
-  const tested = new Set(workloads.flatMap(({ covered }) => covered));
-  const trials = new Set(
-    workloads.flatMap(({ missing }) => missing).filter((name) => !tested.has(name)),
-  );
-  const idle = workloads
-    .filter(({ covered }) => covered.length === 0)
-    .map(({ workload }) => workload);
-
-  return [
-    idle.length === 0
-      ? "Every workload has met a trial."
-      : `Workloads not covered: ${idle.join(", ")}.`,
-    trials.size === 0
-      ? "Every trial has met a workload."
-      : `Trials not covered: ${[...trials].join(", ")}.`,
-  ];
-}
-
-/** Names the trials that were covered or those that were not, whichever are fewer. */
-function nameTrials({ covered, missing }: WorkloadCoverage): string {
-  if (missing.length === 0) return "all";
-  return covered.length < missing.length
-    ? `only: ${covered.join(", ")}`
-    : `all except: ${missing.join(", ")}`;
-}
-
-function renderTestMatrix({ name, testMatrix }: TestReport, id: string): Html | null {
-  if (testMatrix === null) return null;
-
-  const { cluster, workloads } = testMatrix;
-  const begun = workloads.filter(({ covered }) => covered.length > 0);
-  const table = renderExperimentTable(
-    `Test matrix of ${name}`,
-    [{ title: "Workload" }, { title: "Covered", isNumber: true }, { title: "Trials" }],
-    begun.map((one) => [one.workload, formatCovered(one), nameTrials(one)]),
-  );
-  return renderSection(
-    id,
-    `Test matrix of ${name}`,
-    html`The runs covered ${describePairs(workloads)}, with <code>${cluster}</code>. ${TEST_MATRIX_NOTE}`,
-    html`${describeGaps(workloads).map((text) => html`<p>${text}</p>`)}${begun.length === 0 ? null : table}`,
-  );
 }
 
 function describeFrequency(found: ViolationReport, test: TestReport): string {
@@ -386,143 +269,95 @@ function formatCost(ms: number): string {
   return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${(ms / 3_600_000).toFixed(1)} h`;
 }
 
-function renderTestsTable(tests: readonly TestReport[]): Html {
-  const columns = [
-    { title: "Test" },
-    { title: "Violated" },
-    { title: "Rate", isNumber: true },
-    { title: "Time to find one", isNumber: true },
-    { title: "Runs", isNumber: true },
-    { title: "Inconclusive", isNumber: true },
-    { title: "Unknown", isNumber: true },
-    { title: "Failed", isNumber: true },
-  ];
-  return renderExperimentTable("Tests", columns, tests.map(listCells));
-}
-
-function listCells(test: TestReport): readonly Content[] {
-  const { judged, invalid, interval, inconclusive, unknown, failed } = test;
-
-  // A test of a known bug is meant to find violations.
-  const isKnown = test.expected === "invalid";
-  let state: "valid" | "unknown" | "invalid" = "invalid";
-  if (judged === 0 || (isKnown && invalid === 0)) state = "unknown";
-  else if (invalid === 0 || isKnown) state = "valid";
-
-  let words: string;
-  if (judged === 0) words = "not tested";
-  else if (invalid === 0) words = "no violation";
-  else words = `${formatNumber(invalid)} of ${formatNumber(judged)}`;
-
-  let violationRate: Html;
-  if (interval === null) violationRate = NONE;
-  else if (invalid === 0) {
-    violationRate = html`<small>at most ${formatPercent(interval[1])}</small>`;
-  } else {
-    violationRate = html`${formatPercent(invalid / judged)}<small>${formatPercent(interval[0])} to ${formatPercent(interval[1])}</small>`;
-  }
-
-  return [
-    html`${test.name}${isKnown ? html`<small>known bug</small>` : null}`,
-    html`<span class="verdict ${state}">${renderVerdictIcon(state)} ${words}</span>`,
-    violationRate,
-    invalid === 0 ? NONE : formatCost(test.costMs / invalid),
-    formatNumber(test.runs),
-    inconclusive === 0 ? NONE : formatNumber(inconclusive),
-    unknown === 0 ? NONE : formatNumber(unknown),
-    failed === 0 ? NONE : html`${formatNumber(failed)}<small>${test.error}</small>`,
-  ];
-}
-
-function renderViolation(
-  test: TestReport,
-  found: ViolationReport,
-  id: string,
-  commits: readonly string[],
-): Html {
-  const [quickest, ...others] = found.failures;
-  const simplest = found.failures.toSorted((a, b) => a.picture.length - b.picture.length)[0];
-  const shortest = found.repeated?.shortest ?? null;
-
-  const since =
-    commits.length === 0 || found.firstCommit === null
-      ? null
-      : html`<p class="note">First found in commit <code>${found.firstCommit}</code>, last in <code>${found.lastCommit}</code>.</p>`;
-  const cause =
-    simplest &&
-    html`<p>${simplest.cause}</p>${simplest.picture.length === 0 ? null : renderDiagram(simplest.picture)}`;
-  const howToRepeat =
-    quickest &&
-    html`<p class="note">To repeat it, ${formatCost(quickest.costMs)}:${renderReportLink(quickest.dir)}</p>
-<pre tabindex="0">${quickest.command}</pre>`;
-  const shortestRepetition =
-    shortest &&
-    html`<p class="note">The shortest repetition, ${describeShortest(shortest)}</p><pre tabindex="0">${shortest.command}</pre>`;
-  const otherRuns =
-    others.length === 0
-      ? null
-      : html`<details><summary>Other runs</summary><pre tabindex="0">${others.map(({ command }) => command).join("\n")}</pre></details>`;
-
-  return renderSection(
-    id,
-    `${test.name}: ${found.title}`,
-    `${describeFrequency(found, test)}.`,
-    html`${since}${cause ?? null}${howToRepeat ?? null}${shortestRepetition}${otherRuns}`,
-  );
-}
-
-const renderReportLink = (dir: string | null): Html | null =>
-  dir === null ? null : html` <a href="${dir}/report.html">report</a>`;
-
-const renderHistoryTable = ({ tests, commits }: CampaignReport): Html =>
-  renderExperimentTable(
-    "Commits",
-    [{ title: "Test" }, ...commits.map((title) => ({ title, isNumber: true }))],
-    tests.map(({ name, history }) => [
-      name,
-      ...history.map(({ violated, judged }) =>
-        judged === 0
-          ? NONE
-          : html`<span class="${violated > 0 ? "invalid" : "valid"}">${formatNumber(violated)} of ${formatNumber(judged)}</span>`,
-      ),
-    ]),
-  );
-
-const renderKnownTable = (known: CampaignReport["known"]): Html =>
-  renderExperimentTable(
-    "Known failures",
-    [{ title: "Test" }, { title: "Checker" }, { title: "Seed", isNumber: true }, { title: "Now" }],
-    known.map(({ test, checker, seed, status }) => [
-      test,
-      checker,
-      String(seed),
-      html`<span class="${status}">${KNOWN_NOW[status]}</span>`,
-    ]),
-  );
-
-const KNOWN_NOW = { valid: "passes", invalid: "still fails", unknown: "no verdict" } as const;
-
-function formatTestMatrix({ testMatrix }: TestReport): readonly string[] {
-  if (testMatrix === null) return [];
-  const { cluster, workloads } = testMatrix;
-  const begun = workloads.filter(({ covered }) => covered.length > 0);
-  const counts = begun.map((one) => `${one.workload} ${formatCovered(one)}`);
-  return [
-    `    test matrix: ${describePairs(workloads)}, with ${cluster}`,
-    ...(begun.length === 0 ? [] : [`      Trials covered: ${counts.join(", ")}.`]),
-    ...describeGaps(workloads).map((text) => `      ${text}`),
-  ];
-}
-
-/**
- * Formats the counts, the findings and the test matrix of a test. Its name is padded to `width`.
- */
-function formatTest(report: CampaignReport, test: TestReport, width: number): readonly string[] {
+function countRuns(test: TestReport): string {
   const counts = [`${formatNumber(test.invalid)} of ${formatCount(test.judged, "run")} violated`];
   if (test.inconclusive > 0) counts.push(`${formatNumber(test.inconclusive)} inconclusive`);
   if (test.unknown > 0) counts.push(`${formatNumber(test.unknown)} unknown`);
   if (test.failed > 0) counts.push(`${formatNumber(test.failed)} failed: ${test.error ?? ""}`);
-  const lines = [`  ${test.name.padEnd(width)}  ${counts.join(", ")}`];
+  return counts.join(", ");
+}
+
+const KNOWN_NOW = { valid: "passes", invalid: "still fails", unknown: "has no verdict" } as const;
+
+function describeTest({ commits, known }: CampaignReport, test: TestReport): SearchedTest {
+  const { name, judged, invalid, interval } = test;
+
+  // A test of a known bug is meant to find violations.
+  const isKnownBug = test.expected === "invalid";
+  const status = toValidity({
+    isViolated: invalid > 0 && !isKnownBug,
+    isUndecided: judged === 0 || (isKnownBug && invalid === 0),
+  });
+  const rate = interval?.map((bound) => formatPercent(bound)).join(" to ");
+
+  const history = test.history.map(
+    (one, i): Labelled => [
+      `commit ${commits[i]}`,
+      `${formatNumber(one.violated)} of ${formatCount(one.judged, "run")} violated`,
+    ],
+  );
+  const rechecked = known
+    .filter((one) => one.test === name)
+    .map(
+      (one): Labelled => [
+        "known failure",
+        `seed ${one.seed} (${one.checker}) ${KNOWN_NOW[one.status]}`,
+      ],
+    );
+  const exercised: Evidence = {
+    title: `${name}: what the runs did`,
+    paragraphs: [EXERCISED_NOTE],
+    counts: [...describeRuns([test]), ...history, ...rechecked],
+    reached: test.exercised.reached,
+    reports: [],
+    commands: [["All runs have these options", test.command]],
+  };
+
+  return {
+    name,
+    status,
+    label: countRuns(test),
+    note: isKnownBug
+      ? "a violation is expected"
+      : rate && `${rate} of such runs, with 95 % confidence`,
+    time: formatCost(test.costMs),
+    reports: [],
+    evidence: [...listFindings(test).map((found) => describeFinding(test, found)), exercised],
+  };
+}
+
+function describeFinding(test: TestReport, found: ViolationReport): Evidence {
+  const { title, failures, repeated, firstCommit, lastCommit } = found;
+  // A finding is made from its failures, so it has at least one.
+  const first = failures[0]!;
+  const simplest = failures.toSorted((a, b) => a.picture.length - b.picture.length)[0]!;
+
+  const commands: Labelled[] = [[`To repeat it, in ${formatCost(first.costMs)}`, first.command]];
+  if (repeated?.shortest) {
+    const { shortest } = repeated;
+    commands.push([`The shortest repetition, ${describeShortest(shortest)}`, shortest.command]);
+  }
+  const others = failures.slice(1).map(({ command }) => command);
+  if (others.length > 0) commands.push(["Other runs", others.join("\n")]);
+
+  return {
+    title: `${test.name}: ${title}`,
+    paragraphs: [
+      `${describeFrequency(found, test)}.`,
+      ...(firstCommit === null
+        ? []
+        : [`First found in commit ${firstCommit}, last in ${lastCommit}.`]),
+      simplest.cause,
+    ],
+    diagram: simplest.picture,
+    reports: first.dir === null ? [] : [{ text: "Open the report", dir: first.dir }],
+    commands,
+  };
+}
+
+/** Formats the counts and the findings of a test. Its name is padded to `width`. */
+function formatTest(report: CampaignReport, test: TestReport, width: number): readonly string[] {
+  const lines = [`  ${test.name.padEnd(width)}  ${countRuns(test)}`];
 
   const failedAgain = listRepeated(report, "invalid").filter((known) => known.test === test.name);
   for (const { seed } of failedAgain) {
@@ -537,20 +372,18 @@ function formatTest(report: CampaignReport, test: TestReport, width: number): re
     const shortest = found.repeated?.shortest;
     if (shortest) lines.push(`      ${describeShortest(shortest)}`, `      ${shortest.command}`);
   }
-  return [...lines, ...formatTestMatrix(test)];
+  return lines;
 }
 
 /** Formats the result of a campaign for the terminal. */
 export function formatCampaign(report: CampaignReport): string {
   const { tests } = report;
   const status = judgeCampaign(report);
-  // The headline of an inconclusive campaign already has the first problem.
-  const problems = listProblems(report).slice(status === "unknown" ? 1 : 0);
   const width = Math.max(...tests.map(({ name }) => name.length));
 
   return [
     `${status.toUpperCase()}  ${describeCampaign(report)}`,
-    ...problems.map((problem) => `  ${problem}`),
+    ...listFurtherProblems(report).map((problem) => `  ${problem}`),
     "",
     ...tests.flatMap((test) => formatTest(report, test, width)),
     "",
