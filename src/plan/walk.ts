@@ -50,6 +50,8 @@ interface Way {
   readonly faults: (sides: Sides) => readonly Fault[];
   /** Set if a leader may stay in office although it cannot serve, so that waiting is in vain. */
   readonly isPartial?: true;
+  /** Set if the step ends with a write, whichever end was drawn. */
+  readonly needsWrite?: true;
 }
 
 const cut = (grudge: Grudge): Fault => ({
@@ -69,8 +71,10 @@ const WAYS = {
   killed: { weight: 1, faults: ({ away }) => [{ f: "kill", who: away }] },
   paused: { weight: 1, faults: ({ away }) => [{ f: "pause", who: away }] },
   // The nodes wake up alone, so that they hear from clients before they hear from their peers.
+  // Their answers can be stale only if the others have written meanwhile.
   "paused and cut off": {
-    weight: 2,
+    weight: 3,
+    needsWrite: true,
     faults: ({ away, present }) => [cutBetween(away, present), { f: "pause", who: away }],
   },
   "cannot send": { weight: 1, faults: ({ away, present }) => [cutOneWay(away, present)] },
@@ -272,7 +276,7 @@ function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
 
   for (const step of steps) {
     const way: Way = WAYS[step.way];
-    const end: End = ENDS[step.until];
+    const end: End = ENDS[way.needsWrite ? "write" : step.until];
     const away = step.nodes.slice(0, step.absent);
     const present = step.nodes.slice(step.absent);
 
