@@ -17,6 +17,7 @@ import {
   hasLoad,
   listSharedTrials,
   type Measured,
+  NO_FAULT,
   type PickTrial,
   type Plan,
   type Trial,
@@ -124,7 +125,6 @@ class SharedTest {
   readonly #run: RunOnCluster;
   readonly #options: Sharing;
   readonly #queue = new TrialQueue<Cluster>();
-  readonly #startedMs = performance.now();
   /** The patterns of the violations found so far. */
   readonly #findings = new Set<string>();
   #learned: Learned = {};
@@ -139,8 +139,8 @@ class SharedTest {
   readonly #walks = { further: 0, done: 0 };
   /** Further walks whose cluster has no verdict, so that a pass needs them too. */
   #undecidedWalks: readonly Trial[] = [];
-  /** Whether a second cluster would find something to do. */
-  #mayGrow = false;
+  /** When the failover became known. Only then can walks and further clusters begin. */
+  #measuredMs: number | null = null;
   #hasAnnounced = false;
 
   constructor(run: RunOnCluster, options: Sharing) {
@@ -150,7 +150,8 @@ class SharedTest {
   }
 
   get #walkingMs(): number {
-    const leftMs = this.#startedMs + this.#options.forMs - performance.now();
+    const nowMs = performance.now();
+    const leftMs = (this.#measuredMs ?? nowMs) + this.#options.forMs - nowMs;
     return this.#hasWalks ? Math.max(0, Math.floor(leftMs)) : 0;
   }
 
@@ -199,7 +200,7 @@ class SharedTest {
 
   #listLateness(): readonly (number | null)[] | null {
     const active = this.clusters.filter(isActive);
-    const isSteady = this.#mayGrow && this.#takenPlaces === this.#scheduler.places;
+    const isSteady = this.#measuredMs !== null && this.#takenPlaces === this.#scheduler.places;
     if (!isSteady || active.length === 0) return null;
     return active.map(({ state, lateMs }) => (state === "starting" ? null : lateMs));
   }
@@ -323,8 +324,8 @@ class SharedTest {
     this.#queue.plan([...wanted, ...this.#undecidedWalks]);
 
     // The first cluster measures the failover while it has the machine to itself.
-    this.#mayGrow ||= !plan.trials.some((trial) => trial.measuresFailover);
-    if (this.#mayGrow && jobs !== null) this.#scheduler.resize(jobs);
+    if (!plan.trials.some((trial) => trial.measuresFailover)) this.#measuredMs ??= nowMs;
+    if (this.#measuredMs !== null && jobs !== null) this.#scheduler.resize(jobs);
 
     const trial = this.#choose(cluster, plan);
     if (trial === undefined) {
@@ -352,8 +353,11 @@ class SharedTest {
     const { open } = this.#queue;
     const others = this.clusters.filter((one) => one !== cluster && isActive(one));
 
+    // The trial without faults comes first, since a new replica may not be able to take over yet.
     const measurement = plan.trials.find((trial) => trial.measuresFailover);
-    if (measurement !== undefined) return measurement;
+    if (measurement !== undefined) {
+      return open.find(({ name }) => name === NO_FAULT) ?? measurement;
+    }
 
     // What scripts have left only in memory shows after a restart, with which they end. Walks have
     // many restarts too, but never one after a node has caught up from a snapshot.

@@ -72,6 +72,12 @@ test("only the first cluster measures the failover, and it does so in every part
   expect(await share({}, { isWanted: ({ name }) => name === "c" })).toBe("mc");
 });
 
+test("the trial without faults comes before the measurement", async () => {
+  expect(await share({ trials: [...TRIALS, { name: "no fault", actions: [] }] })).toBe(
+    "no faultmabcd",
+  );
+});
+
 const WALK: Trial = { name: "w", isWalk: true, actions: [] };
 const RESTART: Trial = { name: "r", isOnEveryCluster: true, actions: [] };
 
