@@ -52,6 +52,11 @@ export function advise({ slowdown, free, freeAtFirst }: Reading, clusters: Laten
 }
 
 const INTERVAL_MS = 400;
+/**
+ * A cluster that is taken away still checks its history. So that this takes no further one away, a
+ * lack of processor time must last for so many readings.
+ */
+const LASTING_READINGS = 10;
 /** Longer than the time slice that a process gets for having slept. */
 const COMPUTATION_MS = 10;
 /** The weight of the latest measurement in the average. */
@@ -79,6 +84,7 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
   const freeAtFirst = measureSpace(dir);
   const lacking = new Set<string>();
   let slowdown = 1;
+  let overloads = 0;
 
   const timer = setInterval(() => {
     slowdown += SMOOTHING * (measureSlowdown() - slowdown);
@@ -87,7 +93,9 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
 
     const advice = advise({ slowdown, free: measureSpace(dir), freeAtFirst }, clusters);
     if (advice === "add" && wantsMore()) scheduler.resize(scheduler.places + 1);
+    overloads = typeof advice === "string" ? 0 : overloads + 1;
     if (typeof advice === "string") return;
+    if (advice.lack === "processor time" && overloads % LASTING_READINGS !== 0) return;
 
     if (clusters.length > 1) scheduler.resize(scheduler.places - 1);
     if (lacking.has(advice.lack)) return;

@@ -207,9 +207,10 @@ class SharedTest {
 
   /** A cluster is worth starting only if there is at least as much work for it as its start takes. */
   #hasWorkForMore(): boolean {
-    // After a cluster without a verdict, more of them are unlikely to do better.
+    // If most clusters end without a verdict, more of them are unlikely to do better.
     const ended = this.clusters.filter(({ state }) => state === "ended");
-    if (ended.some((one) => !one.wasStopped && !isValid(one) && !isInvalid(one))) return false;
+    const undecided = ended.filter((one) => !one.wasStopped && !isValid(one) && !isInvalid(one));
+    if (2 * undecided.length > ended.length) return false;
 
     const running = this.clusters.length - ended.length;
     const { open, progress } = this.#queue;
