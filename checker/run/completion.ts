@@ -299,6 +299,7 @@ function surveyOperations(history: History, record: RunRecord) {
   const { count, type, node, nodes, invoked } = columns;
   const isLoad = markLoad(history);
   const { reverted } = record.trials.at(-1)!;
+  const walks = record.trials.filter(({ isWalk }) => isWalk);
 
   const servedEver = new Set<string>();
   const servedAtEnd = new Set<string>();
@@ -309,7 +310,10 @@ function surveyOperations(history: History, record: RunRecord) {
 
   for (let row = 0; row < count; row++) {
     const isLate = invoked[row]! > reverted;
-    load.attempted += isLoad[row]!;
+    // Most requests of a walk go to nodes that cannot serve them, so their failures do not count.
+    if (!walks.some(({ from, to }) => from < invoked[row]! && invoked[row]! < to)) {
+      load.attempted += isLoad[row]!;
+    }
     if (type[row] !== OK) {
       if (isLate) failedAtEnd.push(columns.operation(row));
       continue;

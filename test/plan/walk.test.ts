@@ -125,6 +125,23 @@ test.each([
   expect(Math.min(restarts, holds)).toBeGreaterThan(0);
 });
 
+test("a walk whose requests mostly go to an absent node still has a verdict", async () => {
+  const inVain: Action = { send: "write", to: ["n3"], count: 2, limitMs: 100 };
+  const actions: readonly Action[] = [
+    { load: { requests: "none" } },
+    { repeat: "write", to: ["n1"], limitMs: 5000 },
+    { inject: { f: "kill", who: ["n3"] }, as: "f1" },
+    ...Array.from({ length: 60 }, () => inVain),
+  ];
+  const planned = planReference({ simulate: true, mode: "abd", nodes: 3, rate: 20 }, 1);
+  const judge = async (more: Partial<Trial>) =>
+    (await runTest({ ...planned, written: [{ name: "t", actions, ...more }] }, { out: null }))
+      .verdict;
+
+  expect((await judge({ isWalk: true })).status).toBe("valid");
+  expect((await judge({})).because).toMatch(/only 1 of \d+ operations succeeded/);
+});
+
 test("walks catch a leader that answers reads after it was replaced", async () => {
   const { verdict } = await simulate({ mode: "raft", set: { bug: "raft-no-read-index" } });
   expect(verdict.status).toBe("invalid");
