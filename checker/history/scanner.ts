@@ -75,7 +75,7 @@ export class Scanner {
   /** The current line, from 1. */
   line = 1;
   isEdn = false;
-  /** Is told how each value is written. Null while the scanner reads anything but data. */
+  /** Receives the notation of each value. Null while the scanner reads anything but data. */
   notations: Notations | null = null;
   /** The notation of the latest form that began with `#`. */
   #dispatched = "";

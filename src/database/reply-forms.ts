@@ -35,7 +35,7 @@ export class ReplyForms {
     if (!this.isLearning && this.#forms.get(usualKind)?.has(form) === true) return true;
 
     const isOther = this.#otherwiseStored.has(JSON.stringify([key, value]));
-    // Until the usual form is known, it cannot be told from the other one.
+    // Until the usual form is known, the two forms cannot be distinguished.
     if (isOther && !this.#forms.has(usualKind)) return true;
 
     const kind = isOther ? `other ${usualKind}` : usualKind;

@@ -80,7 +80,7 @@ export async function run(
     cores: availableParallelism(),
   });
   options.earlierCommands?.forEach(logCommand);
-  // The commands of one process cannot be told apart, so the log of its first cluster gets all.
+  // Commands do not name their cluster, so a process logs them all with its first cluster.
   const stopWatching = options.isAdditional ? null : watchCommands(logCommand);
 
   try {
