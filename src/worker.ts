@@ -109,6 +109,8 @@ const FORWARDED = [
   "note",
   "learned",
   "waiting",
+  "waitContinues",
+  "waitEnded",
   "lateness",
   "progress",
 ] as const;

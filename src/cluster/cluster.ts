@@ -23,7 +23,7 @@ import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { poll } from "../../nemesis/timeout.js";
 import type { StartContext } from "../core/database.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import { countMissing, type Log, logWait } from "../core/log.js";
+import { countMissing, type Log, logWait, type WaitObserver } from "../core/log.js";
 import type { NetworkKind } from "../core/network.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { type FaultNeeds, NO_NEEDS } from "../core/trial.js";
@@ -82,6 +82,7 @@ export interface ClusterOptions {
   readonly cancelStart?: AbortSignal;
   /** Gets the starts and exits of the nodes. Default: they are not logged. */
   readonly log?: Log;
+  readonly observer?: WaitObserver;
 }
 
 export class Cluster implements TestCluster {
@@ -95,6 +96,7 @@ export class Cluster implements TestCluster {
   /** The run directory. */
   readonly #dir: string;
   readonly #log: Log | undefined;
+  readonly #observer: WaitObserver | undefined;
   #stopped: Promise<void> | null = null;
 
   private constructor(
@@ -102,12 +104,13 @@ export class Cluster implements TestCluster {
     network: ClusterNetwork,
     hosts: readonly Host[],
     program: NodeProgram,
-    { dir, log }: ClusterOptions,
+    { dir, log, observer }: ClusterOptions,
   ) {
     this.#all = nodes;
     this.nodes = nodes.filter(({ definition: { role } }) => role !== "helper" && role !== "task");
     this.#dir = dir;
     this.#log = log;
+    this.#observer = observer;
     this.#network = network;
     this.#hosts = hosts;
     this.#program = program;
@@ -167,10 +170,15 @@ export class Cluster implements TestCluster {
   async #awaitUp(starting: Promise<unknown>, signal?: AbortSignal): Promise<void> {
     const listDown = () => this.nodes.flatMap(({ name, isUp }) => (isUp ? [] : name));
     const logEnd = logWait(
-      { log: listDown().length === 0 ? undefined : this.#log, time: this.time },
+      {
+        log: listDown().length === 0 ? undefined : this.#log,
+        observer: this.#observer,
+        time: this.time,
+      },
       {
         what: "the nodes to be ready",
         describe: () => countMissing(this.nodes.length, listDown()),
+        patienceMs: () => this.#program.readyTimeoutMs,
       },
     );
 
@@ -224,10 +232,11 @@ export class Cluster implements TestCluster {
   async #awaitFormed(): Promise<void> {
     const { readyTimeoutMs } = this.#program;
     const logEnd = logWait(
-      { log: this.#log, time: this.time },
+      { log: this.#log, observer: this.#observer, time: this.time },
       {
         what: "the nodes to form a cluster",
         describe: () => countMissing(1, ["a formed cluster"]),
+        patienceMs: () => readyTimeoutMs,
       },
     );
 
@@ -579,6 +588,7 @@ export const describePlacement = ({
   recordMessages,
   cancelStart,
   log,
+  observer,
 }: StartContext): ClusterOptions => ({
   nodes: test.nodes,
   network: test.network,
@@ -591,4 +601,5 @@ export const describePlacement = ({
   recordMessages,
   cancelStart,
   log,
+  observer,
 });

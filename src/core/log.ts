@@ -31,6 +31,25 @@ export interface LoggedWait {
   /** What is waited for. In the log it follows the words "waiting for". */
   readonly what: string;
   readonly describe: () => WaitState;
+  /** How long the wait may go on without progress. */
+  readonly patienceMs: () => number;
+}
+
+/** Shows to the user what a run waits for. */
+export interface WaitObserver {
+  /**
+   * Called each second while the run waits for `what`, such as "a leader". It gives up after
+   * `timeoutMs` without progress.
+   */
+  waitContinues(what: string, timeoutMs: number): void;
+  /** Called at the end of a wait for which `waitContinues` was called. */
+  waitEnded(what: string): void;
+}
+
+interface WaitContext {
+  readonly time: Time;
+  readonly log?: Log;
+  readonly observer?: WaitObserver;
 }
 
 export type WaitEnding = "finished" | "stopped" | "gave up";
@@ -43,12 +62,36 @@ const REMINDER_MS = 10_000;
 /** At most this many missing things are logged, because more would only repeat the same errors. */
 const MISSING_MAX = 10;
 
+/** How often the observer hears of a wait. Nobody could read about a shorter one. */
+const NOTIFY_MS = 1000;
+
 /**
- * Logs that a wait begins, and its state at intervals. Returns the function that logs its end.
+ * Reports a wait to the log and to the observer. Returns the function that reports its end.
  * "stopped": the wait is no longer needed, or the run was interrupted.
  */
-export function logWait(
-  { log, time }: { readonly log?: Log; readonly time: Time },
+export function logWait(context: WaitContext, wait: LoggedWait): (ending: WaitEnding) => void {
+  const { time, observer } = context;
+  const logEnd = logStates(context, wait);
+  if (observer === undefined) return logEnd;
+
+  let hasNotified = false;
+  const notify = (): void => {
+    hasNotified = true;
+    observer.waitContinues(wait.what, wait.patienceMs());
+    cancel = time.after(NOTIFY_MS, notify);
+  };
+  let cancel = time.after(NOTIFY_MS, notify);
+
+  return (ending) => {
+    cancel();
+    if (hasNotified) observer.waitEnded(wait.what);
+    logEnd(ending);
+  };
+}
+
+/** Logs that a wait begins, and its state at intervals. Returns the function that logs its end. */
+function logStates(
+  { log, time }: WaitContext,
   { what, describe }: LoggedWait,
 ): (ending: WaitEnding) => void {
   if (log === undefined) return () => undefined;

@@ -2,6 +2,7 @@
 
 import type { Baseline, Failover } from "../../checker/run/run-record.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
+import type { WaitObserver } from "./log.js";
 import type { TestCluster } from "./test-cluster.js";
 
 /** What one cluster of a database has shown, so that later clusters need not spend time on it. */
@@ -20,7 +21,7 @@ export interface Learned {
 }
 
 /** Called while a run is in progress, to show it to the user. */
-export interface RunObserver {
+export interface RunObserver extends WaitObserver {
   phase(
     name: "start" | "run" | "recover" | "read" | "final" | "check" | "done",
     detail: string,
@@ -66,6 +67,8 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   warning: (text) => given.warning?.(text),
   note: (text) => given.note?.(text),
   waiting: () => given.waiting?.(),
+  waitContinues: (what, timeoutMs) => given.waitContinues?.(what, timeoutMs),
+  waitEnded: (what) => given.waitEnded?.(what),
   lateness: (ms) => given.lateness?.(ms),
   learned: (facts) => given.learned?.(facts),
   progress: (counts) => given.progress?.(counts),
