@@ -55,6 +55,7 @@ const ENTRY_POINTS = [
   "nemesis/index",
   "nemesis/network/links-worker",
   "src/cli/main",
+  "src/cli/status-thread",
   "src/cluster/guardian-process",
   "src/index",
   "src/reference/server/main",

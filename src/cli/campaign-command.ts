@@ -56,6 +56,7 @@ import { relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
 import { hideInOptions } from "../core/secrets.js";
+import { showStatus } from "./status.js";
 
 interface Flags extends Given {
   readonly for?: string;
@@ -212,6 +213,10 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
   };
   log(describeStart(tests, part, { time, runs: flags.runs, out }));
 
+  const budget = time === undefined ? "" : ` for ${time}`;
+  let runsDone = 0;
+  showStatus(`searching${budget}`);
+
   const shutdown = handleShutdown((name) => log(`\n${name}: stopping the runs in progress`));
   try {
     const outcome = await runPart({
@@ -233,8 +238,11 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
       onWarning: warn,
       signal: shutdown.signal,
       failFast: flags.failFast === true,
-      onProgress: (step, spentMs) =>
-        log(formatProgress(tests[step.test]?.name ?? "", step, spentMs)),
+      onProgress: (step, spentMs) => {
+        log(formatProgress(tests[step.test]?.name ?? "", step, spentMs));
+        runsDone += step.runs;
+        showStatus(`searching${budget}, ${formatCount(runsDone, "run")} recorded`);
+      },
     });
     if ("problem" in outcome) {
       throw new UsageError("cannot continue this campaign:", [
@@ -399,6 +407,7 @@ function requireNoInputs(html: string): void {
 
 /** Combines the results of parts, prints them and writes the page. Returns the exit code. */
 function mergeParts(paths: readonly string[], flags: Flags): number {
+  showStatus("combining the results");
   const { html, json } = flags;
   const problems = paths
     .filter((path) => !existsSync(path))

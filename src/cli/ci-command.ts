@@ -162,7 +162,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
     }
   });
   const style = readTerminalStyle();
-  const progressLine = new ProgressLine(process.stderr, quiet, flags.verbose);
+  const progressLine = new ProgressLine(quiet, flags.verbose);
   const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
     `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed}`;
 
@@ -231,7 +231,6 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
       },
       command,
     });
-    progressLine.close();
 
     const skippedCount = selectPart(allTests, part).filter(
       ({ index }) => !results.some((result) => result.index === index),
@@ -250,7 +249,6 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
     report(results, { flags, suite, interrupted, seed, skipped: skippedCount, page });
     return exitCodeOf(judgeSuite(results, interrupted));
   } finally {
-    progressLine.close();
     shutdown.release();
   }
 }

@@ -13,6 +13,7 @@ import { isRunDirectory, readHistoryFile } from "../directory/history-file.js";
 import { describeOperations, refusal } from "../check/check-input.js";
 import { MAP_OPTION, loadMap } from "../check/check-options.js";
 import { UsageError } from "./exit.js";
+import { hideStatus } from "./status.js";
 
 interface Flags {
   readonly map?: string;
@@ -37,6 +38,7 @@ Examples:
         process.stdout.write(`${output}: ${summary}\n`);
         return;
       }
+      hideStatus();
       process.stderr.write(`${summary}\n`);
       await pipeline(Readable.from(text), process.stdout, { end: false }).catch(ignoreClosedPipe);
     });

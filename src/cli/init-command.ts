@@ -51,6 +51,8 @@ import { allowOnly, collectValues, hideUnlessAll } from "./given-options.js";
 import { locateOwnFile } from "./pages.js";
 import { handleShutdown } from "./signals.js";
 import { tryOut } from "./try-out.js";
+import { hideStatus, showStatus } from "./status.js";
+import { ProgressLine } from "./progress-line.js";
 
 const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {peers}";
 
@@ -363,7 +365,8 @@ async function learnFailover(
       `taking a node away until the others go on, for up to ${patience} each time (--set failover=2s or never saves this wait)\n`,
     );
 
-    const ms = await measureFailoverOf(loaded.value, shutdown.signal);
+    const observer = new ProgressLine(false).observeStatus();
+    const ms = await measureFailoverOf(loaded.value, shutdown.signal, observer);
     shutdown.signal.throwIfAborted();
     if (ms === undefined) {
       return say("not measured, because the trial ended early; kvtest ci measures it");
@@ -418,6 +421,7 @@ function findUnclear(flags: InitFlags): UnclearRequest | null {
  * the command may start again in private namespaces.
  */
 async function askForMissing(flags: InitFlags): Promise<Answers> {
+  hideStatus();
   const { text, select, log } = await import("@clack/prompts");
   const answers: { [name: string]: string } = {};
   const keep = async (
@@ -493,5 +497,6 @@ async function askForMissing(flags: InitFlags): Promise<Answers> {
   }
 
   process.argv.push(...Object.entries(answers).map(([name, answer]) => `--${name}=${answer}`));
+  showStatus("preparing the store");
   return answers;
 }

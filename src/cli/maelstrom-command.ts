@@ -182,7 +182,7 @@ async function runOnce(
       printError(`\n${name}: stopping and checking what was recorded (again: exit immediately)`);
     }
   });
-  const progress = new ProgressLine(process.stderr, quiet);
+  const progress = new ProgressLine(quiet);
   const problems = new ProblemPrinter();
 
   try {
@@ -222,17 +222,14 @@ async function runOnce(
       propagationMs: findPropagation(finished),
     };
     const result = { ...finished, measurements };
-    progress.close();
     problems.printCounts();
     process.stdout.write(flags.json === true ? `${formatJson(result)}\n` : formatResult(result));
     return result;
   } catch (error) {
     if (!(error instanceof NodeStartError)) throw error;
-    progress.close();
     printError(`\n${error.message}`);
     return null;
   } finally {
-    progress.close();
     shutdown.release();
   }
 }

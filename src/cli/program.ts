@@ -12,6 +12,7 @@ import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
 import { connectToOutside, OUTSIDE } from "./inside-container.js";
 import { locatePage } from "./pages.js";
 import { guardRepeatedOptions } from "./given-options.js";
+import { hideStatus, showStatus, startDisplay } from "./status.js";
 
 /**
  * Runs the command that the command line names. Exits with one of the exit codes of kvtest, even
@@ -23,22 +24,39 @@ export async function runProgram(): Promise<void> {
   process.on("uncaughtException", (error) => {
     if (!isForeignCode()) process.exit(reportFailure(error));
   });
-  const exitCode = await runArguments(process.argv.slice(2));
+  const exitCode = await runArguments(process.argv.slice(2), displayProgress);
   // What a failed command left open, such as a connection, must not keep the process alive.
   if (exitCode !== null) process.exit(exitCode);
+}
+
+function displayProgress(command: Command): void {
+  const entries = [...COMMANDS, ...COMMAND_GROUPS.flatMap(({ commands }) => commands)];
+  const { status } = entries.find(({ name }) => name === command.name())!;
+  const { quiet, json } = command.opts();
+  // A live line would overwrite a history that is being typed.
+  const readsTerminal = command.args[0] === "-" && process.stdin.isTTY;
+  if (status === null || quiet === true || json === true || readsTerminal) return;
+
+  startDisplay();
+  showStatus(status);
 }
 
 /**
  * Runs a command, and returns the exit code if it has thrown. Otherwise returns null; the command
  * has then set `process.exitCode` itself, unless that is 0.
  */
-export async function runArguments(args: readonly string[]): Promise<number | null> {
+export async function runArguments(
+  args: readonly string[],
+  onStart?: (command: Command) => void,
+): Promise<number | null> {
   forgetInputs();
   try {
-    await parse(args);
+    await parse(args, onStart);
     return null;
   } catch (error) {
     return reportFailure(error);
+  } finally {
+    hideStatus();
   }
 }
 
@@ -74,7 +92,7 @@ function handleOutputErrors(): void {
   });
 }
 
-async function parse(args: readonly string[]): Promise<void> {
+async function parse(args: readonly string[], onStart?: (command: Command) => void): Promise<void> {
   const program = new Command("kvtest")
     .description("Tests which consistency a replicated database provides while things break.")
     .version(readVersionOfKvtest(), "-V, --version", "print the version")
@@ -99,7 +117,10 @@ async function parse(args: readonly string[]): Promise<void> {
   }
 
   let command = program;
-  program.hook("preAction", (_, named) => void (command = named));
+  program.hook("preAction", (_, named) => {
+    command = named;
+    onStart?.(named);
+  });
   try {
     await program.parseAsync(words, { from: "user" });
   } catch (error) {

@@ -1,17 +1,15 @@
-/** Prints progress to stderr: one updated line on a terminal, otherwise occasional plain lines. */
+/** Turns the notifications of a run into the status of the command, and into lines on stderr. */
 
+import { formatDuration } from "../../checker/base/text.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
+import type { WaitObserver } from "../core/log.js";
 import { type RunObserver, completeObserver } from "../core/observer.js";
 import { truncate, escapeInvisible } from "../diagnosis/format.js";
 import { describeRecordedFault } from "../diagnosis/fault-text.js";
 import type { Shutdown } from "./signals.js";
+import { showStatus } from "./status.js";
 
-/**
- * How often progress is drawn. In a log each update takes a new line, so updates are rare there.
- */
-const TERMINAL_EVERY_MS = 100;
-const PLAIN_EVERY_MS = 10_000;
-/** The rate of operations is measured over about a second, not between two redraws. */
+/** The rate of operations is measured over about a second, not between two notifications. */
 const RATE_WINDOW_MS = 900;
 
 const PHASES = {
@@ -21,7 +19,7 @@ const PHASES = {
   read: "reading back",
   final: "final reads",
   check: "checking the history",
-  done: "done",
+  done: "finishing",
 } as const;
 
 type Counts = Parameters<RunObserver["progress"]>[0];
@@ -29,39 +27,61 @@ type Counts = Parameters<RunObserver["progress"]>[0];
 export class ProgressLine
   implements Omit<RunObserver, "cluster" | "learned" | "lateness" | "waiting">
 {
-  readonly #out: NodeJS.WriteStream;
   readonly #quiet: boolean;
   readonly #verbose: boolean;
-  readonly #began = performance.now();
   /** The kinds of the faults that are in effect, by their ids. */
   readonly #active = new Map<string, string>();
   readonly #notes = new Set<string>();
+  /** The timeout of each wait in progress, by what it is for. */
+  readonly #waits = new Map<string, number>();
   #phase: keyof typeof PHASES = "start";
   #trial = "";
   #counts: Counts | null = null;
   #summary: string | null = null;
+  #title = "";
+  #rate: number | null = null;
   /** The time and the number of answered operations from which the current rate is measured. */
   #last = { at: performance.now(), answered: 0 };
-  #timer: NodeJS.Timeout | null = null;
 
   /** With `verbose`, every phase and fault is also printed on a line of its own. */
-  constructor(out: NodeJS.WriteStream, quiet: boolean, verbose = false) {
-    this.#out = out;
+  constructor(quiet: boolean, verbose = false) {
     this.#quiet = quiet;
     this.#verbose = verbose;
-    if (!quiet) {
-      this.#timer = setInterval(() => this.#draw(), out.isTTY ? TERMINAL_EVERY_MS : PLAIN_EVERY_MS);
-    }
-    this.#timer?.unref();
   }
 
   progress(counts: Counts): void {
     this.#counts = counts;
+    const now = performance.now();
+    const answered = counts.ok + counts.fail + counts.info;
+    if (now - this.#last.at > RATE_WINDOW_MS) {
+      this.#rate = (1000 * Math.max(0, answered - this.#last.answered)) / (now - this.#last.at);
+      this.#last = { at: now, answered };
+    }
+    this.#show();
   }
 
   /** Shows `text` instead of the phase and the counts of a single run. Null brings those back. */
   summarize(text: string | null): void {
     this.#summary = text;
+    this.#show();
+  }
+
+  /** Shows a new run, and forgets the one before. Its status begins with `title`. */
+  beginRun(title: string): void {
+    this.#title = title;
+    this.#waits.clear();
+    this.#active.clear();
+    this.phase("start", "");
+  }
+
+  waitContinues(what: string, timeoutMs: number): void {
+    this.#waits.set(what, timeoutMs);
+    this.#show();
+  }
+
+  waitEnded(what: string): void {
+    this.#waits.delete(what);
+    this.#show();
   }
 
   phase(
@@ -71,9 +91,12 @@ export class ProgressLine
     this.#phase = name;
     this.#trial = name === "run" && detail !== "" ? `: ${escapeInvisible(detail)}` : "";
     // One line may show several runs in turn, and each counts from zero.
-    if (name === "start") this.#last = { at: performance.now(), answered: 0 };
+    if (name === "start") {
+      this.#last = { at: performance.now(), answered: 0 };
+      this.#rate = null;
+    }
     if (name !== "done") this.#log(`${PHASES[name]}${detail === "" ? "" : ` (${detail})`}`);
-    if (this.#out.isTTY) this.#draw();
+    this.#show();
   }
 
   fault({ id, f, phase, value }: ScheduleEvent): void {
@@ -87,9 +110,7 @@ export class ProgressLine
   }
 
   violation(text: string): void {
-    if (this.#quiet) return;
-    this.#clear();
-    this.#out.write(`${this.#clock()}  violation: ${escapeInvisible(text)}\n`);
+    if (!this.#quiet) printWithTime(`violation: ${text}`);
   }
 
   clientError(node: string, message: string): void {
@@ -105,8 +126,7 @@ export class ProgressLine
 
   /** Prints a line, even in quiet mode. The same text is printed only once. */
   note(text: string): void {
-    this.#clear();
-    if (!this.#notes.has(text)) this.#out.write(`${escapeInvisible(text)}\n`);
+    if (!this.#notes.has(text)) process.stderr.write(`${escapeInvisible(text)}\n`);
     this.#notes.add(text);
   }
 
@@ -118,47 +138,52 @@ export class ProgressLine
     };
   }
 
-  close(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
-    this.#timer = null;
-    this.#clear();
+  /** Returns an observer that only updates the status, for runs whose findings are not printed. */
+  observeStatus(): WaitObserver & Partial<RunObserver> {
+    return {
+      phase: (name, detail) => this.phase(name, detail),
+      fault: (event) => this.fault(event),
+      progress: (counts) => this.progress(counts),
+      waitContinues: (what, timeoutMs) => this.waitContinues(what, timeoutMs),
+      waitEnded: (what) => this.waitEnded(what),
+    };
   }
 
   #log(words: string): void {
-    if (this.#quiet || !this.#verbose) return;
-    this.#clear();
-    this.#out.write(`${this.#clock()}  ${escapeInvisible(words)}\n`);
-    if (this.#out.isTTY) this.#draw();
+    if (!this.#quiet && this.#verbose) printWithTime(words);
   }
 
-  #draw(): void {
-    if (this.#timer === null || (this.#phase === "done" && this.#summary === null)) return;
-
-    const parts = [`${this.#clock()}  ${this.#summary ?? PHASES[this.#phase] + this.#trial}`];
-    if (this.#summary === null && this.#counts !== null && this.#phase === "run") {
-      const { ok, fail, info } = this.#counts;
-      const now = performance.now();
-      const answered = ok + fail + info;
-      const rate =
-        (Math.max(0, answered - this.#last.answered) / Math.max(1, now - this.#last.at)) * 1000;
-      if (now - this.#last.at > RATE_WINDOW_MS) this.#last = { at: now, answered };
-      parts.push(`${rate.toFixed(0)} ops/s`, `${ok} ok`, `${fail + info} not ok`);
-      parts.push([...new Set(this.#active.values())].join(", ") || "no fault");
-    }
-
-    const line = parts.join(" · ");
-    if (this.#out.isTTY) {
-      this.#out.write(`\r\u001B[2K${line.slice(0, (this.#out.columns ?? 80) - 1)}`);
-    } else this.#out.write(`${line}\n`);
+  #show(): void {
+    const wait = this.#describeWait();
+    // Outside of a trial, the wait says all that the phase would.
+    const phase = wait !== "" && this.#trial === "" ? "" : PHASES[this.#phase] + this.#trial;
+    const parts =
+      this.#summary === null
+        ? [this.#title, phase, wait || this.#describeLoad()]
+        : [this.#summary, wait];
+    showStatus(parts.filter((part) => part !== "").join(" · "));
   }
 
-  #clear(): void {
-    if (this.#out.isTTY && !this.#quiet) this.#out.write("\r\u001B[2K");
+  #describeWait(): string {
+    const latest = [...this.#waits].at(-1);
+    if (latest === undefined) return "";
+
+    const [what, timeoutMs] = latest;
+    const timeout = Number.isFinite(timeoutMs) ? ` (timeout ${formatDuration(timeoutMs)})` : "";
+    return `waiting for ${what}${timeout}`;
   }
 
-  #clock(): string {
-    return `${((performance.now() - this.#began) / 1000).toFixed(1).padStart(6)} s`;
+  #describeLoad(): string {
+    if (this.#phase !== "run" || this.#counts === null || this.#rate === null) return "";
+
+    const { ok, fail, info } = this.#counts;
+    const faults = [...new Set(this.#active.values())].join(", ") || "no fault";
+    return `${this.#rate.toFixed(0)} ops/s · ${ok} ok · ${fail + info} not ok · ${faults}`;
   }
+}
+
+function printWithTime(text: string): void {
+  process.stderr.write(`${process.uptime().toFixed(1).padStart(6)} s  ${escapeInvisible(text)}\n`);
 }
 
 /** Formats the evidence that a fault took effect, if the event of its end has any. */

@@ -53,7 +53,7 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
   const dir = relative(".", realpathSync(flags.like)) || ".";
   const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
   const isQuiet = flags.quiet === true || flags.json === true;
-  const progress = new ProgressLine(process.stderr, isQuiet);
+  const progress = new ProgressLine(isQuiet);
   const print = (text: string): void => {
     if (!isQuiet) progress.note(text);
   };
@@ -75,10 +75,7 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
       // the report.
       violation: undefined,
     },
-  }).finally(() => {
-    progress.close();
-    shutdown.release();
-  });
+  }).finally(() => shutdown.release());
 
   const { measured, before } = repetition;
   const rate = measured ?? before;

@@ -18,6 +18,7 @@ import { allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 import { writeReport } from "./write-report.js";
+import { showStatus } from "./status.js";
 
 interface Flags {
   readonly out?: string;
@@ -94,6 +95,7 @@ async function writeMissingReports(out: string, flags: Flags): Promise<string> {
   }
   for (const { id } of listEntries(out).filter(({ hasPage }) => !hasPage)) {
     const dir = join(out, id);
+    showStatus(`checking ${dir}`);
     try {
       await writeReport(
         join(dir, RUN_FILES.report),

@@ -156,7 +156,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
   }
 
   const quiet = flags.quiet === true || flags.json === true;
-  const progressLine = new ProgressLine(process.stderr, quiet, flags.verbose);
+  const progressLine = new ProgressLine(quiet, flags.verbose);
   const shutdown = handleShutdown((name) => {
     if (!quiet) {
       process.stderr.write(
@@ -178,7 +178,6 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       signal: shutdown.signal,
       observer: progressLine.observe(shutdown),
     });
-    progressLine.close();
     process.stdout.write(
       flags.json === true ? formatJson(result) : formatResult(result, flags.verbose === true),
     );
@@ -189,7 +188,6 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       ? new UsageError(`${test.database.name} cannot be tested:`, [error.message])
       : error;
   } finally {
-    progressLine.close();
     shutdown.release();
   }
 }

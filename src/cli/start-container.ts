@@ -28,6 +28,7 @@ import { escapeInvisible } from "../diagnosis/format.js";
 import { UsageError } from "./exit.js";
 import { type Ending, type Outside, OUTSIDE_VARIABLE } from "./inside-container.js";
 import { openReport } from "./open-report.js";
+import { hideStatus, showStatus } from "./status.js";
 
 type Engine = Awaited<ReturnType<typeof chooseEngine>>;
 
@@ -194,7 +195,10 @@ async function askForConsent(): Promise<boolean> {
   if (!process.stdin.isTTY || !process.stderr.isTTY) return false;
   const { confirm } = await import("@clack/prompts");
   const message = 'Start that container? ("container: true" in kvtest.config.yaml always does.)';
-  return (await confirm({ message, initialValue: false, output: process.stderr })) === true;
+  hideStatus();
+  const answer = await confirm({ message, initialValue: false, output: process.stderr });
+  showStatus("preparing the container");
+  return answer === true;
 }
 
 /**
@@ -254,6 +258,8 @@ async function runContainer(
   ];
   // The engine is detached, because kvtest must get Ctrl-C only once, from this process. On
   // Windows it then has no console, so its output passes through here.
+  // The program shows its own progress.
+  hideStatus();
   const output = process.platform === "win32" ? (["inherit", "pipe"] as const) : "inherit";
   const child = execa(engine, [...args, image, "sh", "-c", SUPERVISE, "sh", ...words], {
     env,

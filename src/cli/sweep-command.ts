@@ -29,7 +29,7 @@ import type { EvaluationResult } from "../batch/evaluations.js";
 import { type MeasuredRun, runFigures } from "../batch/sweep/figures.js";
 import { recommendSetting, type SweepReport } from "../batch/sweep/recommendation.js";
 import { equalizeTrials } from "../batch/sweep/same-trials.js";
-import { runSweep } from "../batch/sweep/run-sweep.js";
+import { runSweep, type RunSweepOptions } from "../batch/sweep/run-sweep.js";
 import {
   formatSetting,
   combineSettings,
@@ -56,6 +56,7 @@ import {
   readPlan,
   SWEEP_FILES,
   type SweepPlan,
+  type SweepTask,
   remainingTasks,
   writePlan,
   joinOptions,
@@ -79,6 +80,8 @@ import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
 import { readTerminalStyle } from "./verdict-text.js";
+import { showStatus } from "./status.js";
+import { ProgressLine } from "./progress-line.js";
 
 interface Flags {
   readonly runs?: string;
@@ -205,6 +208,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   };
   const report = await runAll(plan, prepared.tests, control).finally(() => shutdown.release());
 
+  showStatus("writing the page");
   writeJson(join(dir, SWEEP_FILES.summary), report);
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
   const [chart] = listSweepCharts(report);
@@ -296,6 +300,7 @@ async function runAll(
     );
     await runSweep({
       ...control,
+      ...followRuns(plan, tasks.length, jobs),
       plan,
       tasks,
       onEnd: createProgressPrinter(plan, new TimeEstimate(jobs, earlier), log),
@@ -326,7 +331,14 @@ async function runAll(
   if (tasks.length > 0 && !signal.aborted) {
     log(`writing the reports of ${formatCount(tasks.length, "run")} with a violation`);
   }
-  await runSweep({ ...control, plan, tasks, withReports: true, onEnd: () => undefined });
+  await runSweep({
+    ...control,
+    ...followRuns(plan, tasks.length, jobs),
+    plan,
+    tasks,
+    withReports: true,
+    onEnd: () => undefined,
+  });
   return summarize();
 }
 
@@ -624,6 +636,35 @@ function requireInteger(flag: string, text: string, max: number, min = 1): numbe
   return value;
 }
 
+/** Shows the runs in progress. If they run in turn, it also shows what the current one does. */
+function followRuns(
+  plan: SweepPlan,
+  count: number,
+  jobs: number,
+): Pick<RunSweepOptions, "observer" | "onRunning"> {
+  const progress = new ProgressLine(false);
+  return {
+    observer: progress.observeStatus(),
+    onRunning(running, ended) {
+      const names = running.map((task) => nameTask(plan, task)).join(", ");
+      // A simulation in memory reports no phases.
+      if (jobs > 1 || plan.fixed["simulate"] !== undefined) {
+        progress.summarize(
+          `${ended} of ${formatCount(count, "run")} done${names && `; running: ${names}`}`,
+        );
+      } else if (running.length > 0) {
+        progress.beginRun(`${ended + 1}/${count} ${names}`);
+      }
+    },
+  };
+}
+
+/** Names a run by the values in which the settings differ. */
+function nameTask({ settings, axes }: SweepPlan, { setting }: SweepTask): string {
+  const varied = Object.entries(settings[setting] ?? {}).filter(([field]) => axes.includes(field));
+  return formatSettingShort(Object.fromEntries(varied));
+}
+
 /** Prints a line for each finished run, with the remaining runs and time. */
 function createProgressPrinter(
   plan: SweepPlan,
@@ -635,11 +676,8 @@ function createProgressPrinter(
     const left = pace.left(done, totalRuns);
     const outcome =
       done.result === null ? `FAILED: ${done.error ?? ""}` : (done.dir ?? done.result.status);
-    const setting = Object.entries(plan.settings[done.setting] ?? {}).filter(([field]) =>
-      plan.axes.includes(field),
-    );
     const count = `${String(pace.finished).padStart(String(totalRuns).length)}/${totalRuns}`;
-    const name = formatSettingShort(Object.fromEntries(setting));
+    const name = nameTask(plan, done);
     log(`${count}  ${name}  ${(done.tookMs / 1000).toFixed(1)} s  ${outcome}${left}`);
   };
 }

@@ -14,6 +14,8 @@ import type { PreparedPrograms } from "../core/database.js";
 import { type TriedCluster, tryDatabase } from "../setup/doctor/try-database.js";
 import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
+import { hideStatus } from "./status.js";
+import { ProgressLine } from "./progress-line.js";
 
 /**
  * Starts the cluster of a definition and calls `work` with it. The command may start again in
@@ -45,8 +47,12 @@ export async function tryOut<T>(
   const test = { ...planned.test, network };
   process.stderr.write(`starting ${test.nodes.join(", ")}\n`);
   const shutdown = handleShutdown(() => undefined);
+  const progress = new ProgressLine(false);
+  const controls = { signal: shutdown.signal, observer: progress.observeStatus() };
+  progress.phase("start", "");
   try {
-    return await tryDatabase({ test, database }, shutdown.signal, (started) => {
+    return await tryDatabase({ test, database }, controls, (started) => {
+      progress.summarize("trying requests at each node");
       shutdown.onEmergency(() => started.cluster.killNow());
       return work(started, chosen);
     });
@@ -60,6 +66,8 @@ export async function tryOut<T>(
  * code.
  */
 async function continueInPrivateNetwork(env: PreparedPrograms["env"]): Promise<number> {
+  // The child shows its own progress.
+  hideStatus();
   const child = startInPrivateNetwork([...process.execArgv, ...process.argv.slice(1)], env);
   const signals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGWINCH"] as const;
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);

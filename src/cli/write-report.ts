@@ -7,9 +7,11 @@ import { isDirectory } from "../directory/archive.js";
 import { writeOutput } from "../directory/create-run.js";
 import { readNodeLogs } from "../directory/node-logs.js";
 import { readMessages, readTraces } from "../directory/run-directory.js";
+import { showStatus } from "./status.js";
 
 /** Writes the report to `file`. `path` is the run directory or history, or - for standard input. */
 export async function writeReport(file: string, path: string, result: CheckResult): Promise<void> {
+  showStatus(`writing ${file}`);
   const { config } = result;
   const isRun = path !== "-" && isDirectory(path);
   const page = await renderReport({

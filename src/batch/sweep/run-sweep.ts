@@ -1,6 +1,7 @@
 /** Executes the remaining runs of a sweep, several in parallel. */
 
 import { basename, join } from "node:path";
+import type { RunObserver } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { EvaluationResult } from "../evaluations.js";
 import { type Databases, planSetting } from "./settings.js";
@@ -28,17 +29,28 @@ export interface RunSweepOptions {
   readonly jobs: number;
   /** If aborted, runs in progress are stopped and not recorded. */
   readonly signal: AbortSignal;
+  /** Receives the progress of all runs. */
+  readonly observer?: Partial<RunObserver>;
+  /** Called with the runs in progress and the number of ended ones, whenever they change. */
+  readonly onRunning?: (running: readonly SweepTask[], ended: number) => void;
   readonly onEnd: (done: FinishedTask<EvaluationResult<"figures">>) => void;
 }
 
 /** Resolves when all runs have finished or the signal was aborted. No process is left then. */
 export function runSweep(options: RunSweepOptions): Promise<void> {
-  const { dir, tasks, jobs, signal, onEnd } = options;
+  const { dir, tasks, jobs, signal, observer, onRunning, onEnd } = options;
   const append = openResults(join(dir, SWEEP_FILES.done));
+  const running = new Set<SweepTask>();
+  let endedCount = 0;
 
   const runTask = async (runner: Runner, task: SweepTask): Promise<void> => {
     const began = performance.now();
+    running.add(task);
+    onRunning?.([...running], endedCount);
     const ended = await runner.evaluate(toRequest(options, task), "figures");
+    running.delete(task);
+    onRunning?.([...running], ++endedCount);
+
     if (ended === null) return;
     // A repetition for its report has a result already, which a failure must not replace.
     if (options.withReports === true && ended.result === null) return;
@@ -55,7 +67,7 @@ export function runSweep(options: RunSweepOptions): Promise<void> {
   };
 
   const queue = [...tasks];
-  return withRunner({ label: dir, signal }, (runner) =>
+  return withRunner({ label: dir, signal, observer }, (runner) =>
     new Scheduler(jobs, signal).run(
       () => queue.shift(),
       (task) => runTask(runner, task),

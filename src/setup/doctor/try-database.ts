@@ -16,7 +16,8 @@ import type { Survey } from "../../database/smoke-test/survey.js";
 import { NodeStartError } from "../../cluster/node.js";
 import { OWN_PREFIX } from "../../core/client.js";
 import { NO_NEEDS } from "../../core/trial.js";
-import { SILENT_OBSERVER } from "../../core/observer.js";
+import type { WaitObserver } from "../../core/log.js";
+import { completeObserver } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { DefinedDatabase } from "../../database/create-database.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
@@ -38,7 +39,7 @@ export interface TriedCluster {
  */
 export async function tryDatabase<T>(
   { test, database }: Pick<PlannedTest, "test" | "database">,
-  signal: AbortSignal,
+  { signal, observer }: { readonly signal: AbortSignal; readonly observer?: WaitObserver },
   work: (started: TriedCluster) => Promise<T>,
 ): Promise<T> {
   const dir = mkdtempSync(join(tmpdir(), "kvtest-smoke-test-"));
@@ -60,7 +61,7 @@ export async function tryDatabase<T>(
   try {
     const started = await database.start({
       ...context,
-      observer: SILENT_OBSERVER,
+      observer: completeObserver(observer),
       skipsSmokeTest: true,
       cancelStart: signal,
     });

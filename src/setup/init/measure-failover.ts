@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { type LoadedTest, withOptions } from "../../config/loaded-test.js";
 import { requirePlan } from "../../config/plan.js";
 import { runTest } from "../../config/run-test.js";
-import type { Learned } from "../../core/observer.js";
+import type { Learned, RunObserver } from "../../core/observer.js";
 import { MEASUREMENT } from "../../plan/scripts.js";
 
 /** The failover time is rounded up to a multiple of this, because elections vary in length. */
@@ -21,6 +21,7 @@ const PRECISION_MS = 100;
 export async function measureFailoverOf(
   loaded: LoadedTest,
   signal: AbortSignal,
+  observer?: Partial<RunObserver>,
 ): Promise<number | null | undefined> {
   const planned = requirePlan(withOptions(loaded, { trials: [MEASUREMENT] }));
   const out = mkdtempSync(join(tmpdir(), "kvtest-failover-"));
@@ -40,7 +41,7 @@ export async function measureFailoverOf(
     await runTest(planned, {
       out,
       signal: AbortSignal.any([signal, measured.signal]),
-      observer: { learned },
+      observer: { ...observer, learned },
     });
     return ms;
   } finally {

@@ -1,0 +1,50 @@
+/** The thread that prints the status of a command (see status.ts). */
+
+import { parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
+import { SharedOutput, writeDirectly } from "./shared-output.js";
+
+export interface Status {
+  /** What the command does now, or null if nothing is to be shown. */
+  readonly text: string | null;
+  /** The width of the terminal, or null if stderr is no terminal. */
+  readonly columns: number | null;
+}
+
+const TICK_MS = 200;
+/** In a log each update takes a line, so the status is printed only after a silence this long. */
+const SILENCE_MS = 5000;
+
+// `startDisplay` passes the memory of its own output.
+const output = new SharedOutput(workerData as Int32Array);
+let status: Status = { text: null, columns: null };
+let lastPrint = { count: 0, atMs: 0 };
+
+// The status is read under the lock, so that nothing is drawn once the command has hidden it.
+setInterval(() => output.withLock(tick), TICK_MS);
+
+function tick(): void {
+  for (;;) {
+    const received = receiveMessageOnPort(parentPort!);
+    if (received === undefined) break;
+    status = received.message;
+  }
+
+  const nowMs = 1000 * process.uptime();
+  if (output.prints !== lastPrint.count) lastPrint = { count: output.prints, atMs: nowMs };
+  if (status.text === null) return;
+
+  const line = `${(nowMs / 1000).toFixed(0).padStart(4)} s  ${status.text}`;
+  if (status.columns !== null) {
+    output.draw(fitLine(line, status.columns - 1));
+  } else if (nowMs - lastPrint.atMs >= SILENCE_MS) {
+    writeDirectly(`${line}\n`);
+    lastPrint.atMs = nowMs;
+  }
+}
+
+/** A line that wraps could not be erased. Its middle is left out, because a timeout comes last. */
+function fitLine(line: string, width: number): string {
+  if (line.length <= width) return line;
+  const endLength = Math.ceil(width / 4);
+  return `${line.slice(0, width - endLength - 1)}…${line.slice(-endLength)}`;
+}
