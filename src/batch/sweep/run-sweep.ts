@@ -51,7 +51,9 @@ export function runSweep(options: RunSweepOptions): Promise<void> {
     running.delete(task);
     onRunning?.([...running], ++endedCount);
 
-    if (ended === null) return;
+    // A run that was cut short has a result if it has found a violation. Its figures lack the
+    // later trials, so they cannot be compared with those of other settings.
+    if (ended === null || signal.aborted) return;
     // A repetition for its report has a result already, which a failure must not replace.
     if (options.withReports === true && ended.result === null) return;
 
