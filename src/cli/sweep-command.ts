@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { formatCount, formatList, toKebabCase } from "../../checker/base/text.js";
 import { countCores } from "../batch/scheduler.js";
-import { HIDDEN } from "../core/secrets.js";
+import { HIDDEN, hideInOptions } from "../core/secrets.js";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { isBuiltIn } from "../config/load.js";
 import {
@@ -218,12 +218,12 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   if (flags.resume === undefined) updateIndex(flags.out, { warning: warn });
   else updateIndexAbove(dir, { warning: warn });
   process.stdout.write(
-    `${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, report)}\n`,
+    `${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, plan, report)}\n`,
   );
   return exitCodeOf(report.recommendation.status);
 }
 
-function formatResult(dir: string, report: SweepReport): string {
+function formatResult(dir: string, plan: SweepPlan, report: SweepReport): string {
   const { title, sentences } = report.recommendation;
   const columns = Math.max(40, Math.min(100, readTerminalStyle().columns));
   const faults =
@@ -242,11 +242,17 @@ function formatResult(dir: string, report: SweepReport): string {
     "",
     `  page    ${relativePath(join(dir, SWEEP_FILES.page))}`,
     `  data    ${relativePath(join(dir, SWEEP_FILES.summary))}`,
-    ...(report.finished < report.planned
-      ? [`  continue  npx kvtest sweep --resume ${quoteArgument(relativePath(dir))}`]
-      : []),
+    ...(report.finished < report.planned ? [`  continue  ${formatResumeCommand(dir, plan)}`] : []),
   ];
   return lines.map((line) => escapeInvisible(line.replaceAll("\u00a0", " "))).join("\n");
+}
+
+/** The command that continues a sweep. It names the programs, which --resume does not trust. */
+function formatResumeCommand(dir: string, plan: SweepPlan): string {
+  const { fixed, settings } = hideInOptions(plan);
+  const programs = listPrograms(settings.map((setting) => ({ ...fixed, ...setting })));
+  const words = [quoteArgument(relativePath(dir)), ...programs.map(({ args }) => args)];
+  return `npx kvtest sweep --resume ${words.join(" ")}`;
 }
 
 /** A setting of the plan, with the test that it stands for. */
@@ -412,45 +418,55 @@ const PROGRAM_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via", "set"];
 function findUnnamedPrograms(settings: readonly Setting[], flags: Flags): readonly string[] {
   const problems: string[] = [];
   const { axes, fixed } = readAxes(flags, problems);
-  const listValues = (sources: readonly Setting[], field: string) => [
-    ...new Set(sources.flatMap((setting) => setting[field] ?? [])),
-  ];
   const given = [
     fixed,
     ...axes.flatMap(({ flag, values }) => values.map((value) => ({ [flag]: value }))),
   ];
   const tested = settings.map((setting): Setting => ({ db: REFERENCE, ...setting }));
-  const fields = new Set(
-    [...given, ...tested]
-      .flatMap(Object.keys)
-      .filter((field) => PROGRAM_OPTIONS.includes(field.split(" ")[0]!)),
-  );
 
-  for (const field of fields) {
-    const named = listValues(given, field);
-    for (const value of named) {
+  for (const field of listProgramFields(given)) {
+    for (const value of listValues(given, field)) {
       if (!listValues(tested, field).includes(value)) {
         problems.push(`${formatArguments({ [field]: value })}: the sweep does not test it`);
       }
     }
+  }
 
-    // A user's definition may put a setting into a command. Built-in databases only accept listed
-    // values.
-    const isSetting = field.startsWith("set ");
-    const risky = tested.filter(({ db = "" }) => !(field === "db" || isSetting) || !isBuiltIn(db));
-    const programs = listValues(risky, field).filter(
-      (value) => !isSetting || !PLAIN_VALUE.test(value),
-    );
-    if (programs.every((value) => named.includes(value))) continue;
-    const args = formatArguments({
-      [field]: programs.map((value) => value.replaceAll(",", "+")).join(","),
-    });
+  for (const { field, values, args } of listPrograms(settings)) {
+    if (values.every((value) => listValues(given, field).includes(value))) continue;
     problems.push(
       `${SWEEP_FILES.plan} has a ${args.split(" ")[0]} that can run a program; to allow it, add ${args}`,
     );
   }
   return problems;
 }
+
+/** The values in these settings that can run a program, with the arguments that allow them. */
+function listPrograms(settings: readonly Setting[]) {
+  const programs = listProgramFields(settings).map((field) => {
+    // A user's definition may put a setting into a command. Built-in databases only accept listed
+    // values.
+    const isSetting = field.startsWith("set ");
+    const risky = settings.filter(
+      ({ db = REFERENCE }) => !(field === "db" || isSetting) || !isBuiltIn(db),
+    );
+    const values = listValues(risky, field).filter(
+      (value) => !isSetting || !PLAIN_VALUE.test(value),
+    );
+    const list = values.map((value) => value.replaceAll(",", "+")).join(",");
+    return { field, values, args: formatArguments({ [field]: list }) };
+  });
+  return programs.filter(({ values }) => values.length > 0);
+}
+
+const listProgramFields = (settings: readonly Setting[]): readonly string[] =>
+  [...new Set(settings.flatMap(Object.keys))].filter((field) =>
+    PROGRAM_OPTIONS.includes(field.split(" ")[0]!),
+  );
+
+const listValues = (settings: readonly Setting[], field: string): readonly string[] => [
+  ...new Set(settings.flatMap((setting) => setting[field] ?? [])),
+];
 
 /**
  * The options that the directory of a sweep may set, since it may come from somebody else. Other
