@@ -50,7 +50,12 @@ import { PAGE_FILES } from "../report/page-summary.js";
 import { writeOutput, formatRunId } from "../directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { exitCodeOf, UsageError, warn } from "./exit.js";
-import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
+import {
+  addProjectDatabase,
+  allowOnly,
+  listGivenOptions,
+  warnOfUnusedFields,
+} from "./given-options.js";
 import { describeNextStep } from "./pages.js";
 import { relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
@@ -354,6 +359,7 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
     setting: { db: REFERENCE, ...fixed, ...own },
   }));
   const databases = await loadDatabases(settings.map(({ setting }) => setting));
+  for (const loaded of databases.values()) warnOfUnusedFields(loaded);
 
   // Drawing the first test of each setting finds invalid options before anything runs.
   const firstTests = settings.flatMap(({ setting }) => {

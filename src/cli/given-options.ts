@@ -4,8 +4,9 @@
  */
 
 import { type Command, Help, type Option } from "commander";
-import { toKebabCase } from "../../checker/base/text.js";
-import { UsageError } from "./exit.js";
+import { formatList, toKebabCase } from "../../checker/base/text.js";
+import type { LoadedTest } from "../config/loaded-test.js";
+import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
 
 /** Parses a flag that may be given several times, by collecting its values in an array. */
@@ -107,7 +108,14 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
   if (isGiven(command, "db")) return [];
   const { findProjectDatabase } = await import("../config/load.js");
   const project = await findProjectDatabase();
-  if (project === null) return requireNoComposeFile(command);
+  if (project === null) {
+    const { findSuiteFile } = await import("../config/read-file.js");
+    const file = findSuiteFile(".");
+    if (file !== null && OUTSIDE === null) {
+      warn(`${file} is not used, because it has no database of its own (--db ${file} uses it)`);
+    }
+    return requireNoComposeFile(command);
+  }
   command.setOptionValueWithSource("db", project.file, "cli");
 
   // In a private network or a container, the parent process has already printed the note.
@@ -118,6 +126,15 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
     );
   }
   return ["--db", project.file];
+}
+
+/** Says which fields of a suite have no effect on a command that tests its database. */
+export function warnOfUnusedFields({ origin, unusedFields = [] }: LoadedTest): void {
+  // Outside of the container, this has been printed already.
+  if (unusedFields.length === 0 || OUTSIDE !== null) return;
+  warn(
+    `this command ignores ${formatList(unusedFields)} in ${String(origin?.database)} (kvtest ci does not)`,
+  );
 }
 
 /**

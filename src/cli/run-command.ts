@@ -19,7 +19,7 @@ import { readVerdict } from "../directory/run-directory.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import type { RunResult } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
-import { addProjectDatabase, allowOnly } from "./given-options.js";
+import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
 import { handleShutdown } from "./signals.js";
@@ -150,6 +150,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       ? requirePlan(withOptions(await requireDatabase(db), options))
       : await planRepetition(like, db, options);
   const { test } = planned;
+  if (like === undefined) warnOfUnusedFields(planned.loaded);
   if (like !== undefined && hasViolationToCount(planned, like)) {
     const { repeatRun } = await import("./repeat-run.js");
     return repeatRun(planned, { ...flags, like });

@@ -74,7 +74,7 @@ import { WORKLOADS } from "../workload/presets.js";
 import type { PlannedTest } from "../config/loaded-test.js";
 import { requireLinux } from "../config/requirements.js";
 import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
-import { addProjectDatabase, allowOnly } from "./given-options.js";
+import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
 import { TimeEstimate, relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
@@ -503,6 +503,10 @@ async function planSweep(
   const databases = await loadDatabases(
     (flags.db ?? REFERENCE).split(",").map((db) => ({ db: db.trim() })),
   );
+  for (const loaded of databases.values()) warnOfUnusedFields(loaded);
+  const hasOwnKeys = [...databases.values()].some(
+    ({ options }) => "keys" in splitSettings(options).workload,
+  );
   const hasOwnWorkload = [...databases.values()].some(
     (loaded) =>
       (loaded.workload ??
@@ -524,7 +528,7 @@ async function planSweep(
   );
   const { axes } = read;
   const defaults = Object.entries({
-    ...(usesDefaultWorkload && { "set workload.keys": KEYS }),
+    ...(usesDefaultWorkload && !hasOwnKeys && { "set workload.keys": KEYS }),
     ...(isReference && chooseCommonOperations(flags)),
   });
   const shared: Setting = {

@@ -16,7 +16,7 @@ import { findNodeProgram, createMaelstromDatabase } from "../maelstrom/create-da
 import { type Given, findPresetCall } from "../option.js";
 import { REFERENCE, reference } from "../reference/reference.js";
 import { withOptions, type LoadedTest } from "./loaded-test.js";
-import { normalizeOptions, splitSettings } from "./options.js";
+import { HOST_OPTIONS, NEMESIS_OPTIONS, normalizeOptions, omit, splitSettings } from "./options.js";
 import { readConfigFile, locateIn, findSuiteFile } from "./read-file.js";
 import { type TestParts, type Test, splitTest, isTest } from "./test.js";
 
@@ -225,15 +225,40 @@ async function loadFile(
   const loaded = await loadDatabase(given, dirname(file), { locate, outer: [...outer, file] });
   if (!loaded.ok) return inFile(...loaded.problems);
 
-  // Only the options of the database are taken. `kvtest ci` reports the problems of the others.
-  const run = normalizeOptions({ ...suite?.run, ...first?.run }, () => undefined);
-  const options = {
+  const problems: string[] = [];
+  const { parts, unusedFields } = readSharedOptions(suite?.run ?? {}, problems);
+  if (problems.length > 0) return inFile(...problems.map((problem) => `run: ${problem}`));
+
+  // A test that brings the database also brings the options that belong to it.
+  const run = normalizeOptions({ ...first?.run }, () => undefined);
+  const ofTest = {
     ...Object.fromEntries(DATABASE_OPTIONS.map((option) => [option, run[option]])),
     set: splitSettings(run).database,
   };
   return {
     ok: true,
-    value: { ...withOptions(loaded.value, options), origin: { database: name, cwd } },
+    value: {
+      ...withOptions(addParts(loaded.value, parts), ofTest),
+      origin: { database: name, cwd },
+      unusedFields: suite?.tests === undefined ? unusedFields : [...unusedFields, "tests"],
+    },
+  };
+}
+
+/** Runs, sweeps and campaigns choose their own faults, seeds and machines. */
+const SUITE_ONLY_OPTIONS = [...Object.keys({ ...NEMESIS_OPTIONS, ...HOST_OPTIONS }), "seed"];
+
+/** Divides `run` of a suite into what every command uses, and the names of the other fields. */
+function readSharedOptions(run: Given, problems: string[]) {
+  const { options, ...code } = splitTest(omit(run, SUITE_ONLY_OPTIONS), problems);
+  const faultSettings = Object.keys(splitSettings(options).faults);
+  const unused = [
+    ...SUITE_ONLY_OPTIONS.filter((option) => run[option] !== undefined),
+    ...faultSettings.map((setting) => `set.${setting}`),
+  ];
+  return {
+    parts: { ...code, options: { ...options, set: omit(options.set ?? {}, faultSettings) } },
+    unusedFields: unused.map((field) => `run.${field}`),
   };
 }
 

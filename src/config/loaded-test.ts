@@ -14,6 +14,8 @@ export interface LoadedTest extends TestParts {
   readonly origin: Origin | null;
   /** Where a relative path to a schedule of faults begins. Default: the working directory. */
   readonly scheduleFolder?: string;
+  /** If the database is that of a suite: the fields of that file which this test does not use. */
+  readonly unusedFields?: readonly string[];
 }
 
 /** Where a test was loaded from, so that a worker process can load it again. */

@@ -91,6 +91,27 @@ test("the database of a suite keeps its settings, and several databases are not 
   expect((await here("run")).stderr).toContain("its tests use different databases");
 });
 
+test("run takes the options of a suite, and names those that it ignores", async () => {
+  const load = "simulate: true, mode: abd, nodes: 3, rate: 20, time-limit: 0.5, concurrency: 7";
+  writeSuite(`run: { ${load}, nemesis: delay, set: [delay.latency=1..2, workload.keys=2] }`);
+  const ignored = "ignores run.nemesis and run.set.delay.latency in kvtest.config.yaml";
+
+  expect((await here("run --db kvtest.config.yaml --concurrency 4")).stderr).toContain(ignored);
+  expect(JSON.parse(readLatest("config.json"))).toMatchObject({
+    rate: 20,
+    concurrency: 4,
+    database: { settings: { mode: "abd" } },
+    workload: { options: { keys: 2 } },
+    nemesis: { faults: [] },
+  });
+  expect((await here("sweep --db kvtest.config.yaml --list")).stderr).toContain(ignored);
+  expect((await here("sweep --rate 5 --list")).stderr).toContain("kvtest.config.yaml is not used");
+
+  writeSuite("database: redis\nrun: { rat: 20 }");
+  expect((await here("run")).stderr).toContain("run: rat: unknown option");
+  writeSuite("tests: [{ name: a }]");
+});
+
 test("a failure in ci prints the command that repeats its last attempt", async () => {
   const run = `simulate: true, nodes: 3, time-limit: 2, rate: 50, faults: "at 0.5s pause one for 0.5s"`;
   writeSuite(`retries: 3\ntests: [{ name: a, run: { ${run} }, expect: [throughput > 9000/s] }]`);
