@@ -22,7 +22,7 @@ const UNKNOWN_POLICIES = ["fail", "retry", "pass"] as const;
 type UnknownPolicy = (typeof UNKNOWN_POLICIES)[number];
 
 /** Options of a test. A suite in YAML may also spell them as on the command line (time-limit). */
-export type SuiteOptions = Omit<Test, "database" | "expect" | "checkers">;
+export type SuiteOptions = Omit<Test, "database" | "checkers">;
 
 /**
  * The fields that a suite and each of its tests may have. A second step validates `database`, `run`
@@ -264,6 +264,9 @@ async function readSuite(given = ".") {
         : await load(test.database, ["tests", i, "database"]);
     const own = readRun(test.run, ["tests", i, "run"], report);
     const expect = readExpectations(test.expect, ["tests", i, "expect"], report);
+    if (expect !== undefined && own.options["expect"] !== undefined) {
+      report(["tests", i, "run", "expect"], "is set twice");
+    }
     const whole = base && addParts(base, { ...common.parts, options: {} });
     const loaded = whole && {
       ...addParts(whole, {
@@ -306,8 +309,7 @@ export const implyTest = (options: Given) =>
     : { name: "all trials", run: { trials: "all" } };
 
 /** Names that users expect among the options, and where they belong. */
-export const MISPLACED: ReadonlyMap<string, string> = new Map([
-  ["expect", "belongs to the test, next to its name"],
+const MISPLACED: ReadonlyMap<string, string> = new Map([
   ["db", "write database, next to run"],
   ...["json", "out", "quiet", "verbose", "like"].map(
     (name) => [name, `not supported in a suite (use kvtest ci --${name})`] as const,

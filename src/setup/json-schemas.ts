@@ -14,17 +14,15 @@ import {
 import { violationSchema } from "../diagnosis/violations.js";
 import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
 import { TEST_OPTIONS } from "../config/options.js";
-import { MISPLACED, SHARED_FIELDS, suiteSchema } from "../config/suite.js";
+import { SHARED_FIELDS, suiteSchema } from "../config/suite.js";
 
 /** The options under `run`, in every spelling. They are read as text, so any value may be right. */
 function describeOptions(): z.ZodType {
-  const fields = Object.entries(TEST_OPTIONS)
-    .filter(([name]) => !MISPLACED.has(name))
-    .flatMap(([name, option]) => {
-      const field = z.unknown().optional().meta({ description: option.description });
-      const spellings = [name, toKebabCase(name)];
-      return spellings.map((spelling) => [spelling, field] as const);
-    });
+  const fields = Object.entries(TEST_OPTIONS).flatMap(([name, option]) => {
+    const field = z.unknown().optional().meta({ description: option.description });
+    const spellings = [name, toKebabCase(name)];
+    return spellings.map((spelling) => [spelling, field] as const);
+  });
   return z.strictObject(Object.fromEntries(fields));
 }
 

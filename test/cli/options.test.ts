@@ -5,6 +5,7 @@ import type { RunConfig } from "../../src/core/test-spec.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { oneIn } from "../long-tests.js";
+import { loadSuite } from "../../src/config/suite.js";
 
 let dir: string;
 beforeEach(() => {
@@ -110,6 +111,15 @@ test("run takes the options of a suite, and names those that it ignores", async 
   writeSuite("database: redis\nrun: { rat: 20 }");
   expect((await here("run")).stderr).toContain("run: rat: unknown option");
   writeSuite("tests: [{ name: a }]");
+});
+
+test("the tests of a suite expect what its options do, unless they say otherwise", async () => {
+  writeSuite("run: { expect: fresh }\ntests: [{ name: a }, { name: b, expect: durable }]");
+  const { tests } = await loadSuite(dir, 1);
+  expect(tests.map(({ planned }) => planned.test.expectedChecks)).toEqual([["fresh"], ["durable"]]);
+
+  writeSuite("tests: [{ name: a, run: { expect: fresh }, expect: durable }]");
+  await expect(loadSuite(dir, 1)).rejects.toThrow("tests[0].run.expect: is set twice");
 });
 
 test("a failure in ci prints the command that repeats its last attempt", async () => {

@@ -23,7 +23,7 @@ ${listSettings(database)
   .map((line) => `#   ${line}\n`)
   .join("")}${ABOUT_TRIALS}`;
 
-const ABOUT_TRIALS = `# To leave trials out, add to run: trials: [all, not all nodes]. \`npx kvtest ci --list\` names them.
+const ABOUT_TRIALS = `# To leave trials out of \`kvtest ci\`, add to run: trials: [all, not all nodes]. \`npx kvtest ci --list\` names them.
 `;
 
 /** A comment above each field of a definition, in the order of the file. */
@@ -58,7 +58,6 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   failover:
     "How soon the other nodes take over from a lost one, or never. Without it, runs measure it.",
   withoutFaults: "Faults that it need not survive. kill-all: a majority of the nodes stays up.",
-  run: "The defaults of every run: operations per second, and how long a client waits for a reply.",
 };
 
 /** Formats a value as YAML on one line, even if a text in it has several. */
@@ -134,8 +133,9 @@ export function formatOwnSuite(
     ...learned,
     // No value would be right for every user, so the field gets an invalid value that stops a run.
     ...((openPath === "clientNodes" || openPath === "writeNodes") && { [openPath]: OPEN }),
-    run: chooseRunDefaults(learned, slowestMs),
+    run: undefined,
   };
+  const run = { nodes: nodes ?? undefined, ...chooseRunDefaults(learned, slowestMs) };
 
   const lines = Object.keys({ ...COMMENTS, ...definition }).flatMap((field) => {
     const value: unknown = Reflect.get(definition, field);
@@ -151,7 +151,8 @@ export function formatOwnSuite(
 # All fields: reference/fields.md of the guide, which \`npx kvtest --help\` locates.
 database:
 ${lines.map((line) => `  ${line}\n`).join("")}
-run: ${formatFlow(nodes === null ? {} : { nodes })} # options of \`kvtest run\`
+# Options of \`kvtest run\`, for all commands. rate: operations per second. timeout: how long a client waits for a reply.
+run: ${formatFlow(run)}
 ${ABOUT_TRIALS}`;
 }
 
