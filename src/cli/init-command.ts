@@ -8,7 +8,8 @@ import { basename, join, relative, resolve } from "node:path";
 import { Command } from "commander";
 import { invalidValue, formatDuration } from "../../checker/base/text.js";
 import { withOptions } from "../config/loaded-test.js";
-import { requirePlan } from "../config/plan.js";
+import { planTest, requirePlan } from "../config/plan.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { describeRunError } from "../config/worker.js";
 import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
 import { SlowStart } from "../cluster/node.js";
@@ -141,8 +142,8 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       if (isOpen) process.exitCode = EXIT.unknown;
 
       const commands = [
-        ...(dir === "." ? [] : [`cd ${dir}`]),
-        "npx kvtest run --nemesis partition,kill",
+        ...(dir === "." ? [] : [`cd ${quoteArgument(dir)}`]),
+        `npx kvtest run --nemesis ${await chooseFirstFaults(dir)}`,
         "npx kvtest ci",
         ...written.next,
       ];
@@ -155,6 +156,16 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       process.stdout.write(`\nNext:\n${nextSteps.join("")}`);
     });
   return hideUnlessAll(command, RARE_OPTIONS);
+}
+
+/** The usual faults that the store can have. A single node, for example, has no partitions. */
+async function chooseFirstFaults(dir: string): Promise<string> {
+  const loaded = await loadDatabase(SUITE, dir);
+  // A file that the user must complete cannot be loaded yet.
+  const possible = ["partition", "kill"].filter(
+    (nemesis) => !loaded.ok || planTest(withOptions(loaded.value, { nemesis })).ok,
+  );
+  return possible.join() || "none";
 }
 
 /** A command that has started again in another process has asked its questions before. */

@@ -311,10 +311,10 @@ export const implyTest = (options: Given) =>
 /** Names that users expect among the options, and where they belong. */
 const MISPLACED: ReadonlyMap<string, string> = new Map([
   ["db", "write database, next to run"],
-  ...["json", "out", "quiet", "verbose", "like"].map(
+  ...["json", "out", "quiet", "verbose"].map(
     (name) => [name, `not supported in a suite (use kvtest ci --${name})`] as const,
   ),
-  ...["messages", "fail-fast", "open"].map(
+  ...["messages", "fail-fast", "open", "like"].map(
     (name) => [name, "not supported in a suite (use kvtest run)"] as const,
   ),
 ]);
