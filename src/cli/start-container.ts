@@ -256,10 +256,12 @@ async function runContainer(
     ...variables,
     ...options,
   ];
+
+  // The kvtest in the container shows its own progress.
+  hideStatus();
+
   // The engine is detached, because kvtest must get Ctrl-C only once, from this process. On
   // Windows it then has no console, so its output passes through here.
-  // The program shows its own progress.
-  hideStatus();
   const output = process.platform === "win32" ? (["inherit", "pipe"] as const) : "inherit";
   const child = execa(engine, [...args, image, "sh", "-c", SUPERVISE, "sh", ...words], {
     env,

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freshDir, kvtest, repoRoot, kvtestHere } from "./kvtest.js";
+import { freshDir, kvtest, repoRoot, kvtestHere, dropProgress } from "./kvtest.js";
 
 const run = join(repoRoot, "runs/gallery/stale-read-from-a-follower");
 const lines = `{"process":0,"type":"invoke","f":"write","key":"x","value":1}
@@ -29,7 +29,10 @@ test("events on standard input are converted to JSON lines on standard output, o
     '{:index 0, :time 0, :process 0, :type :invoke, :f :write, :value 1, :key "x"}',
     '{:index 1, :time 0, :process 0, :type :ok, :f :write, :value 1, :key "x"}',
   ]);
-  expect([exitCode, stderr]).toEqual([0, "1 operation by 1 client on 1 key, read as JSON"]);
+  expect([exitCode, dropProgress(stderr)]).toEqual([
+    0,
+    "1 operation by 1 client on 1 key, read as JSON",
+  ]);
 });
 
 test("all problems are reported, and no file is written", async () => {

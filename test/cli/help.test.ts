@@ -1,4 +1,5 @@
 import { execa } from "execa";
+import { split } from "shlex";
 import { expect, test } from "vitest";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
 import { program, kvtestHere } from "./kvtest.js";
@@ -23,6 +24,15 @@ test.each(["kvtest", ...PATHS])(
     expect(stdout).toContain(`Examples:\n  ${path}`);
   },
 );
+
+test.each(COMMANDS)("the examples of $name have only options that it knows", async (entry) => {
+  const { stdout } = await kvtestHere([entry.name, "--help"]);
+  const lines = stdout.replaceAll("\\\n", "").split("\n");
+  for (const example of lines.filter((line) => line.startsWith(`  kvtest ${entry.name} `))) {
+    const command = (await entry.load()).exitOverride();
+    expect(command.parseOptions(split(example).slice(2)).unknown, example).toEqual([]);
+  }
+});
 
 test("the help lists the commands", async () => {
   const { stdout } = await kvtestHere(["--help"]);

@@ -40,6 +40,13 @@ export const kvtest = (args: readonly string[], cwd = repoRoot, input?: string):
     ...(input === undefined ? {} : { input }),
   }) as unknown as RunningCommand;
 
+/** Removes the lines of progress, which any command prints if the machine is slow enough. */
+export const dropProgress = (stderr: string): string =>
+  stderr
+    .split("\n")
+    .filter((line) => !/^ *\d+ s {2}/.test(line))
+    .join("\n");
+
 let previous: Promise<unknown> = Promise.resolve();
 
 /**

@@ -6,7 +6,7 @@ import { rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { beforeAll, expect, test } from "vitest";
-import { isDecided, listProcesses, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { dropProgress, isDecided, listProcesses, repeatUntil, repoRoot } from "../cli/kvtest.js";
 import {
   createProject,
   isShown,
@@ -46,7 +46,7 @@ test.each(PAGES.filter(hasCommands))("the commands of %s print what it shows", a
       const { exitCode, stdout, stderr } = varies
         ? await repeatUntil<Awaited<ReturnType<typeof run>>>(isDecided, async () => run(command), 1)
         : await run(command);
-      const output = exitCode === 254 ? stderr : stdout;
+      const output = exitCode === 254 ? dropProgress(stderr) : stdout;
       const compared = varies ? `${/^(?:\.\.\.\n)?.*/.exec(shown)![0]}\n...` : shown;
       const message = `${command}\nexit code ${exitCode}\n${stdout}\n${stderr.slice(-1000)}`;
       expect.soft(shown === "" || isShown(output, compared), message).toBe(true);

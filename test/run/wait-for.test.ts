@@ -1,7 +1,7 @@
 /** The one wait of a run, in virtual time. */
 
 import { expect, test } from "vitest";
-import { countMissing, type Log } from "../../src/core/log.js";
+import { countMissing, type Log, type WaitObserver } from "../../src/core/log.js";
 import { waitFor } from "../../src/run/wait-for.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 
@@ -64,4 +64,22 @@ test("a long wait logs its state, and warns once that stops changing", async () 
     "warn: still waiting for the nodes",
     "warn: gave up waiting for the nodes",
   ]);
+});
+
+test("the observer hears each second what a wait is for, and its timeout", async () => {
+  const time = new VirtualTime();
+  const heard: string[] = [];
+  const observer: WaitObserver = {
+    waitContinues: (what, timeoutMs) => heard.push(`${what}, ${timeoutMs}`),
+    waitEnded: (what) => heard.push(`${what}, ended`),
+  };
+  const run = { time, signal: new AbortController().signal, observer };
+  const describe = () => countMissing(1, ["n1"]);
+
+  for (const ms of [500, 2500]) {
+    await time.advanceUntil(
+      waitFor(run, { what: "a leader", describe, patienceMs: () => ms, look: () => false }),
+    );
+  }
+  expect(heard).toEqual(["a leader, 2500", "a leader, 2500", "a leader, ended"]);
 });

@@ -56,7 +56,9 @@ test.each([
   [{ start: "db {peers}", peer: "{host} {port}" }, { start: { peer: "{host} {port}" } }],
 ])("the answers %j give a file with %j", (answers, database) => {
   const draft = draftDefinition("db", ".", { start: "db", ...answers }, null);
-  expect(parse(formatOwnSuite(draft, { nodes: 3, slowestMs: 0 }))).toMatchObject({ database });
+  const written = parse(formatOwnSuite(draft, { nodes: 3, slowestMs: 0 }));
+  expect({ ...written.database, run: written.run }).toMatchObject(database);
+  expect(written.database).not.toHaveProperty("run");
 });
 
 test("replies of several lines come out of the file as they went in", () => {
