@@ -1,10 +1,11 @@
 /** What was in effect when a violation was seen. That need not be what the defect needs. */
 
 import { sameJson, isArray } from "../../checker/base/json.js";
-import { formatCount, formatList } from "../../checker/base/text.js";
+import { addTo } from "../../checker/base/lists.js";
+import { formatList } from "../../checker/base/text.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { valueWritten } from "../../checker/model/register.js";
-import { nodePhrase, type Phrase, type Sentence } from "../../checker/sentence.js";
+import { nodePhrase, type Phrase, type Sentence, sentenceText } from "../../checker/sentence.js";
 import type { Miss } from "../../checker/staleness/misses.js";
 import type { RecordedMessage } from "../core/message.js";
 import { formatDuration } from "./format.js";
@@ -36,28 +37,25 @@ export const findCauses = ({ from, to }: Scene, { faults }: Recording): readonly
       !begin.isUninterpreted && begin.index < to && (end?.index ?? Infinity) > from,
   );
 
-/** This many names of faults fit into two lines. */
-const LISTED_MAX = 3;
-
-/** Lists the faults of the scene, or else the last one before it. Outages come first. */
+/** Lists all faults of the scene in their order, or else the last one before it. */
 export function describeCauses(scene: Scene, recording: Recording): Sentence {
-  const causes = findCauses(scene, recording).toSorted((a, b) => Number(!a.away) - Number(!b.away));
+  const causes = findCauses(scene, recording);
   if (causes.length === 0) {
     const earlier = findCauses({ from: -1, to: scene.to }, recording);
     const [last] = earlier.toSorted((a, b) => b.end!.index - a.end!.index);
     return last ? ["This was after the end of ", ...describeCause(last), "."] : [];
   }
 
-  // The faults of a repeated trial have the same name.
-  const listed = causes
-    .filter((fault, i) => causes.findIndex(({ name }) => name === fault.name) === i)
-    .slice(0, LISTED_MAX);
-  const others = causes.length - listed.length;
-  return [
-    "Faults in that time: ",
-    ...listed.flatMap((fault, i) => [i === 0 ? "" : ", ", ...describeCause(fault)]),
-    others > 0 ? ` and ${formatCount(others, "other fault")}.` : ".",
-  ];
+  // The faults of a repeated trial have the same description.
+  const byText = new Map<string, Sentence[]>();
+  for (const cause of causes.map(describeCause)) addTo(byText, sentenceText(cause), cause);
+
+  const listed = [...byText.values()].flatMap((same, i) => [
+    i === 0 ? "" : ", ",
+    ...same[0]!,
+    same.length === 1 ? "" : ` ${same.length} times`,
+  ]);
+  return ["Faults in that time: ", ...listed, "."];
 }
 
 /** Such as `the partition "leader isolated" (n1 cut off)`. */

@@ -74,19 +74,25 @@ export function formatFindings(
   const indent = hasTitles ? "   " : "";
   const width = columns - indent.length;
   // Keys and values come from the database, and may contain control characters.
-  const fill = (text: string): readonly string[] => {
-    const lines = text === "" ? [] : wrap(escapeInvisible(text), width);
-    return lines.length > TEXT_LINES_MAX
-      ? [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"]
-      : lines;
-  };
+  const fill = (text: string): readonly string[] =>
+    text === "" ? [] : wrap(escapeInvisible(text), width);
+  const isLong = (text: string): boolean => fill(text).length > TEXT_LINES_MAX;
+  const abridge = (text: string): readonly string[] =>
+    isLong(text)
+      ? [...fill(text).slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"]
+      : fill(text);
 
   return violations.flatMap(({ violation, picture }, i) => {
     const drawn = drawPicture(picture, width);
+    // The second part names the faults, so it is never abridged.
+    const what = sentenceText(violation.what);
+    const example = isLong(what)
+      ? [...abridge(what), ...fill(sentenceText(violation.why))]
+      : fill(describeExample(violation));
     const lines = [
-      ...fill(describeExample(violation)),
+      ...example,
       ...(drawn.length === 0 ? [] : ["", ...drawn, ""]),
-      ...fill(describeRest(violation)),
+      ...abridge(describeRest(violation)),
     ];
     const heading = hasTitles ? [`${i + 1}. ${escapeInvisible(capitalize(violation.title))}`] : [];
     return [

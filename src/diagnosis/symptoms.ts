@@ -100,6 +100,8 @@ interface Example {
   /** When it became visible, in nanoseconds since the start of the run. */
   readonly time: number;
   readonly picture: Picture;
+  /** The time whose faults are named. Default: the scene of the occurrence. */
+  readonly span?: Scene;
 }
 
 /** The picture that the report draws for a violation. */
@@ -269,7 +271,10 @@ function locateMiss(miss: Miss): Occurrence {
     key: read.key,
     count: reads,
     miss,
-    show: () => drawOperations(describeMiss(miss), operations.map(toShownOperation)),
+    show: () => ({
+      ...drawOperations(describeMiss(miss), operations.map(toShownOperation)),
+      span: { from: completionOf(write), to: completionOf(read) },
+    }),
   };
 }
 
@@ -640,6 +645,10 @@ function describeValues(replicas: Replicas): Sentence {
 
 /* Everything else: the checker's own sentence, and the operations that it is about */
 
+/** The operations of other checkers only illustrate a figure or a state, and point to no fault. */
+const hasProof = (checker: string): boolean =>
+  checker === "consistency" || WORKLOAD_CHECKERS.some((name) => name === checker);
+
 /** At most this many operations of a checker's witness are drawn. */
 const SHOWN_MAX = 8;
 
@@ -687,6 +696,7 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
       shown.map(toShownOperation),
       witnesses.length - shown.length,
     ),
+    span: hasProof(checker) && shown.length > 0 ? locate(shown) : undefined,
     ...(checker === "recovered" && showExitInRecovery(history)),
   });
 
@@ -716,12 +726,10 @@ function locateVerdict(
   shown: readonly Operation[],
   history: History,
 ): ReturnType<typeof locate> {
-  // The operations of other checkers only illustrate a figure or a state, so they point to no
-  // fault. A proof that spans several trials does not say in which of them it happened.
-  const isProof = checker === "consistency" || WORKLOAD_CHECKERS.some((name) => name === checker);
+  // A proof that spans several trials does not say in which of them it happened.
   const proof = locate(shown);
   const spansTrials = listTrials(history).some(({ from }) => proof.from < from && from < proof.to);
-  if (isProof && !spansTrials) return proof;
+  if (hasProof(checker) && !spansTrials) return proof;
 
   const record = readRunRecord(history);
   const broken = heldForTrials === undefined ? undefined : record?.trials[heldForTrials];

@@ -309,7 +309,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const isSplit = ofSplits.length > 0;
   const example = chooseExample(isSplit ? ofSplits : simplest, context);
   const { key, miss, causes, delivery, at } = example;
-  const { what, why = [], operations, time, picture } = example.show();
+  const { what, why = [], operations, time, picture, span } = example.show();
 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;
@@ -334,9 +334,14 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   // A late message explains the example, unless a fault that did not hold it explains it better.
   const isDueToMessage =
     delivery !== null && (delivery.fault !== null || miss?.fate === "kept" || causes.length === 0);
-  const cause = isDueToMessage
-    ? describeDelivery(delivery, miss!.write)
-    : describeCauses(example, context);
+  const message = isDueToMessage ? describeDelivery(delivery, miss!.write) : [];
+
+  // Every fault within the proof is named, since any of them may be the one that the defect needs.
+  const scene = span ?? (at === null ? null : example);
+  const isAllSaid =
+    scene === null ||
+    (isDueToMessage && findCauses(scene, context).every(({ id }) => id === delivery.fault?.id));
+  const faults = isAllSaid ? [] : describeCauses(scene, context);
 
   const violation: Violation = {
     checker: symptom.checker,
@@ -349,7 +354,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     operations,
     time,
     what,
-    why: joinSentences(why, miss ? describeRefusal(miss, history) : [], at === null ? [] : cause),
+    why: joinSentences(why, miss ? describeRefusal(miss, history) : [], message, faults),
     observed: miss === undefined ? null : toAccess(miss.read, valueRead(miss.read)),
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),
     delivery,

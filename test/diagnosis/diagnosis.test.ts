@@ -3,7 +3,11 @@ import type { Json } from "../../checker/base/json.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
-import { describeExample, formatTrialTable } from "../../src/diagnosis/diagnosis-text.js";
+import {
+  describeExample,
+  formatFindings,
+  formatTrialTable,
+} from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 
 type Events = readonly object[];
@@ -56,7 +60,11 @@ function explainAs(options: Parameters<typeof judgeHistory>[1], ...parts: readon
     ...violation,
     example: describeExample(violation),
   }));
-  return { found, table: formatTrialTable(table).join("\n") };
+  return {
+    found,
+    printed: formatFindings(violations, 80).join("\n"),
+    table: formatTrialTable(table).join("\n"),
+  };
 }
 
 const gone = (node: string, key: string): Events => [
@@ -76,14 +84,20 @@ test("the faults between a write and the read that missed it are named, and no e
   );
 });
 
-test("of many faults none is blamed, but the outages are listed", () => {
+test("of many faults none is blamed, and all are listed in their order", () => {
   const slow = during("delay", "f0", { links: [{ from: "n1", to: "n2" }] }, []);
   const outages = [hit("kill", "f1", "n1"), isolate("f2", "n1"), hit("pause", "f3", "n2")];
   const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
 
   expect(found[0]!.example).toMatch(
-    /time: the kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s .* and 1 other fault\.$/,
+    /time: the delay at 0\.002 s.*kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s/,
   );
+});
+
+test("the terminal has every fault since the write, even those after which it was still read", () => {
+  const kills = Array.from({ length: 30 }, (_, i) => hit("kill", `f${i}`, "n1"));
+  const { printed } = explain(write("n1", "x", 1), ...kills, read("n2", "x", 1), gone("n2", "x"));
+  expect(printed.match(/the\skill/g)).toHaveLength(30);
 });
 
 test("a kill is not in effect for a write that was acknowledged after the restart", () => {
@@ -166,7 +180,7 @@ test("a race is said to come before any fault only if it did, since a fault may 
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
 
-test("a proof that spans several trials blames none of them, and no fault", () => {
+test("a proof that spans several trials blames none of them, and names their faults", () => {
   const [acquire, release] = ["acquire", "release"].map(
     (f) => (owner: number) =>
       ["invoke", "ok"].map((type) => {
@@ -184,7 +198,9 @@ test("a proof that spans several trials blames none of them, and no fault", () =
   const overlap = [trial("n1 down"), hit("kill", "f1", "n1"), acquire!(1), acquire!(2)];
   const later = [trial("n1 paused"), hit("pause", "f2", "n1")];
   expect(tell(...overlap, release!(1), ...later)).toContain('in the trial "n1 down"');
-  expect(tell(...overlap, ...later, release!(1))).not.toMatch(/trial|Pause|Kill/);
+  expect(tell(...overlap, ...later, release!(1))).toMatch(
+    /Faults in that time: the pause "n1 paused"\. $/,
+  );
 });
 
 test("a transaction that misses a write from many faults ago names the faults of all trials in between", () => {
@@ -215,9 +231,7 @@ test("a transaction that misses a write from many faults ago names the faults of
     missed,
   );
   expect(found).toHaveLength(1);
-  expect(found[0]!.example).toMatch(
-    /time: the kill "n1 down", the pause "n1 paused" and 2 other faults\.$/,
-  );
+  expect(found[0]!.example).toMatch(/time: the kill "n1 down" 3 times, the pause "n1 paused"\.$/);
 });
 
 test("a loss comes before stale reads, and counts for the trial that acknowledged the write", () => {
