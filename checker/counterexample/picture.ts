@@ -43,17 +43,16 @@ export function drawCounterexample({ operations }: Counterexample, columns = 80)
 
 export function drawOperations(operations: readonly ShownOperation[], columns: number): string {
   const lanes = assignRows(operations);
-  const processes = lanes.map(([first]) => first!.process);
-  const names = processes.map((process) => `client ${process}`);
+  const names = lanes.map(([first]) => nameRow(first!));
+  const shortNames = lanes.map(([first]) => nameRow(first!, "c"));
   const widest = Math.max(SCALE_LABEL.length, ...names.map((name) => name.length)) + 2;
 
   // The gutter is the column of names. They are shortened if they would take half of the width.
   const isTight = widest * 2 > columns;
   const gutter = isTight
-    ? Math.max(SCALE_LABEL.length, ...processes.map((process) => `c${process}`.length)) + 1
+    ? Math.max(SCALE_LABEL.length, ...shortNames.map((name) => name.length)) + 1
     : widest;
-  const nameAt = (row: number): string =>
-    (isTight ? `c${processes[row]}` : (names[row] ?? "")).padEnd(gutter);
+  const nameAt = (row: number): string => (isTight ? shortNames : names)[row]!.padEnd(gutter);
 
   for (const [place, style] of STYLES.entries()) {
     const bars = operations.map((op, at) => ({ op, label: style(op, at) }));
@@ -81,6 +80,10 @@ export function drawOperations(operations: readonly ShownOperation[], columns: n
   }
   return "";
 }
+
+/** Says whose operations a row has. `prefix` comes before the number of a client. */
+export const nameRow = ({ process, isReadBack }: ShownOperation, prefix = "client "): string =>
+  isReadBack ? "final check" : `${prefix}${process}`;
 
 /** The lines of the legend that say which operation a letter stands for. */
 function explainLabel({ op, label }: Bar, columns: number): readonly string[] {

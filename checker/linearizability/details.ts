@@ -13,6 +13,8 @@ export interface ShownOperation {
   readonly end: number | null;
   /** The number of its client, as `clientOf` gives it. */
   readonly process: number;
+  /** Set if this is no request of a client, but one key of a state that was read back. */
+  readonly isReadBack?: true;
   /** The node that the client asked. */
   readonly node: string | null;
   /** The node that answered, if that is another one. */

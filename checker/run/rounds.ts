@@ -147,7 +147,7 @@ const findLastDisturbance = (history: History): Disturbance => {
 };
 
 /** Returns null if the dump failed or did not return an object with keys. */
-const parseDump = (op: Operation): Dump | null => {
+export const parseDump = (op: Operation): Dump | null => {
   const { node, result } = op;
   if (op.type !== "ok" || node === null || !isObject(result)) return null;
 

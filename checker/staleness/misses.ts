@@ -159,7 +159,10 @@ function findLatestSources({
 }
 
 /** Such as `Client 7 read k2 = nil from n3 after client 1's write of 2 had completed.` */
-export function describeMiss({ read, write }: Pick<Miss, "read" | "write">): Sentence {
+export function describeMiss(
+  { read, write }: Pick<Miss, "read" | "write">,
+  reader?: string,
+): Sentence {
   const seen = formatShort(valueRead(read));
   const [from, to] = [valueRead(write), valueWritten(write)].map(formatShort);
   let missed: string;
@@ -168,7 +171,7 @@ export function describeMiss({ read, write }: Pick<Miss, "read" | "write">): Sen
   else missed = `write of ${to}`;
 
   return finishSentence([
-    clientPhrase(clientOf(read)),
+    reader ?? clientPhrase(clientOf(read)),
     read.f === "cas" ? " replaced " : " read ",
     read.key === null ? seen : keyPhrase(read.key, ` = ${seen}`),
     ...(read.node === null

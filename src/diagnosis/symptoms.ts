@@ -16,7 +16,6 @@ import {
   nameAnomaly,
 } from "../../checker/counterexample/describe-anomaly.js";
 import {
-  clientOf,
   endOf,
   findAnsweringNode,
   findOperation,
@@ -40,15 +39,10 @@ import {
   describeStall,
   describePhantom,
 } from "../../checker/run/convergence.js";
+import { parseDump } from "../../checker/run/rounds.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
-import {
-  clientPhrase,
-  finishSentence,
-  keyPhrase,
-  nodePhrase,
-  type Sentence,
-} from "../../checker/sentence.js";
+import { finishSentence, keyPhrase, nodePhrase, type Sentence } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { Result } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
@@ -278,6 +272,8 @@ function locateMiss(miss: Miss): Occurrence {
   };
 }
 
+const STAYED_LOST = "The reads after the trial found neither that write nor a later one.";
+
 /** The scene of a lost write that a read missed. It begins when a node last returned the write. */
 function locateLoss(miss: Miss): Occurrence {
   const occurrence = locateMiss(miss);
@@ -288,14 +284,14 @@ function locateLoss(miss: Miss): Occurrence {
     count: 1,
     show: () => ({
       ...occurrence.show(),
-      why: ["The reads after the trial found neither that write nor a later one."],
+      why: [STAYED_LOST],
     }),
   };
 }
 
 /**
- * The writes that no replica had when they were compared. Each loss is shown by the first read that
- * missed the write, if there is such a read.
+ * The writes that were missing when the keys were read back. Each loss is shown with a read that
+ * missed the write.
  */
 function listLosses(
   misses: readonly Miss[],
@@ -312,23 +308,64 @@ function listLosses(
     const write = findOperation(history, invoked);
     if (write === null) return [];
 
+    // A read that missed a later write shows this loss only if its value is older than both.
     const miss = byKey
       .get(write.key)
-      ?.find(({ fate, read }) => fate === "missing" && read.invoked > endOf(write));
+      ?.find(
+        ({ fate, source, read, write: missed }) =>
+          fate === "missing" &&
+          read.invoked > endOf(write) &&
+          (missed.invoked === invoked || source === null || endOf(source) < invoked),
+      );
     if (miss !== undefined) return locateLoss({ ...miss, write });
 
-    const what = finishSentence([
-      clientPhrase(clientOf(write)),
-      ` wrote ${formatShort(valueWritten(write))} to `,
-      keyPhrase(write.key),
-      ", and the write was confirmed. No replica has it",
-    ]);
-    const show = (): Example => ({
-      ...drawOperations(what, [toShownOperation(write)]),
-      time: findTime(history, to),
-    });
+    const show = (): Example => showLoss(write, to, history);
     return { from: invoked, to, at: to, count: 1, key: write.key, lost: write, show };
   });
+}
+
+/** Shows a lost write with what was found in its place by the read-back that ended at `to`. */
+function showLoss(write: Operation, to: number, history: History): Example {
+  const readBack = findReadBack(write, to, history);
+  const value = readBack.result;
+  const ofKey = history.operations.filter(({ key, invoked }) => key === write.key && invoked < to);
+  const source = ofKey.findLast(
+    (op) => op.f !== "read" && op.type === "ok" && sameJson(valueWritten(op), value),
+  );
+
+  // A request of a client is preferred, because the report has its messages.
+  const clientRead = ofKey.findLast(
+    (op) =>
+      op.f === "read" &&
+      op.type === "ok" &&
+      op.invoked > endOf(write) &&
+      sameJson(op.result, value),
+  );
+  const read = clientRead ?? readBack;
+  const isReadBack = clientRead === undefined || undefined;
+
+  const writes = [source ?? [], write].flat().map(toShownOperation);
+  const what = describeMiss({ read, write }, isReadBack && "The final check");
+  return {
+    ...drawOperations(what, [...writes, { ...toShownOperation(read), isReadBack }]),
+    why: [STAYED_LOST],
+    span: { from: completionOf(write), to: completionOf(read) },
+  };
+}
+
+/** One of the states that prove the loss of a write, in the form of a read of its key. */
+function findReadBack(write: Operation, to: number, history: History): Operation {
+  const key = write.key!;
+  const wait = readRunRecord(history)?.waits.find(({ index }) => index === to);
+  const from = Math.max(endOf(write), wait?.from ?? -1);
+  const dumps = history
+    .dumps!.filter(({ invoked }) => from < invoked && invoked < to)
+    .flatMap((op) => parseDump(op) ?? []);
+  const latest = [...new Map(dumps.map((dump) => [dump.node, dump])).values()];
+
+  // A node without the key may not be one of those that should hold it.
+  const { op, state } = latest.find((dump) => dump.state.has(key)) ?? latest[0]!;
+  return { ...op, f: "read", key, result: state.get(key)?.values[0] ?? null };
 }
 
 /** The time of an event about the run, or the end of the history if there is no such event. */

@@ -7,7 +7,7 @@
  * must both be visible.
  */
 
-import { assignRows } from "../../checker/counterexample/picture.js";
+import { assignRows, nameRow } from "../../checker/counterexample/picture.js";
 import { REJECTED, tabulateOrder } from "../../checker/counterexample/steps.js";
 import type { Json } from "../../checker/history/event.js";
 import { findAnsweringNode } from "../../checker/history/operation.js";
@@ -277,9 +277,9 @@ const drawIntervals = (
   }
 
   const small = width < SMALL_WIDTH;
-  const left = small ? 24 : 116;
+  const left = small && !operations.some(({ isReadBack }) => isReadBack) ? 24 : 116;
   const rows = assignRows(operations);
-  const clients = rows.map(([first]) => first!.process);
+  const clients = rows.map(([first]) => first!);
   const rowHeight = clients.length > 5 && order === undefined ? 26 : 44;
   const events = operations.flatMap((op) =>
     isOpen(op) ? [op.invoked] : [op.invoked, op.completed ?? op.invoked],
@@ -295,15 +295,9 @@ const drawIntervals = (
   return {
     height: clients.length * rowHeight + 6,
     content: [
-      clients.map((process, i) => [
+      clients.map((first, i) => [
         html`<path d="M${left} ${i * rowHeight + 20}H${width}" class="row"/>`,
-        text(
-          left - 8,
-          i * rowHeight + 24.5,
-          small ? String(process) : `client ${process}`,
-          "dim",
-          "end",
-        ),
+        text(left - 8, i * rowHeight + 24.5, nameRow(first, small ? "" : undefined), "dim", "end"),
       ]),
       path.lines,
       operations.map((op) => {

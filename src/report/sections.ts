@@ -221,7 +221,12 @@ function toStep(op: ShownOperation): Step {
   return {
     time: op.start,
     event: op.invoked,
-    sentence: [client(op.process), ` ${describeStep(op)}`, ...at, `.${outcome}`],
+    sentence: [
+      op.isReadBack ? "The final check" : client(op.process),
+      ` ${describeStep(op)}`,
+      ...at,
+      `.${outcome}`,
+    ],
   };
 }
 

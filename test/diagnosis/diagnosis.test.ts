@@ -263,3 +263,45 @@ test("a loss comes before stale reads, and counts for the trial that acknowledge
   ]);
   expect(table).toMatch(/lost writes.*\nno fault +1 +1 .*\nall killed +2 +none /);
 });
+
+/** Ends a run with a comparison in which n1 and n2 have these values of x. */
+const endWith = (source: string, ...values: readonly number[]): Events => [
+  ...mark("final", null),
+  ...values.flatMap((x, i) =>
+    ["invoke", "ok"].map((type) => ({
+      process: 1e9,
+      type,
+      f: "dump",
+      node: `n${i + 1}`,
+      value: type === "ok" ? { x: [x] } : null,
+    })),
+  ),
+  ...mark("replicas", { outcome: "stalled", nodes: ["n1", "n2"], source }),
+];
+const TWO_WRITES = [
+  mark("start", { hasRegisters: true }),
+  write("n1", "x", 1),
+  write("n1", "x", 2),
+];
+
+test("a lost write that no client missed is shown with what was read back", () => {
+  const { printed } = explainAs(
+    { expectedChecks: ["durable"] },
+    ...TWO_WRITES,
+    hit("kill", "f1", "n1"),
+    endWith("reads", 1, 1),
+  );
+  expect(printed).toMatchInlineSnapshot(`
+    "The final check read x = 1 from n1 after client 0's write of 2 had completed.
+    The reads after the trial found neither that write nor a later one. Faults in
+    that time: the kill at 0.005 s (n1 down).
+
+    client 0     |-write 1-||-write 2-|
+    final check                        |-read -> 1-|
+    event        1         2          4            9
+
+    Lost write: a write that the database confirmed is gone. It affects 1 write. It
+    was first seen at 12 ms.
+    "
+  `);
+});

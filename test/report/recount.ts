@@ -275,8 +275,13 @@ function checkPicture({ violation, picture, proof, check }: Found): void {
       "the operations drawn",
     );
   }
-  for (const [i, { process, node, f, key, type, value }] of bars.entries()) {
+  for (const [i, { process, node, f, key, type, value, isReadBack }] of bars.entries()) {
     const call = proof[i]!;
+    if (isReadBack) {
+      const [held = null] = (call.value as Record<string, unknown[]>)[key!] ?? [];
+      check(equal([node, "dump", value], [call.node, call.f, held]), `the state in bar ${i}`);
+      continue;
+    }
     check(
       equal([process, node, f, key, type], [call.client, call.node, call.f, call.key, call.type]),
       `bar ${i}`,
