@@ -40,5 +40,12 @@ export const checkEcho = (history: History): Verdict<FindingDetails> => {
     };
   }
   const because = `${wrong.length} of ${total} had another value than the request: ${first.because}`;
-  return { status: "invalid", checker, because, witness: collectWitness(wrong), details };
+  return {
+    status: "invalid",
+    checker,
+    because,
+    witness: collectWitness(wrong),
+    example: [wrong[0]!.invoked],
+    details,
+  };
 };

@@ -5,7 +5,13 @@ import type { Json } from "../history/event.js";
 import { endOf, type History } from "../history/operation.js";
 import type { Verdict } from "../verdict.js";
 import { countAttemptsBefore, describeElements, type Element, sampleElements } from "./elements.js";
-import { unsupportedHistory, unknownVerdict, collectWitness, listAdditions } from "./evidence.js";
+import {
+  unsupportedHistory,
+  unknownVerdict,
+  collectWitness,
+  listInvocations,
+  listAdditions,
+} from "./evidence.js";
 import { type QueueHistory, parseQueueHistory, type Removal } from "./queue-history.js";
 import { formatCount, formatNumber } from "../base/text.js";
 
@@ -91,11 +97,19 @@ export const checkTotalQueue = (
     return { status: "valid", checker, because, witness: [], details };
   }
 
+  // The example has one element for each kind of error.
+  const firstErrors = {
+    ...found,
+    lost: delivery === "at-most-once" ? [] : lost.slice(0, 1),
+    unexpected: unexpected.slice(0, 1),
+    duplicated: hasForbiddenCopies ? duplicated.slice(0, 1) : [],
+  };
   return {
     status: "invalid",
     checker,
     because: [...errors, ...(hasForbiddenCopies ? [RETRY_HINT] : [])].join("; "),
     witness: collectWitness(collectProof(queue, found)),
+    example: listInvocations(collectProof(queue, firstErrors)),
     details,
   };
 };

@@ -109,7 +109,6 @@ export type Picture =
   | {
       readonly kind: "intervals";
       readonly operations: readonly ShownOperation[];
-      readonly omitted: number;
       readonly order?: LongestOrder;
     }
   | {
@@ -240,13 +239,12 @@ function locate(operations: readonly Pick<Operation, "invoked" | "completed">[])
 const drawOperations = (
   what: Sentence,
   operations: readonly ShownOperation[],
-  omitted = 0,
   order?: LongestOrder,
 ): Example => ({
   what,
   operations: operations.map(({ invoked }) => invoked),
   time: Math.max(0, ...operations.map(({ start }) => start)),
-  picture: { kind: "intervals", operations, omitted, order },
+  picture: { kind: "intervals", operations, order },
 });
 
 /* Registers and other single objects */
@@ -396,7 +394,7 @@ function listCounterexamples(
         ...locate(operations),
         key,
         show: () => ({
-          ...drawOperations(finishSentence([because]), operations, 0, longestOrder),
+          ...drawOperations(finishSentence([because]), operations, longestOrder),
           why: pattern === "wrong refusal" ? quoteRefusal(operations, history) : undefined,
         }),
       },
@@ -686,7 +684,7 @@ function describeValues(replicas: Replicas): Sentence {
 const hasProof = (checker: string): boolean =>
   checker === "consistency" || WORKLOAD_CHECKERS.some((name) => name === checker);
 
-/** At most this many operations of a checker's witness are drawn. */
+/** At most this many operations illustrate a verdict. A proof is always drawn whole. */
 const SHOWN_MAX = 8;
 
 /**
@@ -718,7 +716,7 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
   const witnesses = history.operations.filter(
     ({ invoked, completed }) => events.has(invoked) || events.has(completed ?? -1),
   );
-  const shown = witnesses.slice(0, SHOWN_MAX);
+  const shown = hasProof(checker) ? witnesses : witnesses.slice(0, SHOWN_MAX);
   const keys = new Set(shown.map(({ key }) => key));
   const [key = null] = keys.size === 1 ? keys : [];
 
@@ -728,11 +726,7 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
   );
   const because = (model ?? verdict).because;
   const show = (): Example => ({
-    ...drawOperations(
-      finishSentence([because]),
-      shown.map(toShownOperation),
-      witnesses.length - shown.length,
-    ),
+    ...drawOperations(finishSentence([because]), shown.map(toShownOperation)),
     span: hasProof(checker) && shown.length > 0 ? locate(shown) : undefined,
     ...(checker === "recovered" && showExitInRecovery(history)),
   });

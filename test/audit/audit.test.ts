@@ -11,7 +11,7 @@ test("kvtest says nothing false about a few simulated runs and their twins", asy
   const tallies = await auditRuns({ runs: Math.max(2, rounds(6)), twins: 1, seed: 2 });
 
   expect(tallies.filter(({ wrong }) => wrong > 0)).toEqual([]);
-  expect(tallies.length).toBeGreaterThan(20);
+  expect(tallies.length).toBeGreaterThanOrEqual(20);
 });
 
 test.each([

@@ -36,7 +36,10 @@ const toReportInput = (history: History, result: Verdict<unknown>): ReportInput 
     result.status,
     `not ${result.checker}: ${result.because}`,
     [
-      verdict(result.status, result.checker, result.because, result.details, result.witness),
+      {
+        ...verdict(result.status, result.checker, result.because, result.details, result.witness),
+        example: result.example,
+      },
       verdict("valid", "statistics", "", checkPerformance(history).details),
     ],
     [result.checker],

@@ -1,0 +1,113 @@
+/** The slow checkers get only the operations that a finding shows, and must reject them too. */
+
+import { expect, test } from "vitest";
+import type { Json, OpEvent } from "../../checker/history/event.js";
+import type { History, Operation } from "../../checker/history/operation.js";
+import { pairEvents } from "../../checker/history/pair.js";
+import { checkHistory } from "../../checker/check-history.js";
+import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
+import { createModel } from "../../checker/model/models.js";
+import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
+import { diagnose, proofOf } from "../../src/diagnosis/violations.js";
+import { inTurn } from "../checker/history/in-turn.js";
+import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/linearizability/objects.js";
+import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
+import { between, type Draw, drawn, forAll, oneOf } from "../drawn.js";
+import { rounds } from "../rounds.js";
+
+interface Judged {
+  readonly history: History;
+  readonly verdict: RunVerdict;
+}
+
+/** Lists each finding as it is printed, with the operations of its picture. */
+const listProofs = ({ history, verdict }: Judged) =>
+  diagnose({ history, verdict }).violations.map((found) => ({
+    text: formatFindings([found], 100).join("\n"),
+    operations: proofOf(found).operations.map(({ invoked, isReadBack, f, key, value }) => {
+      const op = [...history.operations, ...(history.dumps ?? [])].find(
+        (one) => one.invoked === invoked,
+      )!;
+      return isReadBack ? { ...op, f, key, result: value } : op;
+    }),
+  }));
+
+function expectProofs(
+  count: number,
+  judge: (draw: Draw, length: number) => Judged,
+  isAllowed: (operations: readonly Operation[], history: History) => boolean,
+): void {
+  let proofs = 0;
+  forAll(
+    drawn((draw, shorten) => judge(draw, shorten(12))),
+    count,
+    (judged) => {
+      for (const { text, operations } of listProofs(judged)) {
+        expect(isAllowed(operations, judged.history), text).toBe(false);
+        proofs++;
+      }
+    },
+  );
+  expect(proofs).toBeGreaterThan(count / 20);
+}
+
+const judge = (history: History, options: Parameters<typeof judgeHistory>[1]): Judged => ({
+  history,
+  verdict: judgeHistory(history, { ...options, allowUntested: true, statistics: false }),
+});
+
+/** Adds a dump that has this value. */
+function addDump(events: readonly OpEvent[], value: Json): History {
+  const dump = { process: 99, f: "dump", key: null };
+  const all = [
+    ...events.map((event) => ({ ...event, key: "x" })),
+    { ...dump, type: "invoke", value: null } as const,
+    { ...dump, type: "ok", value: { x: [value] } } as const,
+  ];
+  return pairEvents(all.map((event, index) => ({ ...event, node: "n1", index, time: index })));
+}
+
+test.each([[["linearizable"]], [["fresh"]], [["durable"]], [["linearizable", "durable"]]] as const)(
+  "no register allows what is shown against %s",
+  (checks) => {
+    const judgeRegister = (draw: Draw, operations: number): Judged => {
+      const values = oneOf(draw, [3, "distinct"]);
+      const shape = { processes: 3, cas: draw() < 0.3, info: 0.1, fail: 0, wrong: 0.4 };
+      const events = randomEvents(draw, { ...shape, values, operations });
+      return judge(addDump(events, between(draw, 0, 2) || null), {
+        expectedChecks: checks,
+      });
+    };
+    expectProofs(rounds(1500), judgeRegister, bruteForce);
+  },
+);
+
+test.each(Object.keys(SIMULATED) as (keyof typeof SIMULATED)[])(
+  "no %s allows what is shown against it",
+  (model) => {
+    const judgeObject = (draw: Draw, operations: number): Judged => {
+      const shape = { processes: 3, operations, values: 3, info: 0.1, wrong: 0.3 };
+      return judge(pairEvents(randomObjectEvents(draw, model, shape)), {
+        model,
+        expectedChecks: ["linearizable"],
+      });
+    };
+    expectProofs(rounds(400), judgeObject, (shown) => bruteForceOf(createModel(model), shown));
+  },
+);
+
+test("a queue that loses many elements is shown with the dequeue that found it empty", () => {
+  const enqueues = Array.from({ length: 12 }, (_, i) => `enqueue ${i}`);
+  const [proof] = listProofs(
+    checkHistory(inTurn(...enqueues, "dequeue nil"), { workload: { name: "total-queue" } }),
+  );
+  expect(proof!.operations.map(({ f }) => f)).toEqual(["enqueue", "dequeue"]);
+});
+
+test.each([0, 1, 20])("a lock that had %i holders before is shown with its last", (count) => {
+  const earlier = Array.from({ length: count }, () => ["acquire nil", "release nil"]).flat();
+  const judged = checkHistory(inTurn(...earlier, "acquire nil", "acquire nil"), { model: "lock" });
+  const [proof] = listProofs(judged);
+  const lastTwo = proof!.operations.slice(-2).map(({ invoked }) => invoked);
+  expect(lastTwo, proof!.text).toEqual([4 * count, 4 * count + 2]);
+});
