@@ -257,7 +257,7 @@ export function checkDurability(convergence: Result | null): Verdict<null> {
     return {
       ...verdict,
       status: "unknown",
-      because: "The final state of the keys is not known on every replica.",
+      because: "The final state of the keys is not known at every node.",
     };
   }
   if (first === undefined) {
@@ -266,7 +266,7 @@ export function checkDurability(convergence: Result | null): Verdict<null> {
 
   const because =
     `${formatCount(lostCount, "acknowledged write")} ${lostCount === 1 ? "is" : "are"} lost: ${formatValue(first.value)}, ` +
-    `written to ${formatValue(first.key)} (#${first.invoked}), is returned by no replica, nor is a later write.`;
+    `written to ${formatValue(first.key)} (#${first.invoked}), was not read back, nor was a later write.`;
   const witness = [...lost.map(({ invoked }) => invoked), ...replicas.map(({ dump }) => dump)].sort(
     (a, b) => a - b,
   );
@@ -454,27 +454,32 @@ const describeAgreement = ({ final, agreement, wait }: Comparison): string => {
     wait?.source === "reads"
       ? `Reads at all ${states.length} nodes`
       : `All ${states.length} replicas`;
-  const agree = states.length === 1 ? "The only replica was read" : `${all} agree`;
+  const agree = states.length === 1 ? `The only ${nameCompared(wait)} was read` : `${all} agree`;
   const afterMs = agreement.afterMs ?? 0;
   return `${agree} on ${formatCount(keys.length, "key")}, at most ${afterMs.toFixed(0)} ms after the last fault and write.`;
 };
 
+/** A node may pass a read on, so only a dump says something about its replica. */
+export const nameCompared = (wait: Pick<ReplicaWait, "source"> | null): string =>
+  wait?.source === "reads" ? "node" : "replica";
+
 const describeUnknown = (comparison: Comparison): string => {
   const { dumpRounds, final, waitedMs, wait, excuse, openFaults } = comparison;
+  const noun = nameCompared(wait);
   if (dumpRounds.dumps.length === 0) {
-    return "The state of no replica could be read.";
+    return `The state of no ${noun} could be read.`;
   }
   if (dumpRounds.rounds.length === 0) {
-    return "No replica state was recorded after the last fault and write.";
+    return `No ${noun} state was recorded after the last fault and write.`;
   }
 
-  const differ = final.disagreements.length > 0 ? `${describeDisagreement(final)}, but ` : "";
+  const differ = final.disagreements.length > 0 ? `${describeDisagreement(final, wait)}, but ` : "";
   if (differ !== "" && openFaults.length > 0) {
     return `${differ}${formatList(openFaults)} never ended.`;
   }
   const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}.`;
   if (differ !== "" && excuse !== null) return `${differ}${excuse}.`;
-  if (wait?.outcome === "changing") return `The replicas were still changing. ${waited}`;
+  if (wait?.outcome === "changing") return `The ${noun}s were still changing. ${waited}`;
   if (differ !== "" && wait?.outcome === "abandoned") {
     return `${differ}kvtest stopped waiting after ${formatSeconds(wait.waitedMs)}, because the verdict did not depend on it.`;
   }
@@ -486,7 +491,7 @@ const describeUnknown = (comparison: Comparison): string => {
   }
 
   if (final.missing.length > 0) {
-    return `The final state of ${final.missing.join(", ")} is unknown; the other replicas agree.`;
+    return `The final state of ${final.missing.join(", ")} is unknown; the other ${noun}s agree.`;
   }
   if (wait === null) return "The run ended while kvtest waited for the replicas.";
   return `The state of ${wait.skipped.join(", ")} was not read, because the definition has no dump request and does not let clients read at every node.`;
@@ -499,7 +504,7 @@ const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Compari
   const sentences: string[] = [];
   if (settled && final.disagreements.length > 0) {
     sentences.push(
-      `${describeDisagreement(final)}, ${waitedMs.toFixed(0)} ms after the last fault and write.`,
+      `${describeDisagreement(final, wait)}, ${waitedMs.toFixed(0)} ms after the last fault and write.`,
     );
     if (wait !== null) sentences.push(describeStall(wait));
   }
@@ -523,7 +528,7 @@ export function describeStall({
 }: ReplicaWait): string {
   let what =
     behind.length === 0
-      ? "New writes reached every replica"
+      ? "New writes reached every node"
       : `${formatList(behind)} also missed new writes`;
   // A node that lacks a new write may not be one of its holders, so no node is named.
   if (replicas !== null) {
@@ -541,7 +546,10 @@ export function describeStall({
   return `They did not agree within ${formatSeconds(waitedMs)} (${whose}). ${what}.`;
 }
 
-const describeDisagreement = ({ disagreements, missing, replicas }: Final): string => {
+const describeDisagreement = (
+  { disagreements, missing, replicas }: Final,
+  wait: RecordedWait | null,
+): string => {
   const [first] = disagreements;
   if (first === undefined) return "";
 
@@ -552,7 +560,7 @@ const describeDisagreement = ({ disagreements, missing, replicas }: Final): stri
   const sides = [...holders].map(([held, nodes]) => `${held} on ${nodes.join(", ")}`);
   const copies = describeMissingCopies(first, replicas ?? null, missing);
   const verb = copies === null ? "is" : `has ${copies}, and is`;
-  return `The replicas disagree on ${formatCount(disagreements.length, "key")}: ${formatValue(first.key)} ${verb} ${sides.join(" and ")}`;
+  return `The ${nameCompared(wait)}s disagree on ${formatCount(disagreements.length, "key")}: ${formatValue(first.key)} ${verb} ${sides.join(" and ")}`;
 };
 
 /**

@@ -104,12 +104,12 @@ function measureConvergence(limit: Limit, verdict: Judged): LimitResult {
     return { holds: isWithin(limit, value), value, explanation: describeValue(limit, value) };
   }
 
-  const differed = `the replicas still differed after ${formatDuration(differedForMs)}`;
+  const differed = `the nodes still differed after ${formatDuration(differedForMs)}`;
   if (!isWithin(limit, differedForMs)) return { holds: false, value: null, explanation: differed };
   const explanation =
     value === null
-      ? "the replicas were not seen to agree"
-      : `the replicas were first seen to agree after ${formatDuration(value)}`;
+      ? "the nodes were not seen to agree"
+      : `the nodes were first seen to agree after ${formatDuration(value)}`;
   return { holds: null, value: null, explanation };
 }
 
@@ -283,7 +283,7 @@ function describeMetric({ metric, f, during }: Limit): string {
   else if (during === "calm") when = " outside faults";
   else when = ` during ${during}`;
 
-  return metric === "converges within" ? "time until the replicas agreed" : `${metric}${of}${when}`;
+  return metric === "converges within" ? "time until the nodes agreed" : `${metric}${of}${when}`;
 }
 
 function describeValue(limit: Limit, value: number, prefix = ""): string {

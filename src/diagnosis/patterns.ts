@@ -29,7 +29,7 @@ const PATTERNS = new Map<string, Words>(
       "a read finds nothing where a value was from the start",
     ],
     "diverged replicas": [
-      "the replicas did not agree in time",
+      "the nodes did not agree in time",
       "nodes still have different values when the wait for them ends",
     ],
     "value never written": [

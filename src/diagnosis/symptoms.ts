@@ -38,6 +38,7 @@ import {
   describeMissingCopies,
   describeStall,
   describePhantom,
+  nameCompared,
 } from "../../checker/run/convergence.js";
 import { parseDump } from "../../checker/run/rounds.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
@@ -587,7 +588,7 @@ function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
     const tooFew = describeMissingCopies(disagreement, copies, converges.missingReplicas);
     const finding =
       tooFew === null
-        ? ["The replicas still disagree on ", keyPhrase(key)]
+        ? [`The ${nameCompared(wait)}s still disagree on `, keyPhrase(key)]
         : ["The ", keyPhrase(key), ` has ${tooFew}`];
     return locateKey(
       key,

@@ -77,7 +77,7 @@ export function renderExample(payload: Payload, chosen: number, width: number): 
 /** The heading of the picture, and a note on how to read it. */
 export function describeExample(picture: Picture): readonly [title: string, note: string] {
   if (picture.kind === "log") return [`Output of ${picture.node}`, ""];
-  if (picture.kind === "replicas") return ["Replicas at the end", ""];
+  if (picture.kind === "replicas") return ["Nodes at the end", ""];
   const isOrder = picture.kind === "intervals" && picture.order !== undefined;
   return [
     isOrder ? "Counterexample" : "Minimal counterexample",

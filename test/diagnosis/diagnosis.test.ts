@@ -305,3 +305,15 @@ test("a lost write that no client missed is shown with what was read back", () =
     "
   `);
 });
+
+test.each([
+  ["dump", "The replicas still disagree"],
+  ["reads", "The nodes still disagree"],
+])("a comparison by %s says: %s", (source, words) => {
+  const { printed } = explainAs(
+    { expectedChecks: ["converges"] },
+    ...TWO_WRITES,
+    endWith(source, 1, 2),
+  );
+  expect(printed).toContain(words);
+});

@@ -66,7 +66,7 @@ describe.concurrent("without a dump, and although later writes use the same slot
     });
     expect(exitCode, output).toBe(1);
     expect(output).toMatch(
-      /They did not agree within [\d.]+ s \(.*\)\. New writes reached every replica/,
+      /They did not agree within [\d.]+ s \(.*\)\. New writes reached every node/,
     );
   });
 

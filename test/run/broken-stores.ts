@@ -30,7 +30,7 @@ export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says
   "evicts-keys": [CALM, /not linearizable/],
   "never-joins": [CALM, /not linearizable/],
   "drops-one-write-in-100": ["restart after many writes", /not linearizable/],
-  "never-catches-up": [PARTITIONS, /replicas still disagree/],
+  "never-catches-up": [PARTITIONS, /still disagree/],
   "splits-its-brain": [PARTITIONS, /not linearizable/],
   "panics-without-quorum": [PARTITIONS, /exited by itself/],
   "deadlocks-without-quorum": [PARTITIONS, /did not recover.*serves no operation/],

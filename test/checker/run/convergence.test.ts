@@ -204,7 +204,7 @@ test("an acknowledged write that no replica holds is lost", () => {
     status: "invalid",
     witness: [2, 4, 6],
     because:
-      '1 acknowledged write is lost: 2, written to "x" (#2), is returned by no replica, nor is a later write.',
+      '1 acknowledged write is lost: 2, written to "x" (#2), was not read back, nor was a later write.',
   });
   // That is no failure to converge.
   expect(verdict.status).toBe("valid");
