@@ -5,6 +5,7 @@ import { clientOf, eventsOf, type History, type Operation } from "../history/ope
 import { valueRead } from "../model/register.js";
 import type { Verdict } from "../verdict.js";
 import { checkCausal, checkCausalConvergence } from "./causal.js";
+import { completeProof } from "./complete-proof.js";
 import type { SessionDetails, SessionGuarantee } from "./session-details.js";
 import type { StepBudget, RuleFinding } from "./finding.js";
 import { type Sessions, groupBySession } from "./sessions.js";
@@ -70,6 +71,27 @@ export const checkSession = (
   const because = `Holds for ${sessions.reads} reads in ${sessions.processes.length} sessions.`;
   return { ...base, status: "valid", because, witness: [] };
 };
+
+/**
+ * Adds to the witness of a violated model the operations that connect its parts. That takes many
+ * checks, so it is done only for a violation that is shown.
+ */
+export function completeWitness(
+  history: History,
+  model: string,
+  witness: readonly Operation[],
+): readonly Operation[] {
+  const sessions = groupBySession(history);
+  const check = new Map(Object.entries(CHECKS)).get(model);
+  // The witnesses of other models are complete, and so is a read of a value that nobody wrote.
+  const isPhantom = witness.every(({ invoked }) => invoked === sessions.unwritten[0]?.invoked);
+  if (check === undefined || isPhantom) return witness;
+
+  return (
+    completeProof(sessions, witness, (part) => check(part, { steps: 0, stepsMax: STEPS_MAX })) ??
+    witness
+  );
+}
 
 const CHECKS: {
   readonly [guarantee in SessionGuarantee]: (sessions: Sessions, budget: StepBudget) => RuleFinding;

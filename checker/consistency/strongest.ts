@@ -163,6 +163,7 @@ export const checkStrongest = (
     details: {
       ...found,
       expected,
+      explained: broken && explained,
       broken: expected.filter((_, i) => expectedModels[i]!.status === "invalid"),
     },
   };

@@ -9,6 +9,7 @@
 
 import { sameJson } from "../../checker/base/json.js";
 import { addTo, countEach } from "../../checker/base/lists.js";
+import { completeWitness } from "../../checker/consistency/session.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
 import {
   describeAnomaly,
@@ -721,16 +722,17 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
   const keys = new Set(shown.map(({ key }) => key));
   const [key = null] = keys.size === 1 ? keys : [];
 
-  const model = findDetails([verdict], "consistency")?.models.find(
-    (judged) =>
-      judged.status === "invalid" && sameJson(judged.witness, witness) && judged.by === null,
-  );
+  const { models, explained } = findDetails([verdict], "consistency") ?? {};
+  const model = models?.find((judged) => judged.model === explained);
   const because = (model ?? verdict).because;
-  const show = (): Example => ({
-    ...drawOperations(finishSentence([because]), shown.map(toShownOperation)),
-    span: hasProof(checker) && shown.length > 0 ? locate(shown) : undefined,
-    ...(checker === "recovered" && showExitInRecovery(history)),
-  });
+  const show = (): Example => {
+    const proof = model === undefined ? shown : completeWitness(history, model.model, shown);
+    return {
+      ...drawOperations(finishSentence([because]), proof.map(toShownOperation)),
+      span: hasProof(checker) && proof.length > 0 ? locate(proof) : undefined,
+      ...(checker === "recovered" && showExitInRecovery(history)),
+    };
+  };
 
   const scene = locateVerdict(verdict, shown, history);
   return {

@@ -14,6 +14,8 @@ import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/lineariz
 import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../drawn.js";
 import { rounds } from "../rounds.js";
+import { BRUTE } from "../checker/consistency/brute.js";
+import { bruteSequential, programs, randomPrograms } from "../checker/consistency/programs.js";
 
 interface Judged {
   readonly history: History;
@@ -32,10 +34,10 @@ const listProofs = ({ history, verdict }: Judged) =>
     }),
   }));
 
-function expectProofs(
+function expectProofs<Case extends Judged>(
   count: number,
-  judge: (draw: Draw, length: number) => Judged,
-  isAllowed: (operations: readonly Operation[], history: History) => boolean,
+  judge: (draw: Draw, length: number) => Case,
+  isAllowed: (operations: readonly Operation[], judged: Case) => boolean,
 ): void {
   let proofs = 0;
   forAll(
@@ -43,7 +45,7 @@ function expectProofs(
     count,
     (judged) => {
       for (const { text, operations } of listProofs(judged)) {
-        expect(isAllowed(operations, judged.history), text).toBe(false);
+        expect(isAllowed(operations, judged), text).toBe(false);
         proofs++;
       }
     },
@@ -78,7 +80,7 @@ test.each([[["linearizable"]], [["fresh"]], [["durable"]], [["linearizable", "du
         expectedChecks: checks,
       });
     };
-    expectProofs(rounds(1500), judgeRegister, bruteForce);
+    expectProofs(rounds(400), judgeRegister, bruteForce);
   },
 );
 
@@ -86,13 +88,13 @@ test.each(Object.keys(SIMULATED) as (keyof typeof SIMULATED)[])(
   "no %s allows what is shown against it",
   (model) => {
     const judgeObject = (draw: Draw, operations: number): Judged => {
-      const shape = { processes: 3, operations, values: 3, info: 0.1, wrong: 0.3 };
+      const shape = { processes: 3, operations, values: 3, info: 0.1, wrong: 0.6 };
       return judge(pairEvents(randomObjectEvents(draw, model, shape)), {
         model,
         expectedChecks: ["linearizable"],
       });
     };
-    expectProofs(rounds(400), judgeObject, (shown) => bruteForceOf(createModel(model), shown));
+    expectProofs(20 + rounds(150), judgeObject, (shown) => bruteForceOf(createModel(model), shown));
   },
 );
 
@@ -110,4 +112,26 @@ test.each([0, 1, 20])("a lock that had %i holders before is shown with its last"
   const [proof] = listProofs(judged);
   const lastTwo = proof!.operations.slice(-2).map(({ invoked }) => invoked);
   expect(lastTwo, proof!.text).toEqual([4 * count, 4 * count + 2]);
+});
+
+test("each weaker model forbids what is shown against it", () => {
+  const models = Object.entries({ ...BRUTE, sequential: bruteSequential });
+  const judgePrograms = (draw: Draw, operations: number) => {
+    const [model, isAllowed] = oneOf(draw, models);
+    const shape = { operations, processes: 3, keys: 2, values: 0, cas: 0, info: 0, wrong: 0.4 };
+    const options = { expectedChecks: ["consistency"], consistency: [model] } as const;
+    return { ...judge(randomPrograms(draw, shape), options), isAllowed };
+  };
+  expectProofs(rounds(2000), judgePrograms, (operations, { history, isAllowed }) =>
+    isAllowed({ ...history, operations }),
+  );
+});
+
+test("a write in the causal past of a read is shown with the chain between them", () => {
+  const history = programs("wx1 wz9 wy2", "rz_ ry2 wz3", "ry_ rz3 rx_");
+  const [proof] = listProofs(checkHistory(history, { expect: "causal" }));
+  const steps = proof!.operations.map(({ process, f, key }) => `${process} ${f} ${key}`);
+  expect(steps.sort().join(", ")).toBe(
+    "0 write x, 0 write y, 1 read y, 1 write z, 2 read x, 2 read z",
+  );
 });

@@ -1,0 +1,65 @@
+/**
+ * Completes the proof of a violated session guarantee or causal model. Its check names a read and
+ * the write that it missed, but not the operations by which the read had to see that write.
+ */
+
+import { countBelow } from "../base/lists.js";
+import { minimize } from "../base/minimize.js";
+import type { Operation } from "../history/operation.js";
+import type { RuleFinding } from "./finding.js";
+import { IS_WRITE, type Sessions } from "./sessions.js";
+
+/** The checks of the search get this many operations in all, which takes a few seconds. */
+const CHECKED_MAX = 2e6;
+
+/**
+ * Returns the `named` operations and as few others as `check` needs to find their violation.
+ * Returns null if the search takes too long.
+ */
+export function completeProof(
+  sessions: Sessions,
+  named: readonly Operation[],
+  check: (part: Sessions) => RuleFinding,
+): readonly Operation[] | null {
+  const invocations = new Set(named.map(({ invoked }) => invoked));
+  const isNamed = ({ invoked }: Operation): boolean => invocations.has(invoked);
+  const invokedAt = (node: number): number => sessions.op[node]!.invoked;
+
+  // The links of a chain are close in time, so in this order large pieces can go at once.
+  const nodes = [...sessions.op.keys()].sort((a, b) => invokedAt(a) - invokedAt(b));
+  const fixed = nodes.filter((node) => isNamed(sessions.op[node]!));
+  const others = nodes.filter((node) => !isNamed(sessions.op[node]!));
+
+  const budget = { left: CHECKED_MAX };
+  const keepIfViolated = (rest: readonly number[]): readonly number[] | null => {
+    budget.left -= fixed.length + rest.length;
+    const found = check(restrictSessions(sessions, [...fixed, ...rest]));
+    return found.kind === "broken" && found.ops.every(isNamed) ? rest : null;
+  };
+  const links = keepIfViolated([]) ?? minimize(others, keepIfViolated, budget);
+  if (budget.left <= 0) return null;
+
+  const { op } = restrictSessions(sessions, [...fixed, ...links]);
+  return [...new Set(op)].sort((a, b) => a.invoked - b.invoked);
+}
+
+/** Keeps only these nodes, and the writes that they have read. */
+function restrictSessions(sessions: Sessions, chosen: readonly number[]): Sessions {
+  const sources = chosen.map((node) => sessions.writer[node]!).filter((writer) => writer >= 0);
+  const kept = [...new Set([...chosen, ...sources])].sort((a, b) => a - b);
+  const select = (column: Int32Array): Int32Array => Int32Array.from(kept, (node) => column[node]!);
+  const renumber = (node: number): number => (node < 0 ? node : countBelow(kept, node));
+
+  const writer = select(sessions.writer).map(renumber);
+  const writes = writer.filter((source) => source === IS_WRITE).length;
+  return {
+    ...sessions,
+    start: sessions.start.map(renumber),
+    session: select(sessions.session),
+    key: select(sessions.key),
+    writer,
+    op: kept.map((node) => sessions.op[node]!),
+    reads: kept.length - writes,
+    writes,
+  };
+}
