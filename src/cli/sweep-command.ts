@@ -522,6 +522,7 @@ async function planSweep(
       ...(usesDefaultWorkload && { workload: WORKLOAD }),
       ...(isReference && chooseNodeCount(flags)),
       ...usual,
+      ...readOptionsOfFile(databases),
       ...flags,
     },
     problems,
@@ -574,6 +575,16 @@ async function planSweep(
     seed,
   };
   return { plan, databases, tests, mayRepeat: flags.runs === undefined };
+}
+
+/**
+ * The table and the recommendation read these options from the plan. So if the sweep has a single
+ * database, they are copied there from its file.
+ */
+function readOptionsOfFile(databases: Databases) {
+  const [only, ...others] = databases.values();
+  const { expect, rate, simulate } = only!.options;
+  return others.length === 0 ? { expect, rate, simulate } : {};
 }
 
 /**

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
@@ -56,4 +56,17 @@ test("Ctrl-C leaves no process behind, and --resume continues the sweep", async 
   expect([report.finished, report.planned]).toEqual([2, 2]);
   expect(readdirSync(join(dir, folder, "runs"))).toEqual(expect.arrayContaining(finished));
   expect(doneIn(sweeps()[0] ?? "")).toBe(2);
+});
+
+test("a sweep recommends by what its file expects, and says that the file simulates", async () => {
+  const dir = freshDir();
+  const load = "simulate: true, nodes: 3, rate: 100, time-limit: 1";
+  const stale = "write-quorum: 0, read-from: any, replication-delay: 100";
+  writeFileSync(join(dir, "db.yaml"), `run: { ${load}, ${stale}, expect: [converges, durable] }`);
+
+  const words = "sweep --db db.yaml --concurrency 4,6 --nemesis none --runs 1 --seed 1 --json";
+  const { exitCode, stdout, stderr } = await kvtest(words.split(" "), dir);
+  expect(exitCode, stdout + stderr).toBe(0);
+  const page = join(dir, (JSON.parse(stdout) as SweepOutput).dir, "sweep.html");
+  expect(readFileSync(page, "utf8")).toContain("a simulated network");
 });
