@@ -1,4 +1,4 @@
-import {
+import fs, {
   cpSync,
   existsSync,
   mkdirSync,
@@ -7,11 +7,11 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { PageSummary } from "../../src/report/page-summary.js";
 import { renderExperimentPage } from "../../src/report/runs-page.js";
-import * as files from "../../src/directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../../src/directory/update-index.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 
@@ -143,14 +143,20 @@ test("the parent of a directory that the user has named gets no index", () => {
 test("a run that ends while another writes the index is listed", () => {
   const out = freshDir();
   addRun(out, "1");
-  const write = files.writeFileAtomically;
-  const spy = vi.spyOn(files, "writeFileAtomically").mockImplementationOnce((file, text) => {
+  // The second run ends just before the first one moves its index into place.
+  const rename = fs.renameSync;
+  const spy = vi.spyOn(fs, "renameSync").mockImplementationOnce((from, to) => {
     addRun(out, "2");
     update(out);
-    write(file, text);
+    rename(from, to);
   });
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    spy.mockRestore();
+    syncBuiltinESMExports();
+  });
+
   update(out);
-  spy.mockRestore();
   expect(linksOf(readIndex(out))).toEqual(["./2/report.html", "./1/report.html"]);
 });
 
