@@ -6,7 +6,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
-import { SEARCHES, SHARED_OPTIONS } from "./vitest.config.js";
+import { COMPUTING_OPTIONS, SEARCHES, SHARED_OPTIONS } from "./vitest.config.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
 const DOCUMENTATION = "test/docs/commands.system.ts";
@@ -21,12 +21,12 @@ export default defineConfig({
   test: {
     // More than two cores: tests with processes often wait.
     maxWorkers: 3,
-    globalSetup: fileURLToPath(new URL("temporary-folder.ts", import.meta.url)),
+    globalSetup: fileURLToPath(new URL("temporary-folder.mjs", import.meta.url)),
     teardownTimeout: 60_000,
     projects: [
       {
         test: {
-          ...SHARED_OPTIONS,
+          ...COMPUTING_OPTIONS,
           name: "all rounds",
           include: [...SAMPLED, ...SEARCHES],
           env: { ROUNDS: "1" },

@@ -25,17 +25,23 @@ export const SHARED_OPTIONS = {
   expect: { poll: { timeout: 60_000, interval: 20 } },
 } as const;
 
+/** The options of `*.test.ts`. These tests spend their time computing, and hardly ever wait. */
+export const COMPUTING_OPTIONS = {
+  ...SHARED_OPTIONS,
+  // Node.js imports the modules itself. Vite would turn each use of an import into a call of a getter.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  setupFiles: ["test/register-typescript.mjs", SHARED_OPTIONS.setupFiles],
+  sequence: { setupFiles: "list" as const },
+};
+
 export default defineConfig({
   test: {
-    ...SHARED_OPTIONS,
-    globalSetup: fileURLToPath(new URL("temporary-folder.ts", import.meta.url)),
+    ...COMPUTING_OPTIONS,
+    globalSetup: fileURLToPath(new URL("temporary-folder.mjs", import.meta.url)),
     include: ["test/**/*.test.ts"],
     exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
     // Most code runs too briefly here to repay the time that the compiler spends on inlining.
     execArgv: [...SHARED_OPTIONS.execArgv, "--no-turbo-inlining"],
-    // A later run translates only the files that have changed, and no run translates the build.
-    experimental: { fsModuleCache: true },
-    server: { deps: { external: [/\/dist\/.*\.js$/] } },
     maxWorkers: availableParallelism(),
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
     env: { JOB_NAME: "2 operations on 1 key" },

@@ -7,7 +7,7 @@ import { UNIT_TESTS } from "../unit.config.js";
 export default defineConfig({
   test: {
     include: ["test/soak/**/*.soak.ts", "test/reference/server/hunt/*.test.ts", ...UNIT_TESTS],
-    globalSetup: fileURLToPath(new URL("../temporary-folder.ts", import.meta.url)),
+    globalSetup: fileURLToPath(new URL("../temporary-folder.mjs", import.meta.url)),
     env: { ROUNDS: process.env["ROUNDS"] ?? "1", SOAK: "1" },
     pool: "forks",
     maxWorkers: 1,

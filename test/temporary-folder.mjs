@@ -4,7 +4,7 @@ import { chmodSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-export default function createTemporaryFolder(): () => void {
+export default function createTemporaryFolder() {
   // The name is short, because the path of a socket in it may have only 107 bytes.
   const folder = mkdtempSync(join(tmpdir(), "kvtest-"));
   // Some tests run programs as another user.
