@@ -29,7 +29,7 @@ export default defineConfig({
           ...COMPUTING_OPTIONS,
           name: "all rounds",
           include: [...SAMPLED, ...SEARCHES],
-          env: { ROUNDS: "1" },
+          env: { ...COMPUTING_OPTIONS.env, ROUNDS: "1" },
         },
       },
       {

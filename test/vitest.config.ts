@@ -25,13 +25,31 @@ export const SHARED_OPTIONS = {
   expect: { poll: { timeout: 60_000, interval: 20 } },
 } as const;
 
+/**
+ * Node.js 20 optimizes functions so early that this takes much of the processor time of a short run.
+ * Later versions do not have this flag.
+ */
+const OPTIMIZE_LATER = process.versions.node.startsWith("20.")
+  ? ["--interrupt-budget=1000000"]
+  : [];
+
+/** Code that runs only briefly does not repay the time that the compiler spends on inlining. */
+const NO_INLINING = "--no-turbo-inlining";
+
+const PRELOAD = fileURLToPath(new URL("optimize-less.cjs", import.meta.url));
+
 /** The options of `*.test.ts`. These tests spend their time computing, and hardly ever wait. */
 export const COMPUTING_OPTIONS = {
   ...SHARED_OPTIONS,
   // Node.js imports the modules itself. Vite would turn each use of an import into a call of a getter.
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  setupFiles: ["test/register-typescript.mjs", SHARED_OPTIONS.setupFiles],
-  sequence: { setupFiles: "list" as const },
+  setupFiles: "test/register-typescript.mjs",
+  env: {
+    NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --require ${JSON.stringify(PRELOAD)}`,
+    FLAGS_OF_SHORT_RUNS: [...OPTIMIZE_LATER, NO_INLINING].join(" "),
+    // These tests stay on this machine, and extra certificates delay each start of Node.js by 0.1 s.
+    NODE_EXTRA_CA_CERTS: "",
+  },
 };
 
 export default defineConfig({
@@ -40,10 +58,9 @@ export default defineConfig({
     globalSetup: fileURLToPath(new URL("temporary-folder.mjs", import.meta.url)),
     include: ["test/**/*.test.ts"],
     exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
-    // Most code runs too briefly here to repay the time that the compiler spends on inlining.
-    execArgv: [...SHARED_OPTIONS.execArgv, "--no-turbo-inlining"],
+    execArgv: [...SHARED_OPTIONS.execArgv, NO_INLINING],
     maxWorkers: availableParallelism(),
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
-    env: { JOB_NAME: "2 operations on 1 key" },
+    env: { ...COMPUTING_OPTIONS.env, JOB_NAME: "2 operations on 1 key" },
   },
 });
