@@ -19,6 +19,8 @@ export const SHARED_OPTIONS = {
   // Simulations make many short-lived objects. With more room for them, fewer are ever copied.
   execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64"] as string[],
   setupFiles: "test/seed-fast-check.ts",
+  // A forgotten `.only` would silently skip the rest of its file. `-t` chooses tests instead.
+  allowOnly: false,
   // These limits only catch a hang.
   testTimeout: 600_000,
   hookTimeout: 120_000,
