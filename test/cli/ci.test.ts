@@ -89,7 +89,7 @@ tests:
 test("the terminal, JUnit and the list of runs say the same of a defect", async () => {
   const dir = project(`
 tests:
-  - { name: followers, expect: linearizable, run: { simulate: true, trials: [no fault, leader paused], rate: 300, read-from: any, write-quorum: 0, replication-delay: 50..100 } }
+  - { name: followers, expect: linearizable, run: { simulate: true, nodes: 3, trials: [no fault, leader paused], rate: 100, read-from: any, write-quorum: 0, replication-delay: 50..100 } }
 `);
   const { stdout, stderr } = await kvtestHere(["ci", "--seed", "1", "--junit", "junit.xml"], dir);
   const read = (file: string): string => readFileSync(join(dir, file), "utf8");

@@ -27,12 +27,16 @@ test("the seed varies the order and the timing of the trials, but not which ther
     { nemesis: "kill,pause", mode: "raft", trials: "all" },
     { trials: "all" },
   ]) {
-    const plans = Array.from({ length: 20 }, (_, seed) => planReference(options, seed));
-    expect(new Set(plans.map((one) => listNames(one).toSorted().join())).size).toBe(1);
-    expect(new Set(plans.map((one) => listNames(one).join())).size).toBeGreaterThan(10);
-    expect(
-      new Set(plans.map((one) => listWaits(unfold(one).trials[0]!)[1]!.limitMs)).size,
-    ).toBeGreaterThan(10);
+    const plans = Array.from(
+      { length: 20 },
+      (_, seed) => unfold(planReference(options, seed)).trials,
+    );
+    const orders = plans.map((trials) => trials.map(({ name }) => name));
+    expect(new Set(orders.map((names) => names.toSorted().join())).size).toBe(1);
+    expect(new Set(orders.map((names) => names.join())).size).toBeGreaterThan(10);
+    expect(new Set(plans.map((trials) => listWaits(trials[0]!)[1]!.limitMs)).size).toBeGreaterThan(
+      10,
+    );
   }
 });
 
