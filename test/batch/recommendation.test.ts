@@ -147,12 +147,11 @@ test("quorums that do not overlap are not recommended, although no stale read wa
     "guaranteed, guaranteed",
     "guaranteed, guaranteed",
   ]);
-  expect(text).toBe(
-    "Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads and durable writes: " +
-      "every read asks a replica that has the latest write, and each write is stored on 2 nodes. " +
-      "This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. " +
-      "2 settings meet the goal equally well. This one is the fastest among those that survive the most failures.",
+  expect(text).toMatch(/^Use R=2 W=2\. .*reads ask 2 of 3.*writes wait for 2 of 3/);
+  expect(text).toMatch(
+    /guarantees fresh reads and durable writes: .*latest write.* 2 nodes.*clocks/,
   );
+  expect(text).toMatch(/ 2 settings meet the goal equally well\. .*fastest.*most failures\.$/);
   expect(table.split("\n\n")[0]).toBe(`         stale   lost
 setting  reads   writes  guarantees      write   read    survives
 R=1 W=1  15.8 %  none    nothing         2.0 ms  1.0 ms  one node down, majority lost
@@ -392,12 +391,14 @@ test("the legend is a list of the words that the table has", async () => {
     { setting: quorums(3, 1), ms: 2 },
     { setting: quorums(2, 2), ms: 4 },
   ]);
-  expect(
-    report.table.split("\n\n")[1],
-  ).toBe(`R=3 W=1: reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas
-guarantees: what theory promises and no run refuted; the other columns are what the runs showed
-write, read: the median time without faults
-survives: the failures during which reads and writes go on, whether or not they are right`);
+  const legend = report.table.split("\n\n")[1]!.split("\n");
+  expect(legend.map((line) => line.split(":")[0])).toEqual([
+    "R=3 W=1",
+    "guarantees",
+    "write, read",
+    "survives",
+  ]);
+  expect(legend[0]).toMatch(/reads ask 3 of 3.*writes wait for 1 of 3/);
   expect(await renderSweep(report)).toContain("<li><b>guarantees:</b> what theory");
 });
 

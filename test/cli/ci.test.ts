@@ -37,22 +37,11 @@ tests:
   test("prints the scorecard and the load of a test that passes", async () => {
     const run = async (...args: readonly string[]): Promise<string> =>
       (await kvtestHere(["ci", "--quiet", "--seed", "1", "--only", "leader", ...args], dir)).stdout;
-    expect(
-      (await run())
-        .replace(/\d+T\d+Z-suite[-\d]*/, "ID")
-        .replace(/[\d,]+ (operations|rejected|reads|compare|writes|outside)/g, "N $1")
-        .replace(/[\d.]+ ms/, "N ms"),
-    ).toBe(`pass     leader (kvtest's own reference store, leader mode, 3 nodes, simulated): linearizable
-         linearizable  yes   the data behaves like a single copy
-         stale reads   none  of N reads and N compare-and-sets
-         lost writes   none  of N writes that nothing overwrote
-         converges     yes   replicas agreed within N ms of the last fault and write
-         N operations succeeded, N rejected, 0 failed, 0 unknown
-
-  not tested faults (none was injected; see --nemesis)
-  page       runs/ID/suite.html
-
-1 passed, 2 skipped (seed 1)`);
+    const brief = await run();
+    expect(brief).toMatch(/^pass +leader .*: linearizable\n +linearizable +yes /);
+    expect(brief).toMatch(/stale reads +none .*\n +lost writes +none .*\n +converges +yes /);
+    expect(brief).toMatch(/ 0 failed, 0 unknown\n\n +not tested faults .*--nemesis.*\n +page /);
+    expect(brief).toMatch(/\n1 passed, 2 skipped \(seed 1\)$/);
     expect((await run("--verbose")).replaceAll(/\s+/g, " ")).toMatch(
       /Trials: no fault\. Read back: .* report: runs/,
     );

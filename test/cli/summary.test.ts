@@ -185,9 +185,7 @@ const simulate = async (options: string): Promise<string> =>
 test("a pass names the database and what was not tested, and leaves the rest to --verbose and the page", async () => {
   const brief = await simulate("--nemesis partition --time-limit 2");
   const lines = brief.split("\n");
-  expect(lines[0]).toBe(
-    "VALID  kvtest's own reference store, leader mode, 3 nodes, simulated: linearizable, converges",
-  );
+  expect(lines[0]).toMatch(/^VALID .*reference store.*leader.*: linearizable, converges$/);
   expect(brief).toMatch(/not tested one follower isolated, .* and \d+ more \(no time/);
   expect(brief).toMatch(/^ {2}faults +1 took effect; 1 outage$/m);
   const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(

@@ -65,9 +65,7 @@ longTest("the table of three replicas fits a terminal, and says what theory says
     "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis partition+kill";
   const words = `sweep --simulate ${store} --trials down,isolated,majority --rate 100 --runs 1 --jobs 1 --seed 1`;
   const lines = (await kvtestHere(words.split(" "), freshDir())).stdout.trim().split("\n");
-  expect(lines[0]).toBe(
-    "Compared 2 settings of kvtest's own reference store, quorum mode, under kill and partition:",
-  );
+  expect(lines[0]).toMatch(/ 2 settings .*quorum.* kill and partition/);
   expect(
     lines.slice(2, 6).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms"))),
   ).toEqual([

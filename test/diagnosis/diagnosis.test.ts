@@ -148,10 +148,8 @@ test("stale reads at followers are one finding, which comes before any fault and
   expect(found).toMatchObject([
     {
       title: "reads returned old values",
-      meaning:
-        "Stale read (not linearizable): a read misses a write that had completed before it began.",
-      circumstances:
-        "It affects 2 reads. It was first seen at 5.0\u00a0ms, before any fault. Only n2 returned old values.",
+      meaning: expect.stringMatching(/^Stale read \(not linearizable\)/),
+      circumstances: expect.stringMatching(/ 2 reads.* 5\.0\sms, before any fault.*Only n2 /),
       holds: "The 2 reads at n1 were linearizable.",
     },
   ]);

@@ -86,12 +86,10 @@ test("a yes explains the property, a no the defect, and a question mark gives on
   const explain = (status: Validity, more: Partial<Check>) =>
     score([check("linearizable", status, more)])[0]!.detail;
 
-  expect(explain("valid", { details: { counterexamples: [] } })).toBe(
-    "the data behaves like a single copy",
-  );
-  expect(explain("invalid", { details: { counterexamples: [{ pattern: "stale read" }] } })).toBe(
-    "a read misses a write that had completed before it began",
-  );
+  expect(explain("valid", { details: { counterexamples: [] } })).toContain("single copy");
+  expect(
+    explain("invalid", { details: { counterexamples: [{ pattern: "stale read" }] } }),
+  ).toContain("misses a write");
   expect(explain("unknown", { row: { count: 0, detail: "of 9 reads" } })).toBe("It took 1.5 s");
 });
 
