@@ -18,7 +18,8 @@ import { isUsageError } from "./core/usage-error.js";
 import { isForeignCode } from "./core/foreign-code.js";
 import { ClusterKeeper } from "./run/cluster-session.js";
 
-const keeper = new ClusterKeeper();
+/** The clusters that jobs have left running, by their seats. */
+const keepers = new Map<number, ClusterKeeper>();
 /** The guardian of all clusters, if this worker runs several at once. */
 let guardian: Guardian | undefined;
 
@@ -37,7 +38,16 @@ process.on("message", (message: Numbered<MessageToWorker>) => {
     work(id, message.job, message.picksTrials)
       .finally(() => jobs.delete(id))
       .catch((error: unknown) => fail(message.job.sharesWorker === true ? id : ALL_JOBS, error));
-  } else void Promise.all([keeper.release(), guardian?.close()]).finally(() => process.exit());
+  } else if (message.kind === "release") {
+    releaseCluster(message.seat).then(
+      () => send({ id, kind: "done", result: null, takesMore: true }),
+      (error: unknown) => fail(id, error),
+    );
+  } else {
+    void Promise.all([...keepers.keys()].map(releaseCluster))
+      .then(() => guardian?.close())
+      .finally(() => process.exit());
+  }
 });
 process.on("uncaughtException", (error) => {
   if (!isForeignCode()) fail(ALL_JOBS, error);
@@ -45,10 +55,16 @@ process.on("uncaughtException", (error) => {
 // The other process has ended, perhaps by SIGKILL.
 process.on("disconnect", () => process.exit());
 
+async function releaseCluster(seat: number): Promise<void> {
+  const keeper = keepers.get(seat);
+  keepers.delete(seat);
+  await keeper?.release();
+}
+
 /** Runs one job and sends its result. Then the process exits, unless it can take another job. */
 async function work(
   id: number,
-  { test, options, evaluation, keepsCluster, needsNewCluster, sharesWorker = false }: WorkerJob,
+  { test, options, evaluation, seat, needsNewCluster, sharesWorker = false }: WorkerJob,
   picksTrials: boolean,
 ): Promise<void> {
   const controls: JobControls = { aborted: new AbortController() };
@@ -64,7 +80,9 @@ async function work(
     });
 
   const planned = await unpackTest(test);
-  if (needsNewCluster === true) await keeper.release();
+  const keeper = seat === undefined ? undefined : (keepers.get(seat) ?? new ClusterKeeper());
+  if (seat !== undefined) keepers.set(seat, keeper!);
+  if (needsNewCluster === true) await keeper?.release();
 
   let result;
   if (evaluation === undefined) {
@@ -72,12 +90,11 @@ async function work(
     result = await runTest(planned, { ...options, signal, observer, ...picking });
   } else {
     const { evaluateTest } = await import("./batch/evaluations.js");
-    const keeping = keepsCluster === true && { keeper };
-    const runOptions = options && { ...options, signal, observer, ...keeping };
+    const runOptions = options && { ...options, signal, observer, keeper };
     result = await evaluateTest(planned, runOptions, evaluation);
   }
 
-  const takesMore = sharesWorker || test.test.simulated === true || keeper.hasCluster;
+  const takesMore = sharesWorker || test.test.simulated === true || keeper?.hasCluster === true;
   send({ id, kind: "done", result, takesMore }, () => {
     if (!takesMore) process.exit();
   });

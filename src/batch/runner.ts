@@ -5,6 +5,7 @@
  * only its current runs are lost.
  */
 
+import { availableParallelism } from "node:os";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
@@ -75,25 +76,37 @@ export async function withRunner<T>(
   }
 }
 
-/** One thread can drive about so many clusters. A large machine gets several workers. */
-const CLUSTERS_PER_WORKER = 16;
+/** The nodes of a cluster need about twice as much processor time as the worker that drives them. */
+const SHARED_WORKERS_MAX = Math.ceil(availableParallelism() / 3);
 
 /** A worker that runs several clusters at once. */
 interface SharedWorker {
   readonly worker: Promise<TestWorker>;
   /** The programs that it has (see `identifyPrograms`). */
   readonly programs: string;
-  jobs: number;
+  seats: number;
 }
+
+/** The room for one cluster in a worker. */
+interface Seat {
+  readonly number: number;
+  readonly worker: TestWorker;
+  /** Null if the worker has no other seats. */
+  readonly shared: SharedWorker | null;
+}
+
+/** `keepsCluster` says whether a later job may take over the cluster of this one. */
+type Job = Omit<WorkerJob, "test" | "seat"> & { readonly keepsCluster?: boolean };
 
 export class Runner {
   readonly #options: RunnerOptions;
   /** Kills the workers if this process is killed. Each run has its own guardian for its nodes. */
   readonly #guardian: Guardian;
   readonly #workers = new Set<TestWorker>();
-  /** The workers without a job, each with the cluster that it keeps (see `identifyCluster`). */
-  readonly #idle = new Map<TestWorker, string | null>();
+  /** The seats without a job, each with the cluster that it keeps (see `identifyCluster`). */
+  readonly #idle = new Map<Seat, string>();
   readonly #shared = new Set<SharedWorker>();
+  #seats = 0;
 
   /** The failover that runs have measured for each database (see `identifyDatabase`). */
   readonly #failovers = new Map<string, Learned["failover"]>();
@@ -132,7 +145,7 @@ export class Runner {
       needsNewCluster,
       usesLearned = false,
       onWaiting,
-      onLateness: lateness = () => undefined,
+      onLateness,
     }: RunRequest,
     evaluation: Name,
     stop?: AbortSignal,
@@ -153,7 +166,10 @@ export class Runner {
         failover: this.#failovers.get(database),
         failedEdgeCases: this.#failedEdgeCases.get(name),
       };
-      const options = kept && { ...kept, learned: usesLearned ? known : undefined };
+      // A run that reports its lateness is one of many in a search, and keeps only its findings.
+      const isAdditional = onLateness !== undefined && test.test.simulated !== true;
+      const sharesWorker = isAdditional && canShareWorker(test);
+      const options = kept && { ...kept, isAdditional, learned: usesLearned ? known : undefined };
       const learned = ({ failover, failedEdgeCases }: Learned): void => {
         if (failover !== undefined) this.#failovers.set(database, failover);
         if (failedEdgeCases !== undefined) this.#failedEdgeCases.set(name, failedEdgeCases);
@@ -163,11 +179,16 @@ export class Runner {
       const send = (watching: RunObserver) =>
         this.#send(
           test,
-          { options, evaluation, keepsCluster, needsNewCluster },
+          { options, evaluation, keepsCluster, needsNewCluster, sharesWorker },
           { signal: stop, observer: watching },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
       const waiting = onWaiting && (await isPrivate(test)) ? onWaiting : () => undefined;
-      const observer = { ...completeObserver(this.#options.observer), learned, waiting, lateness };
+      const observer = {
+        ...completeObserver(this.#options.observer),
+        learned,
+        waiting,
+        lateness: onLateness,
+      };
       const ended = await keepProof(test, { observer }, send);
       if (ended === null || "result" in ended) return ended;
 
@@ -190,11 +211,11 @@ export class Runner {
     }
   }
 
-  /** Ends the workers without a job, and their clusters. */
+  /** Ends the clusters without a job, and the workers that have no others. */
   async closeIdle(): Promise<void> {
     const idle = [...this.#idle.keys()];
     this.#idle.clear();
-    await Promise.all(idle.map((worker) => worker.close()));
+    await Promise.all(idle.map((seat) => this.#leave(seat)));
   }
 
   async close(): Promise<void> {
@@ -204,63 +225,79 @@ export class Runner {
     await this.#guardian.close();
   }
 
-  async #send(
-    test: PlannedTest,
-    job: Omit<WorkerJob, "test">,
-    controls: Controls,
-  ): Promise<unknown> {
+  async #send(test: PlannedTest, job: Job, controls: Controls): Promise<unknown> {
     const packed = { ...job, test: packTest(test) };
     const signal =
       controls.signal === undefined
         ? this.#options.signal
         : AbortSignal.any([this.#options.signal, controls.signal]);
-    if (job.sharesWorker === true) {
-      return this.#withSharedWorker(test, (worker) => worker.run(packed, { ...controls, signal }));
-    }
 
     const cluster = identifyCluster(test, job);
-    const worker = (await this.#takeIdle(cluster)) ?? (await this.#start(test));
-    const result = await worker.run(packed, { ...controls, signal });
-    if (this.#workers.has(worker)) this.#idle.set(worker, cluster);
-    return result;
-  }
-
-  /** A shared worker ends with its last job. */
-  async #withSharedWorker<T>(
-    test: PlannedTest,
-    work: (worker: TestWorker) => Promise<T>,
-  ): Promise<T> {
-    const programs = identifyPrograms(test);
-    const shared = [...this.#shared].find(
-      (one) => one.programs === programs && one.jobs < CLUSTERS_PER_WORKER,
-    ) ?? { programs, jobs: 0, worker: this.#start(test) };
-    this.#shared.add(shared);
-    shared.jobs++;
-
-    let worker: TestWorker | undefined;
+    const seat = (await this.#takeIdle(cluster)) ?? (await this.#addSeat(test, job));
     try {
-      worker = await shared.worker;
-      return await work(worker);
+      const result = await seat.worker.run(
+        {
+          ...packed,
+          seat: job.keepsCluster ? seat.number : undefined,
+          sharesWorker: seat.shared !== null,
+        },
+        { ...controls, signal },
+      );
+      if (cluster !== null) this.#idle.set(seat, cluster);
+      return result;
     } finally {
-      shared.jobs--;
-      if (shared.jobs === 0 || worker?.child.connected !== true) {
-        this.#shared.delete(shared);
-        await worker?.close();
-      }
+      if (!this.#idle.has(seat)) await this.#leave(seat);
     }
   }
 
   /**
-   * Takes an idle worker that has this cluster, or returns null. In that case another idle worker
-   * is ended, so that there are never more clusters than jobs.
+   * Takes an idle seat that has this cluster, or returns null. In that case another idle seat is
+   * given up, so that there are never more clusters than jobs.
    */
-  async #takeIdle(cluster: string | null): Promise<TestWorker | null> {
-    const idleWorkers = [...this.#idle.keys()];
-    const matching = idleWorkers.find((worker) => this.#idle.get(worker) === cluster);
-    const taken = matching ?? idleWorkers[0];
-    if (taken !== undefined) this.#idle.delete(taken);
-    if (matching === undefined) await taken?.close();
+  async #takeIdle(cluster: string | null): Promise<Seat | null> {
+    const idle = [...this.#idle.keys()];
+    const matching = idle.find(
+      (seat) => this.#idle.get(seat) === cluster && this.#workers.has(seat.worker),
+    );
+    const taken = matching ?? idle[0];
+    if (taken === undefined) return null;
+
+    this.#idle.delete(taken);
+    if (matching === undefined) await this.#leave(taken);
     return matching ?? null;
+  }
+
+  async #addSeat(test: PlannedTest, { sharesWorker }: Job): Promise<Seat> {
+    const number = this.#seats++;
+    if (sharesWorker !== true) return { number, worker: await this.#start(test), shared: null };
+
+    const programs = identifyPrograms(test);
+    const running = [...this.#shared].filter((one) => one.programs === programs);
+    const shared =
+      running.length < SHARED_WORKERS_MAX
+        ? this.#startShared(test, programs)
+        : running.toSorted((a, b) => a.seats - b.seats)[0]!;
+    shared.seats++;
+    return { number, worker: await shared.worker, shared };
+  }
+
+  /** Stops the cluster of a seat. A worker ends with its last seat. */
+  async #leave({ number, worker, shared }: Seat): Promise<void> {
+    if (shared !== null) {
+      // If this fails, the cluster ends with its worker.
+      await worker.release(number).catch(() => undefined);
+      if (--shared.seats > 0) return;
+      this.#shared.delete(shared);
+    }
+    await worker.close();
+  }
+
+  #startShared(test: PlannedTest, programs: string): SharedWorker {
+    const shared = { programs, seats: 0, worker: this.#start(test) };
+    const forget = (): void => void this.#shared.delete(shared);
+    this.#shared.add(shared);
+    shared.worker.then(({ ended }) => ended).then(forget, forget);
+    return shared;
   }
 
   async #start(test: PlannedTest): Promise<TestWorker> {
@@ -279,7 +316,6 @@ export class Runner {
     void worker.ended.finally(() => {
       if (pid !== undefined) this.#guardian.forget(pid);
       this.#workers.delete(worker);
-      this.#idle.delete(worker);
     });
     return worker;
   }
@@ -306,13 +342,10 @@ const isPrivate = async ({ test }: PlannedTest): Promise<boolean> =>
   (await chooseNetwork(test, null, () => undefined)) === "outside";
 
 /**
- * Returns the same text for jobs that one worker can do in turn, and null for a job that needs a
- * worker of its own.
+ * Returns the same text for jobs that one seat can take in turn, and null for a job that needs a
+ * seat of its own.
  */
-function identifyCluster(
-  planned: PlannedTest,
-  { keepsCluster }: Omit<WorkerJob, "test">,
-): string | null {
+function identifyCluster(planned: PlannedTest, { keepsCluster }: Job): string | null {
   if (planned.test.simulated === true) return "simulated";
   return keepsCluster === true ? identifyDatabase(planned) : null;
 }

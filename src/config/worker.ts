@@ -31,10 +31,10 @@ export interface WorkerJob {
   /** What is computed from the run and returned. Default: the result of `runTest`. */
   readonly evaluation?: string;
   /**
-   * Whether the run takes over the cluster of the job before, and leaves it running unless it finds
-   * something. Default: no.
+   * The run takes over the cluster of the last job with this number, and leaves it running unless it
+   * finds something. Default: it has a cluster of its own.
    */
-  readonly keepsCluster?: boolean;
+  readonly seat?: number;
   /**
    * Whether the kept cluster is replaced first. The worker stays, because it is slow to start. By
    * default the cluster stays too.
@@ -53,6 +53,7 @@ export const ALL_JOBS = 0;
 export type MessageToWorker =
   | { readonly kind: "job"; readonly job: WorkerJob; readonly picksTrials: boolean }
   | { readonly kind: "picked"; readonly picked: Trial | null }
+  | { readonly kind: "release"; readonly seat: number }
   | { readonly kind: "abort" | "close" };
 
 export type MessageFromWorker =
@@ -87,6 +88,16 @@ interface WorkerOptions {
 }
 
 /**
+ * The threads in which V8 optimizes code and collects garbage compete with the nodes. By default
+ * they take a quarter of the processor time of a worker.
+ */
+const ENGINE_OPTIONS = [
+  "--no-turbo-inlining",
+  "--no-parallel-scavenge",
+  "--min-semi-space-size=16",
+];
+
+/**
  * A process that runs tests. It takes another job after a simulation, if it keeps a cluster, or if
  * it is shared. Otherwise it ends, and with it whatever a client has left open.
  */
@@ -97,7 +108,7 @@ export class TestWorker {
   #lastJob = ALL_JOBS;
 
   constructor({ privateNetwork, output, label = "" }: WorkerOptions) {
-    const args = [packageFile("dist/src/worker.js"), label];
+    const args = [...ENGINE_OPTIONS, packageFile("dist/src/worker.js"), label];
     const child =
       privateNetwork === null
         ? startDetached(process.execPath, args, { stdio: output, ipc: true })
@@ -109,8 +120,8 @@ export class TestWorker {
   }
 
   /** @throws what the run throws, or an Error if the process ends without a result */
-  async run(job: WorkerJob, { signal, observer: given, pickTrial }: Controls): Promise<unknown> {
-    const observer = completeObserver(given);
+  async run(job: WorkerJob, controls: Controls): Promise<unknown> {
+    const { signal, pickTrial } = controls;
     const id = ++this.#lastJob;
     // A run in memory has nothing to revert, and does not read its messages.
     const abort = (): void =>
@@ -119,6 +130,20 @@ export class TestWorker {
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
 
+    return this.#awaitResult(id, controls).finally(() =>
+      signal?.removeEventListener("abort", abort),
+    );
+  }
+
+  /** Stops the cluster of a seat, if it has one. */
+  async release(seat: number): Promise<void> {
+    const id = ++this.#lastJob;
+    this.#send({ id, kind: "release", seat });
+    await this.#awaitResult(id, {});
+  }
+
+  async #awaitResult(id: number, { observer: given, pickTrial }: Controls): Promise<unknown> {
+    const observer = completeObserver(given);
     const last = await new Promise<LastMessage | string>((resolve) => {
       const onMessage = (message: Numbered<MessageFromWorker>): void => {
         if (message.id !== id && message.id !== ALL_JOBS) return;
@@ -137,7 +162,6 @@ export class TestWorker {
       this.child.on("message", onMessage);
       void this.ended.then(resolve);
     });
-    signal?.removeEventListener("abort", abort);
 
     if (typeof last === "string") {
       throw new Error(`the process of the run ended without a result (${last})`);
@@ -149,7 +173,7 @@ export class TestWorker {
     throw type === "start" ? new NodeStartError(message) : new UsageError(message, []);
   }
 
-  /** Ends a worker that has no job, and its cluster. */
+  /** Ends a worker that has no job, and its clusters. */
   async close(): Promise<void> {
     this.#send({ id: ALL_JOBS, kind: "close" });
     await this.ended;
