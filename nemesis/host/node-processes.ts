@@ -47,6 +47,9 @@ export class NodeProcesses {
   /** Start times of the members, by process number. */
   readonly #known: Map<number, number>;
 
+  /** The numbers that the last search of a sandbox has found. */
+  #lastInside: readonly number[] = [];
+
   constructor({ known, ...identity }: NodeIdentity) {
     this.#identity = identity;
     this.#known = new Map(
@@ -68,9 +71,10 @@ export class NodeProcesses {
   async list(): Promise<readonly ProcessInfo[]> {
     const { first, isInit = false } = this.#identity;
     if (isInit) {
-      const inside = await listInside(first);
+      const inside = await listInside(first, this.#lastInside);
+      this.#lastInside = inside.map(({ pid }) => pid);
       // A process that forks and ends during the search hides its child.
-      return inside.length > 0 ? inside : listInside(first);
+      return inside.length > 0 ? inside : listInside(first, []);
     }
 
     const everyProcess = await listProcesses();
@@ -108,11 +112,18 @@ export class NodeProcesses {
 }
 
 /** The processes in the PID namespace of this init process, and in namespaces below it. */
-async function listInside(init: ProcessId): Promise<readonly ProcessInfo[]> {
+async function listInside(
+  init: ProcessId,
+  likely: readonly number[],
+): Promise<readonly ProcessInfo[]> {
   const namespace = readPidNamespace(init.pid);
   if (namespace === null) return [];
 
-  const known = findAllInNamespace(init.pid, namespace);
+  const known =
+    findAllInNamespace(init.pid, namespace, () => [init.pid, ...likely]) ??
+    findAllInNamespace(init.pid, namespace, () =>
+      listNumbers("/proc").filter((pid) => pid >= init.pid),
+    );
   const candidates = (await (known === null ? listProcesses() : readProcesses(known))).filter(
     (candidate) => candidate.startTicks >= init.startTicks && candidate.pid !== init.pid,
   );
@@ -128,14 +139,18 @@ async function listInside(init: ProcessId): Promise<readonly ProcessInfo[]> {
 
 /**
  * Reading every process of the machine is slow beside many clusters. The /proc of a sandbox says how
- * many it has, and their numbers mostly follow that of its init process. Returns null if not all of
- * them are in its own namespace, or if they changed meanwhile.
+ * many it has, so the search can end when so many are found. Returns null if not all of them are
+ * candidates and in its own namespace, or if they changed meanwhile.
  */
-function findAllInNamespace(init: number, namespace: string): readonly number[] | null {
+function findAllInNamespace(
+  init: number,
+  namespace: string,
+  listCandidates: () => readonly number[],
+): readonly number[] | null {
   const ownProc = `/proc/${init}/root/proc`;
   const inside = listNumbers(ownProc);
   const found: number[] = [];
-  for (const pid of listNumbers("/proc").filter((number) => number >= init)) {
+  for (const pid of listCandidates()) {
     if (found.length < inside.length && readPidNamespace(pid) === namespace) found.push(pid);
   }
 
