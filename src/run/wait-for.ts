@@ -11,7 +11,7 @@ import { sleepUntil } from "../../nemesis/timeout.js";
 import { FAILOVER_MS } from "../core/database.js";
 import { shorten } from "../core/exchange-text.js";
 import { findConvergenceLimit } from "../core/expectation.js";
-import { type LoggedWait, logWait, type WaitEnding } from "../core/log.js";
+import { type LoggedWait, logWait, type WaitEnding, type WaitObserver } from "../core/log.js";
 import type { Run } from "./run-context.js";
 
 /**
@@ -42,7 +42,7 @@ interface Wait extends LoggedWait {
  * wait without one more look.
  */
 export async function waitFor(
-  run: Pick<Run, "time" | "signal" | "log">,
+  run: Pick<Run, "time" | "signal" | "log"> & { readonly observer?: WaitObserver },
   wait: Wait,
 ): Promise<Waited> {
   const { time, signal } = run;
