@@ -256,11 +256,13 @@ function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
   const { nodes, holdMs, failover } = cast;
   const toMs = (share: number): number => Math.ceil(share * holdMs);
 
-  // A fault can only lose data that exists, so a write and a change come first.
+  // A fault can only lose data that exists, so a write and a change come first. A pass needs a
+  // success of each kind of request, so a read follows.
   const actions: Action[] = [
     { load: { requests: "none" } },
     { repeat: "write", to: nodes, limitMs: cast.limitMs },
     { send: "write", to: nodes, count: 1, limitMs: holdMs },
+    { send: "read", to: nodes, count: 1, limitMs: holdMs },
   ];
 
   // New faults begin before the old ones end, so that the cluster cannot recover in between.
@@ -334,6 +336,8 @@ export function findSteps(actions: readonly Action[]): readonly (readonly number
 
 /** Gives a fault the signal or the kind of cut that the test asks for. */
 function applySettings(input: PlanInput, fault: Fault, turn: number): Fault {
+  if (fault.f !== "kill" && fault.f !== "partition") return fault;
+
   const [drawn] = drawFaults([fault.f], { ...describeDraws(input), forMs: 1, turn });
   if (fault.f === "kill" && drawn?.f === "kill" && drawn.signal) {
     return { ...fault, signal: drawn.signal };
