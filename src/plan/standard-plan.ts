@@ -9,6 +9,7 @@
 import { invalidValue } from "../../checker/base/text.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
+import { findStatedFailover } from "../core/database.js";
 import {
   findNeeds,
   UNCOUNTED_MESSAGES,
@@ -181,6 +182,9 @@ class PlanProgress {
       const { leader, failover } = this.#run;
       const picked = await pick({ leader, failover });
       if (picked === null) return;
+      // A failover is passed from cluster to cluster only once it is known on whom keys depend.
+      this.#hasFoundOwner ||=
+        failover !== undefined && findStatedFailover(this.#input.database) === undefined;
       yield* this.#runTrial(saveRequests(picked, { hasLeases }));
     }
   }
