@@ -193,9 +193,10 @@ const describeLoad = (names: readonly string[]) =>
       /**
        * - max: the clients do not wait between operations.
        * - fill: likewise, and they write new objects.
+       * - few: they send only enough to keep asking each node.
        * - none: they send only what `send` and `repeat` ask for.
        */
-      requests: oneOf(["max", "fill", "none"]).exactOptional(),
+      requests: oneOf(["max", "fill", "few", "none"]).exactOptional(),
       /** How long clients wait for a reply: all of them, or those `at` one node. */
       timeout: z
         .strictObject({

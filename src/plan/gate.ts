@@ -1,5 +1,6 @@
 /** How a gate saves requests in scripts, so that more of the machine is left for walks. Pure. */
 
+import { isDeepStrictEqual } from "node:util";
 import { LONG_MS } from "../../checker/run/situations.js";
 import { type Action, hasLoad, listFaults, type Trial } from "../core/trial.js";
 import { USUAL_LOAD, wait } from "./cast.js";
@@ -7,28 +8,48 @@ import { USUAL_LOAD, wait } from "./cast.js";
 /** The clients rest in a long partition, except for this time at its beginning and at its end. */
 const AROUND_REST_MS = 1000;
 
+/** Beside other clusters, a database may need so many times as long for a number of writes. */
+const SLOWDOWN = 4;
+
 /**
+ * A script has few requests, except where it asks for full speed or for impatient clients.
+ *
  * A long partition waits for the timers of the database, and needs no load meanwhile, unless the
  * clients must renew leases. The database is filled for one snapshot instead of two.
  */
 export function saveRequests(trial: Trial, { hasLeases }: { readonly hasLeases: boolean }): Trial {
+  // The failover is measured before other clusters need the machine.
+  if (trial.isWalk || trial.measuresFailover) return trial;
+
   const mayRest = !hasLeases && listFaults([trial]).every(({ fault }) => fault.f === "partition");
 
+  const lightLoad: Action = { load: hasLeases ? {} : { requests: "few" } };
+
   const replace = (action: Action): readonly Action[] => {
+    if (isDeepStrictEqual(action, USUAL_LOAD)) return [lightLoad];
     if (!("until" in action)) return [action];
 
     const { until, count = 1, limitMs = 0 } = action;
     if (until === "writes" && hasLoad(trial, "fill")) {
       return [{ ...action, count: Math.ceil(count / 2) }];
     }
+    if (until === "writes" && limitMs > 0 && trial.aims?.includes("far-behind")) {
+      return [{ ...action, limitMs: SLOWDOWN * limitMs }];
+    }
     if (until !== "time" || limitMs < LONG_MS || !mayRest) return [action];
     return [
       wait(AROUND_REST_MS),
       { load: { requests: "none" } },
       wait(limitMs - 2 * AROUND_REST_MS),
-      USUAL_LOAD,
+      lightLoad,
       wait(AROUND_REST_MS),
     ];
   };
-  return { ...trial, actions: trial.actions.flatMap(replace) };
+
+  // The last action of a script is its calm time after the faults.
+  const actions = trial.actions.flatMap(replace);
+  return {
+    ...trial,
+    actions: [lightLoad, ...actions.slice(0, -1), lightLoad, ...actions.slice(-1)],
+  };
 }

@@ -43,17 +43,22 @@ const ANY_WRITE: Service = { node: null, kind: ANY_UPDATE };
  */
 type Unanswered = Map<Service, FailedService | null>;
 
+interface RecoveryLoad {
+  /** A walk has this instead of a load. The clients begin only if it resolves with false. */
+  readonly askEachNode?: () => Promise<boolean>;
+  /** The most operations per second. */
+  readonly rate?: number;
+}
+
 /**
  * Starts the nodes that are down, while the clients go on. Resolves with true when the database
  * serves every kind of operation as it did before. `clientsEnded` is aborted when the workload has
  * no more operations.
- *
- * A walk has no load, and `askEachNode` instead. The clients begin only if that shows too little.
  */
 export async function awaitRecovery(
   run: Run,
   clientsEnded: AbortSignal,
-  askEachNode?: () => Promise<boolean>,
+  { askEachNode, rate = SERVICE_RATE }: RecoveryLoad,
 ): Promise<boolean> {
   const { cluster, tracker, history, time, signal, observer } = run;
   let awaited = [
@@ -66,7 +71,7 @@ export async function awaitRecovery(
     const failed = failures.find((failure) => failure !== null);
     return failed === undefined ? "the cluster is not ready" : describeFailure(failed);
   });
-  let stopBackingOff = askEachNode ? () => {} : backOff(run);
+  let stopBackingOff = askEachNode ? () => {} : backOff(run, rate);
 
   try {
     if (signal.aborted) return false;
@@ -83,7 +88,7 @@ export async function awaitRecovery(
         await awaitFormed(run);
         return !tracker.hasFailed && !signal.aborted;
       }
-      stopBackingOff = backOff(run);
+      stopBackingOff = backOff(run, rate);
     }
 
     // Probes begin only when the clients are served, so that they do not keep an overloaded
@@ -94,7 +99,7 @@ export async function awaitRecovery(
     // The rate starts high again, because rare kinds of operations would hardly occur at a low
     // rate.
     stopBackingOff();
-    stopBackingOff = backOff(run);
+    stopBackingOff = backOff(run, rate);
     awaited = listServices(run);
     const [lost] = await Promise.all([
       awaitEachKind(run, awaited, { clientsEnded, unanswered }),
@@ -122,13 +127,13 @@ function listNodesOfClients({ serving, baseline, tracker }: Run): readonly strin
 }
 
 /** Lets the clients send at a rate that falls over time. Returns a function that ends the fall. */
-function backOff({ pacer, history, time, baseline, test }: Run): () => void {
+function backOff({ pacer, history, time, baseline, test }: Run, rateMax: number): () => void {
   let cancel = (): void => undefined;
   const firstRate = Math.min(SERVICE_RATE, LOAD_SHARE * (baseline.rate ?? Infinity));
   // Every node must still get requests now and then.
   const leastRate = Math.min(test.nodes.length, firstRate / 2);
   const setRate = (rate: number): void => {
-    pacer.setRate(rate, history.now(), false);
+    pacer.setRate(Math.min(rate, rateMax), history.now(), false);
     if (rate / 2 >= leastRate) cancel = time.after(BACK_OFF_MS, () => setRate(rate / 2));
   };
   setRate(firstRate);

@@ -85,6 +85,9 @@ const WARM_UP_MAX_MS = 30_000;
 /** A request is repeated at most this often within its limit. */
 const REPETITIONS_MAX = 25;
 
+/** The requests per second and node of the load "few". */
+const FEW_REQUESTS = 15;
+
 class ActionInterpreter {
   readonly #whole: Run;
   /** The run, with a signal that is also aborted if the trial ends early. */
@@ -142,6 +145,10 @@ class ActionInterpreter {
     return this.#load.requests === "max" || this.#load.requests === "fill";
   }
 
+  get #lightRate(): number {
+    return FEW_REQUESTS * this.#run.test.nodes.length;
+  }
+
   async run(): Promise<TrialOutcome> {
     const { tracker, prober, time, signal, endTrials } = this.#whole;
     const { limitMs, isWalk } = this.#trial;
@@ -156,7 +163,8 @@ class ActionInterpreter {
         await this.#releaseMessages();
       }
       await this.#faults.revert("all");
-      if (!isWalk) this.#setLoad({});
+      const isLight = isWalk === true || this.#load.requests === "few";
+      if (!isLight) this.#setLoad({});
 
       // Without a write nothing is tested, and the time of a short run may be over before a slow
       // database has acknowledged one.
@@ -166,6 +174,7 @@ class ActionInterpreter {
       }
 
       const askEachNode = isWalk && (() => this.#writeAtEachNode());
+      const rate = isLight ? this.#lightRate : undefined;
       const isComplete = !signal.aborted && !endTrials.aborted && !this.#clients.ended.aborted;
       return {
         actions,
@@ -174,7 +183,8 @@ class ActionInterpreter {
         effective: this.#faults.effective,
         outages: tracker.timeline.outages.slice(earlierOutages),
         hasRecovered:
-          (await awaitRecovery(this.#whole, this.#clients.ended, askEachNode)) && isComplete,
+          (await awaitRecovery(this.#whole, this.#clients.ended, { askEachNode, rate })) &&
+          isComplete,
       };
     } catch (error) {
       await this.#faults.revert("all");
@@ -360,7 +370,8 @@ class ActionInterpreter {
       pacer.substitute = single && fitToDatabase(single, workload, database.support);
       history.record("quiet", null);
     } else {
-      pacer.setRate(this.#isFullSpeed ? null : rate, history.now(), true);
+      const usualRate = requests === "few" ? Math.min(rate ?? Infinity, this.#lightRate) : rate;
+      pacer.setRate(this.#isFullSpeed ? null : usualRate, history.now(), true);
       pacer.substitute = requests === "fill" ? workload.fill?.(parameters) : undefined;
     }
   }
