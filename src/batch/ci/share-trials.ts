@@ -3,7 +3,9 @@
  * itself, so this costs no coverage. Each cluster is a run of its own, with its baseline and its
  * verdict.
  *
- * About a third of the clusters work through the scripts. The others walk until the time is over.
+ * Most clusters walk until the time is over, and a few work through the scripts that mostly wait.
+ * Scripts at full speed come afterwards. Beside walks they would cost twice the processor time, and
+ * hold up each step.
  */
 
 import { rmSync } from "node:fs";
@@ -31,6 +33,8 @@ import { type TrialProgress, TrialQueue } from "./trial-queue.js";
 export interface SharedProgress extends TrialProgress {
   /** The number of clusters that run now. */
   readonly clusters: number;
+  /** The names of their trials. */
+  readonly running: readonly string[];
   /** The number of walks that have ended. */
   readonly walks: number;
   /** For how much longer the clusters walk. */
@@ -113,6 +117,8 @@ const isScript = (trial?: Trial): boolean =>
 const leavesNodeBehind = ({ aims }: Trial): boolean => aims?.includes("far-behind") === true;
 /** The trial that fills the database is the last of its cluster, so that its keys are read once. */
 const fills = (trial: Trial): boolean => hasLoad(trial, "fill");
+
+const isQuiet = (trial: Trial): boolean => !hasLoad(trial, "max");
 
 /** In less time, a walk would hardly get beyond its first step. */
 const WALK_MIN_MS = 2000;
@@ -340,6 +346,7 @@ class SharedTest {
 
     onProgress({
       ...this.#queue.progress,
+      running: this.clusters.filter(isActive).flatMap(({ trials }) => trials.at(-1)?.name ?? []),
       clusters: this.clusters.filter(({ state }) => state !== "ended").length,
       walks: this.#walks.done,
       walkingMs: this.#walkingMs,
@@ -375,13 +382,12 @@ class SharedTest {
     if (others.length === 0) return scripts[0] ?? ending ?? this.#chooseWalk(plan) ?? fill;
 
     // The longest scripts begin first, so that the test does not wait for one of them in the end.
-    const [longest] = scripts.toSorted((a, b) => estimateDuration([b]) - estimateDuration([a]));
-    if (ending !== undefined) return this.#hasWalks ? ending : (longest ?? ending);
+    const byLength = scripts.toSorted((a, b) => estimateDuration([b]) - estimateDuration([a]));
+    if (ending !== undefined) return this.#hasWalks ? ending : (byLength[0] ?? ending);
 
     const scripted = others.filter(({ trials }) => isScript(trials.at(-1)));
-    return 3 * scripted.length < others.length
-      ? (fill ?? longest ?? this.#chooseWalk(plan))
-      : (this.#chooseWalk(plan) ?? fill ?? longest);
+    const quiet = 4 * scripted.length < others.length ? byLength.find(isQuiet) : undefined;
+    return quiet ?? this.#chooseWalk(plan) ?? fill ?? byLength[0];
   }
 
   /** A walk of the plan, or else a further one, which ends when the time is over. */

@@ -13,8 +13,6 @@ export interface TrialProgress {
   readonly leftMs: number | null;
   /** The names of the trials that are not done. */
   readonly remaining: readonly string[];
-  /** The names of those that some cluster runs now. */
-  readonly running: readonly string[];
 }
 
 /** A trial that a cluster has taken. */
@@ -85,7 +83,6 @@ export class TrialQueue<Cluster> {
       meanMs: done.length === 0 ? null : tookMs / done.length,
       leftMs: done.length === 0 ? null : estimateDuration(remaining) + remaining.length * extraMs,
       remaining: remaining.map(({ name }) => name),
-      running: running.map(({ name }) => name),
     };
   }
 }

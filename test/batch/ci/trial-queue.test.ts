@@ -63,9 +63,9 @@ test("a trial is done when its cluster asks for the next one", () => {
     meanMs: 5000,
     leftMs: 20_000,
     remaining: TRIALS.slice(2).map(({ name }) => name),
-    running: [TRIALS[2]!.name, TRIALS[3]!.name],
   });
-  expect(describeTrials({ ...queue.progress, clusters: 2, walks: 0, walkingMs: 0 })).toBe(
+  const running = [TRIALS[2]!.name, TRIALS[3]!.name];
+  expect(describeTrials({ ...queue.progress, running, clusters: 2, walks: 0, walkingMs: 0 })).toBe(
     `2 of 6 trials done, 2 clusters, about 10 s left; running: ${TRIALS[2]!.name}, ${TRIALS[3]!.name}`,
   );
 });
