@@ -185,7 +185,14 @@ export function joinTables(ofRuns: readonly (TrialTable | null)[]): TrialTable |
       ),
     })),
   );
-  return tables.length === 0 ? null : { columns, rows };
+
+  // Most clusters have walks. Rows with violations all stay, since their counts add up.
+  const distinct = rows.filter(
+    (row, i) =>
+      row.cells.some(({ status }) => status === "invalid") ||
+      rows.findIndex((other) => JSON.stringify(other) === JSON.stringify(row)) === i,
+  );
+  return tables.length === 0 ? null : { columns, rows: distinct };
 }
 
 /** Names the node that a trial hit, as in `n2` or `leader n2`. */

@@ -2,7 +2,6 @@
 
 import { dirname, join, relative } from "node:path";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
-import { describeReached } from "../../../checker/run/situations.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
 import { formatDuration, formatList } from "../../diagnosis/format.js";
@@ -136,7 +135,6 @@ function describeEvidence({ name, because, attempts }: TestResult, suiteDir: str
   const { outline, outcome, verdict, details, dir, otherDirs, command } = attempts.at(-1)!;
   // A test can also pass with an unknown verdict, or with the violation that it expects.
   const isClean = outcome === "pass" && verdict === "valid" && outline !== undefined;
-  const counts = [outline?.reached && describeReached(outline.reached), outline?.outcomes];
   const untested = new Set(
     outline?.untested.map(({ what, why }) => `${formatList(what)} (${why})`),
   );
@@ -146,7 +144,7 @@ function describeEvidence({ name, because, attempts }: TestResult, suiteDir: str
     title: name,
     paragraphs: [
       isClean ? `It held: ${outline.title}.` : because,
-      ...counts.flatMap((text) => (text ? `${text}.` : [])),
+      ...(outline?.outcomes ? [`${outline.outcomes}.`] : []),
       ...listLogged(attempts),
       ...(untested.size === 0 ? [] : [`Not tested: ${[...untested].join("; ")}.`]),
     ],
