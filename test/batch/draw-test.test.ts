@@ -199,7 +199,7 @@ test("a run counts its faults, restarts and changes of the leader", async () => 
     workloads: { register: 1 },
     nodes: { 3: 1 },
     faults: { kill: 2, pause: 1 },
-    restarts: 2,
+    reached: { totals: { restarts: 2 } },
   });
 });
 

@@ -148,7 +148,7 @@ const sumSituations = (tests: readonly TestReport[]) =>
 /** Describes what the runs did to the database, as labels and texts. */
 function describeRuns(tests: readonly TestReport[]): readonly Labelled[] {
   const all = sumExercised(tests.map(({ exercised }) => exercised));
-  const { workloads, nodes, faults, idle, restarts, operations, succeeded } = all;
+  const { workloads, nodes, faults, idle, operations, succeeded } = all;
   if (operations === 0) return [["operations", "none"]];
 
   const clusters = Object.entries(nodes).map(
@@ -163,7 +163,6 @@ function describeRuns(tests: readonly TestReport[]): readonly Labelled[] {
     ["faults", listCounts(faults) || "none"],
   ];
   if (listCounts(idle) !== "") rows.push(["no effect", `another ${listCounts(idle)}`]);
-  rows.push(["restarts", formatNumber(restarts)]);
 
   const failovers = describeFailovers(all);
   if (failovers !== "") rows.push(["failover", failovers]);

@@ -4,7 +4,7 @@
  */
 
 import * as z from "zod";
-import { isArray, isObject, type Json } from "../../../checker/base/json.js";
+import { isObject, type Json } from "../../../checker/base/json.js";
 import { countEach } from "../../../checker/base/lists.js";
 import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import type { History } from "../../../checker/history/operation.js";
@@ -18,7 +18,6 @@ import { explainPattern } from "../../diagnosis/patterns.js";
 import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
-import { stopsNodes } from "../../../nemesis/schedule/draw-faults.js";
 import { findDetails } from "../../../checker/details.js";
 
 export const violation = z.object({
@@ -47,8 +46,6 @@ export const exercised = z.object({
   faults: counts,
   /** Faults that had no effect, by kind. */
   idle: counts,
-  /** Nodes that were stopped by a fault and started again. */
-  restarts: z.int().nonnegative(),
   /** Null if there were no faults. */
   reached: z.nullable(reachedSchema),
   trials: z.int().nonnegative(),
@@ -82,7 +79,6 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
     nodes: merge("nodes"),
     faults: merge("faults"),
     idle: merge("idle"),
-    restarts: sum("restarts"),
     reached: sumReached(all.map(({ reached }) => reached)),
     trials: sum("trials"),
     failovers: sum("failovers"),
@@ -186,11 +182,6 @@ const listEnded = (history: History, isEffective: boolean) =>
 
 function measureExercised({ config, history, verdict }: JudgedHistory): Exercised {
   const effective = listEnded(history, true);
-  const ids = new Set(effective.map(({ fault }) => fault));
-  const stopped = history.faults
-    .filter(({ phase, fault, f }) => phase === "begin" && ids.has(fault) && stopsNodes(f))
-    .map(({ value }) => fieldOf(value, "nodes"));
-
   const outages = listOutages(history);
   const failovers = outages.filter(hasFailedOver).map(({ keys }) => findFailoverMs(keys)!);
 
@@ -200,7 +191,6 @@ function measureExercised({ config, history, verdict }: JudgedHistory): Exercise
     nodes: { [config.nodes.length]: 1 },
     faults: Object.fromEntries(countEach(effective.map(({ f }) => f))),
     idle: Object.fromEntries(countEach(listEnded(history, false).map(({ f }) => f))),
-    restarts: stopped.reduce<number>((sum, nodes) => sum + (isArray(nodes) ? nodes.length : 0), 0),
     reached: findReached([verdict]),
     trials: listTrials(history).length,
     failovers: failovers.length,
