@@ -190,8 +190,6 @@ const nemesisFields = {
     .array(z.strictObject({ what: text, why: text, isOptIn: z.boolean().exactOptional() }))
     .readonly()
     .exactOptional(),
-  /** Runs of earlier versions have this field. It has no effect, since their faults are recorded. */
-  intervalMs: z.number().exactOptional(),
   /**
    * The trials that `--trials` names. By default, trials begin until the time limit.
    */

@@ -35,6 +35,11 @@ export function parseConfigFile(text: string): ParseResult<RunConfig> {
     return { ok: false, problems: [`invalid JSON: ${errorMessage(error)}`] };
   }
 
+  // Runs of earlier versions have this field. Their faults are recorded, so it is not needed.
+  if (isObject(json) && isObject(json["nemesis"])) {
+    Reflect.deleteProperty(json["nemesis"], "intervalMs");
+  }
+
   const parsed = runConfigSchema.safeParse(json);
   if (parsed.success) return { ok: true, value: parsed.data };
   return {
