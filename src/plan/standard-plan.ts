@@ -78,6 +78,9 @@ export const RANDOM_TRIALS = "random";
 /** A trial that the plan knows, with the reason why it does not run, if there is one. */
 type Candidate = Trial & { readonly obstacle?: string };
 
+/** Stands for a walk until the trials are chosen, because drawing one takes long. */
+const UNDRAWN_WALK: Trial = { name: WALK, isWalk: true, actions: [] };
+
 /** Creates the plan, and adds to `problems` whatever is wrong with `--trials`. */
 export function createStandardPlan({ test, database }: PlanInput, problems: string[]): Plan {
   const { selectedFrom: kinds = test.nemesis.faults, trials: names } = test.nemesis;
@@ -124,6 +127,8 @@ class PlanProgress {
   readonly #number = createNumbering();
   readonly #done: Trial[] = [];
   #run: PlanRun;
+  /** The plan, until another failover is measured. */
+  #arranged: ReturnType<typeof arrangeTrials> | null = null;
   #elapsedMs = 0;
   /** Whether the run has found keys that depend on one node, or has tried every node. */
   #hasFoundOwner = false;
@@ -139,11 +144,16 @@ class PlanProgress {
     const { pickTrial } = this.#run;
     yield* pickTrial === undefined ? this.#runAll() : this.#runShare(pickTrial);
 
-    const { trials, untested } = arrangeTrials(this.#input, this.#run);
+    const { trials, untested } = this.#arrange();
     const late = (pickTrial === undefined ? trials : [])
       .filter(({ name }) => !this.#done.some((done) => done.name === name))
       .map(({ name }) => ({ what: name, why: "no time; add --trials all", isOptIn: true }));
     return [...late, ...untested];
+  }
+
+  #arrange(): ReturnType<typeof arrangeTrials> {
+    this.#arranged ??= arrangeTrials(this.#input, this.#run);
+    return this.#arranged;
   }
 
   /** Runs the plan on a single cluster. */
@@ -168,7 +178,7 @@ class PlanProgress {
   #findNext(): Trial | undefined {
     const count = (trials: readonly Trial[], { name }: Trial): number =>
       trials.filter((trial) => trial.name === name).length;
-    return arrangeTrials(this.#input, this.#run).trials.find(
+    return this.#arrange().trials.find(
       (trial, i, all) =>
         count(this.#done, trial) <= count(all.slice(0, i), trial) &&
         mayBegin(this.#input, trial, this.#done, this.#elapsedMs),
@@ -235,6 +245,7 @@ class PlanProgress {
   *#runTrial(trial: Trial): Generator<Trial, void, TrialResult> {
     const { failover, outages, effective, elapsedMs } = yield this.#number(trial);
     for (const kind of effective) this.#effective.add(kind);
+    if (failover !== this.#run.failover) this.#arranged = null;
     this.#run = { ...this.#run, failover };
     this.#elapsedMs = elapsedMs;
     this.#done.push(trial);
@@ -286,11 +297,11 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
     chosen = select(nemesis.trials, { plan, other: listWholePlan(input, otherCast) }, problems);
   }
 
-  const possible = addMeasurement(
-    input,
-    cast,
-    chosen.filter(({ obstacle }) => obstacle === undefined),
-  );
+  let walks = 0;
+  const drawn = chosen
+    .filter(({ obstacle }) => obstacle === undefined)
+    .map((trial) => (trial.isWalk ? drawWalk(input, cast, walks++) : trial));
+  const possible = addMeasurement(input, cast, drawn);
   const ordered = nemesis.trials === undefined ? possible : order(possible, seed);
   const untested = chosen.flatMap(({ name, obstacle }) =>
     obstacle ? { what: name, why: obstacle } : [],
@@ -402,7 +413,7 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
   // Walks and the measurement choose their faults themselves, whatever the settings of a kind are.
   const hasScripts = nemesis.faults.some((kind) => isPlanned(input, kind));
   const hasWalks = nemesis.trials !== undefined && listWalkKinds(input).length > 0;
-  const walks = Array.from({ length: hasWalks ? WALKS : 0 }, (_, i) => drawWalk(input, cast, i));
+  const walks = Array.from({ length: hasWalks ? WALKS : 0 }, () => UNDRAWN_WALK);
 
   const measurement = measureFailover(cast, nemesis.faults);
   const unmeasured =
