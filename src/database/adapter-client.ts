@@ -24,7 +24,7 @@ import {
   type LogEntry,
   type OperationOptions,
 } from "./database-client.js";
-import { Encoding } from "./encoding.js";
+import { Encoding } from "../core/encoding.js";
 import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import type { HeldLocks } from "./held-locks.js";
 import type { Invocation } from "../workload/generator.js";

@@ -37,7 +37,8 @@ import {
 import { readVersion, ProgramError } from "../cluster/installed-program.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
-import { Encoding } from "./encoding.js";
+import { PROBE_PREFIX } from "../run/prober.js";
+import { Encoding } from "../core/encoding.js";
 import { checkDefinition } from "./smoke-test/check-definition.js";
 import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
 import type { TriedEdgeCases } from "./smoke-test/survey.js";
@@ -348,7 +349,9 @@ export async function connectClients(
     context.observer.warning(`unusual keys and values (\`edgeCases: []\` sends none): ${harm.why}`);
   }
 
-  const encoding = new Encoding(keyPrefix, unusual.edgeCases);
+  const encoding = new Encoding(keyPrefix, unusual.edgeCases, (key) =>
+    key.startsWith(PROBE_PREFIX),
+  );
   const forms = survey?.forms ?? new ReplyForms();
   forms.isLearning = false;
   const direct = {

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { AdapterClient } from "../../src/database/adapter-client.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
-import { Encoding } from "../../src/database/encoding.js";
+import { Encoding } from "../../src/core/encoding.js";
 import { applySteps } from "../../src/database/run-steps.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";

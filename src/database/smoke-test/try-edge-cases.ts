@@ -17,7 +17,7 @@ import {
 } from "../../../checker/edge-cases.js";
 import { sleep } from "../../../nemesis/timeout.js";
 import { shorten } from "../../core/exchange-text.js";
-import { formatText, previewValue } from "../encoding.js";
+import { formatText, previewValue } from "../../core/encoding.js";
 import { AbsentOrFailed, readValue } from "../templates/template-client.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
 import { isOk, isSuccess } from "../templates/template.js";

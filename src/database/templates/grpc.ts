@@ -11,7 +11,7 @@ import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
-import { formatText } from "../encoding.js";
+import { formatText } from "../../core/encoding.js";
 import { createTlsOptions } from "../tls.js";
 import {
   createErrorReply,

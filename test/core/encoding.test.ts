@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { findEdgeCase, EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
-import { Encoding } from "../../src/database/encoding.js";
+import { Encoding } from "../../src/core/encoding.js";
 
 const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
 

@@ -14,8 +14,7 @@ import {
   EDGE_CASES,
   isUnexpectedReply,
 } from "../../checker/edge-cases.js";
-import { PROBE_PREFIX } from "../run/prober.js";
-import { hideSecrets } from "../core/secrets.js";
+import { hideSecrets } from "./secrets.js";
 
 /** A value as a store of texts holds it. Such a store returns 5 as "5". */
 export const formatText = (value: Json): string =>
@@ -56,13 +55,16 @@ export class Encoding {
   /** Put before every key, so that runs on the same database do not see each other's data. */
   readonly prefix: string;
   readonly #edgeCases: readonly string[];
+  readonly #isPlain: (key: string) => boolean;
   readonly #keys = new Map<string, UnusualKey | null>();
   /** The keys that have a pad, by their names in the database. */
   readonly #padded = new Map<string, string>();
 
-  constructor(prefix = "", edgeCases: readonly string[] = []) {
+  /** The keys that `isPlain` accepts get no edge case. */
+  constructor(prefix = "", edgeCases: readonly string[] = [], isPlain = (_key: string) => false) {
     this.prefix = prefix;
     this.#edgeCases = edgeCases;
+    this.#isPlain = isPlain;
   }
 
   /**
@@ -131,7 +133,7 @@ export class Encoding {
   #find(key: string): UnusualKey | null {
     if (this.#edgeCases.length === 0) return null;
     if (!this.#keys.has(key)) {
-      const name = key.startsWith(PROBE_PREFIX) ? null : findEdgeCase(key, this.#edgeCases);
+      const name = this.#isPlain(key) ? null : findEdgeCase(key, this.#edgeCases);
       this.#keys.set(key, name && { edgeCase: EDGE_CASES[name], sent: new Map() });
     }
     return this.#keys.get(key)!;
