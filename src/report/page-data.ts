@@ -31,7 +31,7 @@ import { listMessages, type MessageFormat } from "../diagnosis/messages.js";
 import { ADVICE } from "../diagnosis/next-step.js";
 import { packOperations, type PackedOperations } from "./packed.js";
 import type { Check, FaultOnPage, MessageOnPage, Payload, StaleReads, Summary } from "./payload.js";
-import { groupCuts } from "./reach.js";
+import { groupCuts } from "../diagnosis/cuts.js";
 import type { ReportInput } from "./report-input.js";
 import {
   diagnose,

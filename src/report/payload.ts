@@ -10,7 +10,7 @@ import type { Validity } from "../../checker/verdict.js";
 import type { DatabaseInfo } from "../core/test-spec.js";
 import type { Lanes } from "./lanes.js";
 import type { PackedOperations } from "./packed.js";
-import type { Cut } from "./reach.js";
+import type { Cut } from "../diagnosis/cuts.js";
 import type { NodeLog } from "./report-input.js";
 import type { Sentence } from "../../checker/sentence.js";
 import type { Trace } from "../diagnosis/trace.js";

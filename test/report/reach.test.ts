@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { drawCut, groupCuts } from "../../src/report/reach.js";
+import { groupCuts } from "../../src/diagnosis/cuts.js";
+import { drawCut } from "../../src/report/reach.js";
 
 /** `ab` is the link from a to b. */
 const group = (links: string) =>
