@@ -10,6 +10,7 @@ import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judg
 import { isPredicateStep } from "../../checker/model/signatures.js";
 import { joinSentences, sentenceText } from "../../checker/sentence.js";
 import { capitalize, formatOperation, truncate, escapeInvisible } from "./format.js";
+import type { StoryStep } from "./story.js";
 import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Picture, Violation } from "./violations.js";
 
@@ -82,16 +83,21 @@ export function formatFindings(
       ? [...fill(text).slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"]
       : fill(text);
 
-  return violations.flatMap(({ violation, picture }, i) => {
-    const drawn = drawPicture(picture, width);
+  return violations.flatMap(({ violation, picture, story }, i) => {
+    // A story shows a missed write in full. Other proofs may rest on how their operations overlap.
+    const drawn = story && violation.missed !== null ? [] : drawPicture(picture, width);
+    const figures = [formatStory(story?.steps ?? [], width), drawn].filter(
+      ({ length }) => length > 0,
+    );
+    const { why } = story ?? violation;
     // The second part names the faults, so it is never abridged.
     const what = sentenceText(violation.what);
     const example = isLong(what)
-      ? [...abridge(what), ...fill(sentenceText(violation.why))]
-      : fill(describeExample(violation));
+      ? [...abridge(what), ...fill(sentenceText(why))]
+      : fill(describeExample({ ...violation, why }));
     const lines = [
       ...example,
-      ...(drawn.length === 0 ? [] : ["", ...drawn, ""]),
+      ...figures.flatMap((figure, j) => [...(j === 0 ? [""] : []), ...figure, ""]),
       ...abridge(describeRest(violation)),
     ];
     const heading = hasTitles ? [`${i + 1}. ${escapeInvisible(capitalize(violation.title))}`] : [];
@@ -100,6 +106,26 @@ export function formatFindings(
       ...lines.map((line) => line && indent + line),
       ...(lines.at(-1) === "" ? [] : [""]),
     ];
+  });
+}
+
+/** Formats a paragraph for each step. An operation of the proof gets a marked line of its own. */
+function formatStory(steps: readonly StoryStep[], columns: number): readonly string[] {
+  const margin = 4;
+  return steps.flatMap(({ faults, summary, events }, i) => {
+    const parts = [{ mark: `${i + 1}. `, text: `${sentenceText(faults)} ${summary}`.trim() }];
+    for (const { kind, text } of events) {
+      if (kind === "proof") parts.push({ mark: "> ", text }, { mark: "", text: "" });
+      else if (kind === "note") parts.at(-1)!.text += ` ${text}`;
+    }
+
+    return parts
+      .filter(({ text }) => text !== "")
+      .flatMap(({ mark, text }) =>
+        wrap(escapeInvisible(text), columns - margin).map(
+          (line, row) => (row === 0 ? mark : "").padStart(margin) + line,
+        ),
+      );
   });
 }
 

@@ -88,7 +88,7 @@ export interface Occurrence extends Scene {
 }
 
 /** An occurrence as the reader sees it. */
-interface Example {
+export interface Example {
   readonly what: Sentence;
   readonly why?: Sentence;
   /** Indexes of the invocations that prove it. */

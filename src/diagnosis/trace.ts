@@ -20,6 +20,8 @@ const line = z.object({
   time: z.number(),
   /** Such as `client 3 → n1`, or `n1.log:25` for a line of a log. */
   source: z.string().max(1000),
+  /** The node that logged the line or got the request. Absent in files of earlier versions. */
+  node: z.string().max(1000).optional(),
   /** Only a stack trace has several lines. */
   text: z.string().max(2000),
   kind: z.enum(LINE_KINDS).default("other"),

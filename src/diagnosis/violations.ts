@@ -35,6 +35,7 @@ import {
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
 import { collectFaults } from "./spans.js";
+import { listStorySteps, type StoryStep } from "./story.js";
 import type { Proof } from "./messages.js";
 import { explainPattern, rankHarm } from "./patterns.js";
 import {
@@ -104,6 +105,8 @@ export interface Violation extends Readonly<z.output<typeof violationSchema>> {
 export interface IllustratedViolation {
   readonly violation: Violation;
   readonly picture: Picture;
+  /** Set if the violation showed in a walk. The steps name the faults, so this `why` does not. */
+  readonly story?: { readonly steps: readonly StoryStep[]; readonly why: Sentence };
 }
 
 export interface Diagnosis {
@@ -343,6 +346,13 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     (isDueToMessage && findCauses(scene, context).every(({ id }) => id === delivery.fault?.id));
   const faults = isAllSaid ? [] : describeCauses(scene, context);
 
+  const reasons = joinSentences(why, miss ? describeRefusal(miss, history) : [], message);
+  const steps = listStorySteps(
+    { ...example, operations, picture },
+    history,
+    config?.database.keyPrefix,
+  );
+
   const violation: Violation = {
     checker: symptom.checker,
     pattern,
@@ -354,14 +364,18 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     operations,
     time,
     what,
-    why: joinSentences(why, miss ? describeRefusal(miss, history) : [], message, faults),
+    why: joinSentences(reasons, faults),
     observed: miss === undefined ? null : toAccess(miss.read, valueRead(miss.read)),
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),
     delivery,
   };
 
   const hasPath = miss !== undefined && delivery !== null && config?.database.readsLocally === true;
-  return { violation, picture: (hasPath ? drawPath(miss) : null) ?? picture };
+  return {
+    violation,
+    picture: (hasPath ? drawPath(miss) : null) ?? picture,
+    story: steps === null ? undefined : { steps, why: reasons },
+  };
 }
 
 /**

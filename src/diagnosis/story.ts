@@ -1,0 +1,283 @@
+/**
+ * The story of a violation in a walk: numbered steps, with the faults and the answers of each.
+ *
+ * A walk has so few requests that all of it can be shown, up to the violation. The steps come from
+ * the history and not from the plan, so they have only what really happened.
+ */
+
+import { isArray, type Json } from "../../checker/base/json.js";
+import { formatCount } from "../../checker/base/text.js";
+import { shortenFiller } from "../../checker/edge-cases.js";
+import { findAnsweringNode, findOperation, type History } from "../../checker/history/operation.js";
+import type { ShownOperation } from "../../checker/linearizability/details.js";
+import { fieldsOf, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
+import type { Sentence } from "../../checker/sentence.js";
+import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
+import { Encoding } from "../core/encoding.js";
+import { groupCuts } from "./cuts.js";
+import {
+  formatDuration,
+  formatList,
+  formatOperation,
+  toShownOperation,
+  truncate,
+} from "./format.js";
+import { collectFaults, type RecordedFault } from "./spans.js";
+import type { Example, Placed } from "./symptoms.js";
+
+export interface StoryStep {
+  /** When the step began, in nanoseconds since the start of the run. */
+  readonly time: number;
+  /** All faults of the step. Those of the step before have ended, unless they are named again. */
+  readonly faults: Sentence;
+  /** Counts the writes that are no part of the proof. It may be empty. */
+  readonly summary: string;
+  readonly events: readonly StoryEvent[];
+}
+
+export interface StoryEvent {
+  readonly index: number;
+  readonly time: number;
+  /** Null if the event does not belong to a single node. */
+  readonly node: string | null;
+  /**
+   * - proof: an operation of the counterexample.
+   * - note: something else that even the shortest form mentions.
+   * - acknowledged, open: any other write that took effect, or may have.
+   * - other: any other request.
+   */
+  readonly kind: "proof" | "note" | "acknowledged" | "open" | "other";
+  readonly text: string;
+  /** The index of the invocation, if the event is about a request of a client. */
+  readonly operation?: number;
+}
+
+/** A longer proof would not fit on a screen, and more requests would not fit on a page. */
+const PROOF_MAX = 10;
+const REQUESTS_MAX = 2000;
+
+/** Lists the steps that led to an occurrence. Returns null unless its proof lies within a walk. */
+export function listStorySteps(
+  occurrence: Placed & Pick<Example, "operations" | "picture">,
+  history: History,
+  keyPrefix?: string,
+): readonly StoryStep[] | null {
+  const { trial, key, operations: proof, picture } = occurrence;
+  if (trial?.isWalk !== true || proof.length > PROOF_MAX) return null;
+  if ([occurrence.from, ...proof].some((index) => index < trial.from)) return null;
+
+  // A read-back of all keys at once is not among the operations of the history.
+  const drawn = picture.kind === "intervals" ? picture.operations : [];
+  const ends = proof.map((invoked) => findOperation(history, invoked)?.completed ?? invoked);
+  const to = Math.max(occurrence.to, ...ends);
+  const requests = history.operations
+    .filter(({ invoked }) => trial.from < invoked && invoked <= to)
+    .filter((op) => op.invoked < trial.stopped || op.key === key || proof.includes(op.invoked))
+    .map(toShownOperation)
+    .concat(drawn.filter(({ isReadBack }) => isReadBack));
+  if (requests.length > REQUESTS_MAX) return null;
+
+  const { nodes, edgeCases } = readRunRecord(history)!;
+  const faults = collectFaults(history)
+    .filter(({ begin }) => trial.from < begin.index && begin.index < to)
+    .filter(({ done }) => !("nothing" in fieldsOf(done)))
+    .toSorted((a, b) => Number(a.kind === "delay") - Number(b.kind === "delay"));
+
+  // An answer of the proof ends a step too, so that it is never told after a fault that followed it.
+  const bounds = requests.flatMap(({ invoked, completed, type }) =>
+    proof.includes(invoked) && type !== "info" ? [invoked, completed!] : invoked,
+  );
+  const starts = findStepStarts({ ...trial, to }, faults, bounds);
+  const findStep = (index: number): number => starts.findLastIndex((one) => one.index <= index);
+
+  const noted = chooseNoted(
+    requests.filter((op) => key !== null && op.key === key),
+    proof,
+  );
+  // An encoding depends on the first value of each key, so it gets the requests in their order.
+  const encoding = new Encoding(keyPrefix, edgeCases);
+  const answers = requests.map((op): StoryEvent => {
+    const isProof = proof.includes(op.invoked);
+    const isLater = (op.completed ?? Infinity) > to;
+    const isOpen = op.type === "info" || isLater;
+    const index = isOpen ? op.invoked : op.completed!;
+
+    let kind: StoryEvent["kind"] = isOpen ? "open" : "acknowledged";
+    if (isProof) kind = "proof";
+    else if (noted.includes(op)) kind = "note";
+    else if (op.f === "read" || op.type === "fail") kind = "other";
+
+    // What became of a request after the end of the story is not known within it.
+    const seen: ShownOperation = isLater ? { ...op, type: "info", redirectedTo: undefined } : op;
+    const answer = describeAnswer(seen, encoding);
+    const sentIn = findStep(op.invoked);
+    return {
+      index,
+      time: isOpen ? op.start : op.end!,
+      node: findAnsweringNode(seen),
+      kind,
+      text: sentIn === findStep(index) ? `${answer}.` : `${answer} (asked in step ${sentIn + 1}).`,
+      operation: op.isReadBack ? undefined : op.invoked,
+    };
+  });
+  const notes = listNotes(history, faults).filter(({ index }) => index <= to);
+  const events = [...answers, ...notes].toSorted((a, b) => a.index - b.index);
+
+  const hasRegisters = requests.every(({ f }) => ["read", "write", "cas"].includes(f));
+  return starts.map(({ index, time, last }, step) => {
+    const own = events.filter((event) => findStep(event.index) === step);
+    const phrases = faults
+      .filter(({ begin }) => begin.index <= last)
+      .filter((fault) => fault.begin.index >= index || findRevert(fault).index > last)
+      .map((fault) => {
+        const text = describeState(fault, nodes, findRevert(fault).index <= last);
+        return { kind: "fault", id: fault.id, text } as const;
+      });
+    const listed = phrases.flatMap((phrase, i) => [phrase, i < phrases.length - 1 ? ", " : "."]);
+    const none = step === 0 ? "No fault." : "All faults end.";
+    return {
+      time,
+      faults: listed.length > 0 ? listed : [none],
+      summary: countWrites(own, hasRegisters ? "write" : "request"),
+      events: own,
+    };
+  });
+}
+
+/**
+ * Chooses the requests for the key that are told besides the proof. A read just before the end of
+ * the proof narrows down when the key went wrong. Without a proof, the last writes stand in for it.
+ */
+function chooseNoted(ofKey: readonly ShownOperation[], proof: readonly number[]) {
+  if (proof.length === 0) {
+    return ofKey.filter((op) => op.f !== "read" && op.type !== "fail").slice(-3);
+  }
+
+  const [last, previous = -1] = proof.toSorted((a, b) => b - a);
+  return ofKey
+    .filter(({ f, type }) => f === "read" && type === "ok")
+    .filter(({ invoked, completed }) => previous < invoked && completed! < last!)
+    .slice(-1);
+}
+
+/** When kvtest began to revert a fault. A killed node is ready only some time after that. */
+function findRevert({ outage, end }: RecordedFault): { index: number; time: number } {
+  if (outage !== undefined) return { index: outage.to, time: outage.toMs * 1e6 };
+  return end ?? { index: Infinity, time: Infinity };
+}
+
+/**
+ * A step begins when the faults change. Changes without one of the events `bounds` between them
+ * belong to one step, and `last` is the last of them. The end of a pause is an event within a step.
+ */
+function findStepStarts(
+  trial: RecordedTrial,
+  faults: readonly RecordedFault[],
+  bounds: readonly number[],
+) {
+  const changes = [
+    ...faults.map(({ begin }) => begin),
+    ...faults.filter(({ kind }) => kind !== "pause").map(findRevert),
+    { index: trial.reverted, time: trial.toMs * 1e6 },
+  ].filter(({ index }) => index <= trial.to);
+
+  const starts = [{ index: trial.from, time: trial.fromMs * 1e6, last: trial.from }];
+  for (const { index, time } of changes.toSorted((a, b) => a.index - b.index)) {
+    const current = starts.at(-1)!;
+    const isNew = bounds.some((bound) => current.last < bound && bound < index);
+    if (isNew) starts.push({ index, time, last: index });
+    else current.last = index;
+  }
+  return starts;
+}
+
+/** Describes a fault in a few words. `isOver` is set if it ended before any request of its step. */
+function describeState(fault: RecordedFault, nodes: readonly string[], isOver: boolean): string {
+  const { kind, done, name } = fault;
+  const { latencyMs } = fieldsOf(done);
+  const targets = formatList(readTargets(done).toSorted());
+  if (kind === "kill") return `${targets} ${isOver ? "killed and restarted" : "killed"}`;
+  if (kind === "pause") return `${targets} paused`;
+
+  const cuts = groupCuts(readCutLinks(done)).map(({ left, right, canSend, canReceive }) => {
+    const isFromAll = left.length + right.length === nodes.length;
+    const peers = (word: string): string => (isFromAll ? "" : ` ${word} ${formatList(right)}`);
+    if (canSend) return `${formatList(left)} cannot receive${peers("from")}`;
+    if (canReceive) return `${formatList(left)} cannot send${peers("to")}`;
+    return `${formatList(left)} cut off${peers("from")}`;
+  });
+  const other = typeof latencyMs === "number" ? `${formatDuration(latencyMs)} delay` : name;
+  return (cuts.join(", ") || other) + (isOver ? " briefly" : "");
+}
+
+/** Lists when messages were held, and when nodes resumed or exited. */
+function listNotes(history: History, faults: readonly RecordedFault[]): readonly StoryEvent[] {
+  const holds = history
+    .run!.filter(({ f }) => f === "held")
+    .map(({ index, time, value }) => {
+      const count = formatCount(Number(fieldsOf(value)["messages"]), "message");
+      return { index, time, node: null, text: `Links stop after ${count}.` };
+    });
+  const resumes = faults
+    .filter(({ kind }) => kind === "pause")
+    .map((fault) => {
+      const { index, time } = findRevert(fault);
+      const nodes = readTargets(fault.done).toSorted();
+      const node = nodes.length === 1 ? nodes[0]! : null;
+      return { index, time, node, text: `${formatList(nodes)} ${node ? "resumes" : "resume"}.` };
+    });
+  const exits = readRunRecord(history)!.exits.map(({ index, time, node, status }) => ({
+    index,
+    time,
+    node,
+    text: `${node} ends (${status}).`,
+  }));
+  return [...holds, ...resumes, ...exits].map((note) => ({ ...note, kind: "note" }));
+}
+
+const TEXT_LENGTH_MAX = 70;
+const quote = (json: Json): string =>
+  truncate(shortenFiller(JSON.stringify(json)), TEXT_LENGTH_MAX);
+
+/** Says what a node made of a request, with the key and the values as the database knows them. */
+function describeAnswer(op: ShownOperation, encoding: Encoding): string {
+  const { f, type, key, value } = op;
+  const node = findAnsweringNode(op) ?? "A node";
+  const name = quote(encoding.encodeKey(key ?? "")).replace(/^"([\w…]+)"$/, "$1");
+  const show = (recorded: Json = null): string => {
+    if (recorded === null) return "nil";
+    // All other output has the value of the history, so the reader must be able to match the two.
+    const sent = quote(encoding.encodeValue(key!, recorded));
+    return sent.includes(quote(recorded)) ? sent : `${sent} (stands for ${quote(recorded)})`;
+  };
+
+  let request = formatOperation(op, TEXT_LENGTH_MAX);
+  if (key !== null) {
+    if (f === "read" && type === "ok") return `${node} returns ${name} = ${show(value)}`;
+
+    if (f === "read") {
+      request = `a read of ${name}`;
+    } else if (f === "write") {
+      request = value === null ? `a delete of ${name}` : `${name} = ${show(value)}`;
+    } else if (f === "cas" && isArray(value)) {
+      request = `a cas of ${name} from ${show(value[0])} to ${show(value[1])}`;
+    } else {
+      request += ` on ${name}`;
+    }
+  }
+
+  if (type === "ok") return `${node} acknowledges ${request}`;
+  return type === "fail" ? `At ${node}, ${request} fails` : `${node} leaves ${request} open`;
+}
+
+/** Such as `n2 acknowledges 1 write. n1 leaves 3 writes open.` */
+function countWrites(events: readonly StoryEvent[], noun: string): string {
+  const describe = (wanted: StoryEvent["kind"], verb: string, ending: string): string => {
+    const writes = events.filter(({ kind }) => kind === wanted);
+    if (writes.length === 0) return "";
+
+    const nodes = [...new Set(writes.map(({ node }) => node ?? "a node"))].sort();
+    return `${formatList(nodes)} ${verb}${nodes.length === 1 ? "s" : ""} ${formatCount(writes.length, noun)}${ending}`;
+  };
+  return `${describe("open", "leave", " open.")} ${describe("acknowledged", "acknowledge", ".")}`.trim();
+}
