@@ -99,7 +99,9 @@ export async function judgeRun(
   const traces = (
     activity === undefined
       ? []
-      : violations.map(({ violation }) => traceViolation(violation, { ...activity, ...source }))
+      : violations.map(({ violation, story }) =>
+          traceViolation(violation, { ...activity, ...source, walkTime: story?.steps[0]?.time }),
+        )
   ).filter(({ lines }) => lines.length > 0);
 
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [

@@ -40,6 +40,8 @@ const LINE_LENGTH = 240;
 export interface TraceSource extends RecordedActivity {
   readonly history: History;
   readonly keyPrefix: string;
+  /** When the walk of the violation began, if it has one. All nodes are traced from then on. */
+  readonly walkTime?: number;
 }
 
 /**
@@ -53,10 +55,12 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
   const names = matchNames(key, values);
 
   const requests = operations.flatMap((operation) => listRequests(operation, source.exchanges));
+  const { walkTime } = source;
+  const walk = walkTime === undefined ? null : { from: walkTime, to: violation.time };
   const { lines, omitted } =
-    operations.length === 0
+    operations.length === 0 && walk === null
       ? { lines: [], omitted: 0 }
-      : chooseLogLines(operations, { key, values }, source);
+      : chooseLogLines(operations, { key, values, walk }, source);
 
   return {
     operations: violation.operations,
@@ -114,9 +118,10 @@ function chooseOperations(violation: Violation, { operations }: History): readon
  */
 function listRequests(operation: Operation, exchanges: readonly TimedExchange[]): TraceLine[] {
   const client = `client ${clientOf(operation)}`;
-  const toLine = (time: number, way: string, text: string): TraceLine => ({
+  const toLine = (time: number, way: string, node: string, text: string): TraceLine => ({
     time,
-    source: `${client} ${way}`,
+    source: `${client} ${way} ${node}`,
+    node,
     text,
     kind: "request",
   });
@@ -129,8 +134,8 @@ function listRequests(operation: Operation, exchanges: readonly TimedExchange[])
         text.slice(`${node} < `.length),
       );
       return [
-        toLine(Math.round(time - tookMs * 1e6), `→ ${node}`, request!),
-        toLine(time, `← ${node}`, reply!),
+        toLine(Math.round(time - tookMs * 1e6), "→", node, request!),
+        toLine(time, "←", node, reply!),
       ];
     });
   }
@@ -140,8 +145,8 @@ function listRequests(operation: Operation, exchanges: readonly TimedExchange[])
   const request = `${f} ${key ?? ""} ${value === null ? "" : JSON.stringify(value)}`;
   const reply = `${type} ${type === "ok" ? JSON.stringify(result) : (error ?? "")}`;
   return [
-    toLine(invokedTime, `→ ${node}`, shorten(request)),
-    ...(completedTime === null ? [] : [toLine(completedTime, `← ${node}`, shorten(reply))]),
+    toLine(invokedTime, "→", node, shorten(request)),
+    ...(completedTime === null ? [] : [toLine(completedTime, "←", node, shorten(reply))]),
   ];
 }
 
@@ -184,11 +189,19 @@ function listDistinctiveValues(
  */
 function chooseLogLines(
   operations: readonly Operation[],
-  { key, values }: Pick<Trace, "key" | "values">,
+  {
+    key,
+    values,
+    walk,
+  }: Pick<Trace, "key" | "values"> & { walk: { from: number; to: number } | null },
   { history, logs, keyPrefix }: TraceSource,
 ): Pick<Trace, "lines" | "omitted"> {
-  const start = Math.min(...operations.map(({ invokedTime }) => invokedTime)) - MARGIN;
-  const end = Math.max(...operations.map((op) => op.completedTime ?? op.invokedTime));
+  const start =
+    (walk?.from ?? Math.min(...operations.map(({ invokedTime }) => invokedTime))) - MARGIN;
+  const end = Math.max(
+    walk?.to ?? 0,
+    ...operations.map((op) => op.completedTime ?? op.invokedTime),
+  );
   const within = logs.filter(({ after, time }) => time >= start && after <= end);
   const meanwhile = [...listLastWords(operations, logs, within, start), ...within];
   const sortByDistance = (lines: readonly LogLine[]): readonly LogLine[] =>
@@ -228,14 +241,14 @@ function chooseLogLines(
   for (const line of failures) addTo(byOrigin, `${line.node} ${findForm(line)}`, line);
   const firstFailures = [...byOrigin.values()].map((lines) => lines[0]!);
 
-  // The remaining room goes to the nodes that took part, or to all nodes if those are not known.
+  // The remaining room goes to the nodes that took part, if those are known. In a walk, all do.
   const leaders = listLeaderships(history).filter(
     ({ fromTime, toTime }) => fromTime <= end && toTime >= start,
   );
   const involved = new Set([...operations, ...leaders].map(({ node }) => node));
   for (const operation of operations) involved.add(findAnsweringNode(operation));
-  const isKnown = operations.every(({ node }) => node !== null);
-  const others = meanwhile.filter((line) => !isKnown || involved.has(line.node) || isNamed(line));
+  const isNarrow = walk === null && operations.every(({ node }) => node !== null);
+  const others = meanwhile.filter((line) => !isNarrow || involved.has(line.node) || isNamed(line));
 
   const kinds = new Map<LogLine, TraceLine["kind"]>();
   const choose = (kind: keyof typeof LINES_MAX, lines: readonly LogLine[]): void => {
@@ -256,6 +269,7 @@ function chooseLogLines(
       .map((line) => ({
         time: line.time,
         source: `${line.node}.log:${line.number}`,
+        node: line.node,
         text: hideSecrets(line.text),
         kind: kinds.get(line)!,
       })),
