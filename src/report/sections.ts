@@ -25,19 +25,10 @@ import { drawViolation } from "./picture.js";
 import { drawCut, drawNodes } from "./reach.js";
 import { answeringNodePhrase, type Phrase, type Sentence } from "../../checker/sentence.js";
 import type { Picture, Violation } from "../diagnosis/violations.js";
+import { renderPhrase, renderSentence } from "./sentence.js";
+import { renderStoryLanes, renderStorySteps } from "./story-section.js";
 import { renderTrace } from "./trace-section.js";
 import { markKey } from "../../checker/sentence.js";
-
-/**
- * Renders a part of a sentence. The name of a client, node, key or fault becomes a button, which
- * highlights that name on the page and filters by it.
- */
-const renderPhrase = (phrase: Phrase): Content =>
-  typeof phrase === "string"
-    ? phrase
-    : html`<button type="button" class="name ${phrase.kind}" data-${phrase.kind}="${phrase.id}">${phrase.text}</button>`;
-
-const renderSentence = (sentence: Sentence): Content => sentence.map(renderPhrase);
 
 /** The headline after the verdict. */
 export const describeHeadline = ({ violations, summary }: Payload): string =>
@@ -51,10 +42,10 @@ export const renderVerdict = (payload: Payload, chosen: number): Html => {
     html`<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
   const findings = violations.map(
     (
-      { violation },
+      { violation, story },
       i,
     ) => html`<li>${violations.length === 1 ? EMPTY_HTML : html`<h2><button type="button" class="link" data-violation="${i}" aria-current="${String(i === chosen)}">${i + 1}. ${capitalize(violation.title)}</button></h2>`}
-${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.circumstances} <b>${violation.holds}</b></p></li>`,
+${renderCause({ what: violation.what, why: (story ?? violation).why })}<p class="meaning">${violation.meaning} ${violation.circumstances} <b>${violation.holds}</b></p></li>`,
   );
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${describeHeadline(payload)}</span></h1>
 ${violations.length === 0 ? renderCause(summary) : html`<ol class="findings">${findings}</ol>`}
@@ -71,7 +62,10 @@ function renderLogged(lines: readonly string[]): Html {
 /** The counterexample of the chosen violation, which must exist. */
 export function renderExample(payload: Payload, chosen: number, width: number): Html {
   const violation = payload.violations[chosen]!;
-  return html`${drawViolation(violation, payload.faults, width)}${renderTrace(payload.traces[chosen] ?? null, payload)}`;
+  const details = violation.story
+    ? renderStoryLanes(payload, chosen)
+    : renderTrace(payload.traces[chosen] ?? null, payload);
+  return html`${drawViolation(violation, payload.faults, width)}${details}`;
 }
 
 /** The heading of the picture, and a note on how to read it. */
@@ -188,6 +182,7 @@ interface Step {
 const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
   const drawn = violations[chosen];
   if (drawn === undefined) return EMPTY_HTML;
+  if (drawn.story) return renderStorySteps(drawn.story.steps);
 
   const steps = [...listSteps(drawn.picture), ...listDeliverySteps(drawn.violation, faults)];
   if (steps.length === 0) return EMPTY_HTML;

@@ -28,13 +28,8 @@ type Surroundings = Pick<Payload, "lanes" | "faults" | "isAttached">;
 
 export function renderTrace(trace: Trace | null, surroundings: Surroundings): Html {
   if (trace === null || trace.lines.length === 0) return EMPTY_HTML;
-  const { key, values, lines } = trace;
+  const { lines } = trace;
   const { lanes, faults, isAttached = false } = surroundings;
-
-  const names = matchNames(key, values);
-  const highlight = (text: string): Content =>
-    // The pattern captures each name, so the names are the odd parts of the split.
-    text.split(names).map((part, i) => (i % 2 === 0 ? part : html`<mark>${part}</mark>`));
 
   // The period begins at most a second before the first request. The last log line of a quiet node
   // may be much older, and the faults since then would bury the lines that matter.
@@ -44,7 +39,7 @@ export function renderTrace(trace: Trace | null, surroundings: Surroundings): Ht
   const rows: readonly Row[] = [
     ...listLeaders(lanes, period),
     ...listFaults(faults, period),
-    ...lines.map((line) => ({ ...line, content: highlight(line.text) })),
+    ...lines.map((line) => ({ ...line, content: highlightNames(line.text, trace) })),
   ];
   const renderRow = ({ time, kind, source, content }: Row): Html =>
     html`<tr class="is-${kind}"><td>${formatTime(time, 3)}</td><th scope="row">${source}</th><td>${content}</td></tr>`;
@@ -52,6 +47,12 @@ export function renderTrace(trace: Trace | null, surroundings: Surroundings): Ht
   return html`<div class="trace"><h3>What the nodes said</h3>${renderNotes(trace, isAttached)}
 <div tabindex="0" role="region" aria-label="Requests, replies and logs"><table>${rows.toSorted((a, b) => a.time - b.time).map(renderRow)}</table></div></div>`;
 }
+
+export const highlightNames = (text: string, { key, values }: Trace): Content =>
+  // The pattern captures each name, so the names are the odd parts of the split.
+  text
+    .split(matchNames(key, values))
+    .map((part, i) => (i % 2 === 0 ? part : html`<mark>${part}</mark>`));
 
 /**
  * Says which log lines are shown. A checkbox unfolds the other lines through the style sheet,
