@@ -1,6 +1,7 @@
 /** Shrinks the trials of a planted bug. They are simulated, so that the result is deterministic. */
 
 import { afterAll, expect, test } from "vitest";
+import { diagnose } from "../../src/diagnosis/violations.js";
 import { runTest } from "../../src/config/run-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { Runner } from "../../src/batch/runner.js";
@@ -27,6 +28,11 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
   const trials = createPlan(broken).known.filter(({ isWalk }) => isWalk);
   const run = await runTest({ ...broken, written: trials }, { out: null });
   const violation = summarizeOutcome(run).violations[0]!;
+
+  const told = diagnose({ ...run, config: null }).violations[0]!;
+  const events = told.story!.steps.flatMap((step) => step.events);
+  const proof = events.filter(({ kind }) => kind === "proof").map(({ operation }) => operation);
+  expect(new Set(proof)).toEqual(new Set(told.violation.operations));
 
   const isEnough = ({ same, all }: Tally) => same > 0 || all >= 4;
   const reproduces = async (written: readonly Trial[], planned = broken) => {

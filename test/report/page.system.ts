@@ -11,6 +11,7 @@ import { overdrawnRun } from "./own-model.js";
 import * as samples from "./sample-runs.js";
 import { simulateRun, STALE_FOLLOWERS } from "./simulated-run.js";
 import { brokenRun, hostileTransactions, manyRun, ringRun } from "./transactions.js";
+import { failedWalk } from "./failed-walk.js";
 import { hostileSet, WORKLOADS } from "./workloads.js";
 
 test("CI has a browser for these tests", () => {
@@ -96,6 +97,38 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
       expect(complaints).toEqual([]);
     });
   }
+
+  test("a walk has its requests and log lines in the lanes of their nodes, in the order of time", async () => {
+    const { page, complaints } = await open("lanes", failedWalk());
+    const story = page.locator(".story");
+
+    let above = 0;
+    for (const [lane, text] of [
+      ["n2", "n2 acknowledges runv4 = 7."],
+      ["n1", "Links stop after 2 messages."],
+      ["n1", "<img> truncates runv4"],
+      ["n3", "n3 returns runv4 = nil."],
+    ] as const) {
+      const head = (await story.getByRole("columnheader", { name: lane }).boundingBox())!;
+      const cell = (await story.locator("td", { hasText: text }).boundingBox())!;
+      expect(cell.x, text).toBeCloseTo(head.x, 0);
+      expect(cell.y, text).toBeGreaterThan(above);
+      above = cell.y;
+    }
+    expect(await story.locator(".away").allInnerTexts()).toContain("n1 leaves runv2 = 2 open.");
+    expect(await story.locator(".away", { hasText: "runv4 = 7" }).count()).toBe(0);
+    expect(await page.locator(".story-steps li").count()).toBe(12);
+
+    const failed = story.getByText("At n3, runv5 = 5 fails.");
+    expect(await failed.isVisible()).toBe(false);
+    await story.getByRole("checkbox").check();
+    await failed.click();
+    await expect.poll(() => page.locator("#details h2").first().innerText()).toBe("v5: write 5");
+
+    await page.setViewportSize({ width: 400, height: 900 });
+    await expect.poll(async () => (await sizeOf(page))[0]).toBeLessThanOrEqual(400);
+    expect(complaints).toEqual([]);
+  });
 
   test("at 400 pixels, the table of trials breaks no word", async () => {
     const { page } = await open("narrow", staleFollowers);
@@ -331,6 +364,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     ["invalid", samples.invalidRun],
     ["write skew", () => brokenRun("G2-item")],
     ["valid", samples.validRun],
+    ["failed walk", failedWalk],
     ["stale reads in trials", () => staleFollowers],
   ] as const) {
     test(`axe finds no problems on the page of a run with the result ${name}, light or dark`, async () => {

@@ -1,0 +1,66 @@
+import { expect, test } from "vitest";
+import { findEdgeCase } from "../../checker/edge-cases.js";
+import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
+import type { ReportInput } from "../../src/report/report.js";
+import {
+  begin,
+  end,
+  failedWalk,
+  isolate,
+  mark,
+  read,
+  recordRun,
+  WALK,
+  write,
+} from "../report/failed-walk.js";
+
+const print = (run: ReportInput): string => formatFindings(diagnose(run).violations, 90).join("\n");
+const printSteps = (run: ReportInput) => print(run).split("\n\n")[1]!.split("\n");
+
+test("a walk of ten outages fits on a screen", async () => {
+  const text = print(failedWalk());
+  expect(text.split("\n").length).toBeLessThanOrEqual(24);
+  await expect(text).toMatchFileSnapshot("snapshots/story.txt");
+});
+
+test("an answer between two faults is told between them, and nothing after the violation is", () => {
+  const [request, answer] = write("n1", "x", 1);
+  const [lastRequest, lastAnswer] = write("n3", "y", 2);
+  const run = recordRun([
+    [WALK, request, isolate("partition 1", "n2"), answer],
+    [begin("kill 1", { nodes: ["n1"] }), end("kill 1"), lastRequest, read("n1", "x", null)],
+    [lastAnswer, isolate("partition 2", "n3"), end("partition 1"), mark("held", { messages: 1 })],
+  ]);
+  expect(printSteps(run)).toEqual([
+    " 1. No fault.",
+    " 2. n2 cut off.",
+    "  > n1 acknowledges runx = 1 (asked in step 1).",
+    " 3. n2 cut off, n1 killed and restarted. n3 leaves 1 write open.",
+    "  > n1 returns runx = nil.",
+  ]);
+});
+
+test.each([
+  ["Unicode values", 'runKEY = "ü€鍵😀4"'],
+  ["empty text", 'runKEY = "" (stands for 4)'],
+  ["keys that end in a space", '"runKEY " = 4'],
+])("a write with the edge case %s appears as it was sent", (edgeCase, sent) => {
+  const keys = Array.from({ length: 1000 }, (_, i) => `v${i}`);
+  const key = keys.find((one) => findEdgeCase(one, [edgeCase]) !== null)!;
+  const run = recordRun([WALK, write("n1", key, 4), read("n2", key, null)], [edgeCase]);
+  expect(printSteps(run)[1]).toBe(`  > n1 acknowledges ${sent.replace("KEY", key)}.`);
+});
+
+test("a write from before the walk gets no story, which would leave out the faults since", () => {
+  const run = recordRun([
+    [WALK, write("n1", "x", 1), begin("kill 1", { nodes: ["n1"] }), end("kill 1")],
+    [WALK, read("n1", "x", 1), read("n1", "x", null)],
+  ]);
+  expect(diagnose(run).violations[0]!.story).toBeUndefined();
+  expect(print(run)).toContain("kill");
+});
+
+test("the trace of a walk has early lines of a node that took no part in the proof", () => {
+  expect(failedWalk().traces![0]!.lines[0]).toMatchObject({ node: "n1", text: "leads" });
+});
