@@ -97,9 +97,9 @@ export async function compareReplicas(
   };
 
   const choosePatience = (): number => {
-    if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
     // The user is waiting for a violation that is proven already.
-    if (run.refuted?.signal.aborted && comparison.differing.length > 0) return REST_MS / 2;
+    if (run.refuted?.signal.aborted) return REST_MS / 2;
+    if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
     if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
     if (comparison.isReplicating) return chooseRepairPatience();
 

@@ -123,6 +123,12 @@ const isQuiet = (trial: Trial): boolean => !hasLoad(trial, "max");
 /** In less time, a walk would hardly get beyond its first step. */
 const WALK_MIN_MS = 2000;
 
+/**
+ * With `failFast`, a cluster has this long after its proof to read back, which shows whether a write
+ * is lost for good. The test then ends within five seconds, with its report.
+ */
+const AFTER_PROOF_MS = 3000;
+
 type Arranged = ReturnType<Sharing["arrange"]>;
 
 /** The clusters of one test, and what they share: the open trials, findings and measurements. */
@@ -307,6 +313,7 @@ class SharedTest {
     this.#options.observer?.violation?.(text);
     if (this.#options.failFast !== true) return;
     for (const other of this.clusters) if (other !== finder) other.stop.abort();
+    setTimeout(() => finder.stop.abort(), AFTER_PROOF_MS).unref();
   }
 
   /** Ends the trial that a cluster has, and gives it the next one. */
