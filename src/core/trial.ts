@@ -197,11 +197,12 @@ const describeLoad = (names: readonly string[]) =>
        * - none: they send only what `send` and `repeat` ask for.
        */
       requests: oneOf(["max", "fill", "few", "none"]).exactOptional(),
-      /** How long clients wait for a reply: all of them, or those `at` one node. */
+      /** How long clients wait for a reply: all of them, those `at` one node, or those listed. */
       timeout: z
         .strictObject({
           ms: milliseconds.positive(NUMBER),
           at: oneOf(names).exactOptional(),
+          clients: z.array(z.int("a client"), "a list of clients").readonly().exactOptional(),
         })
         .exactOptional(),
     },

@@ -164,7 +164,7 @@ class ActionInterpreter {
       }
       await this.#faults.revert("all");
       const isLight = isWalk === true || this.#load.requests === "few";
-      if (!isLight) this.#setLoad({});
+      this.#setLoad(isLight ? { requests: this.#load.requests } : {});
 
       // Without a write nothing is tested, and the time of a short run may be over before a slow
       // database has acknowledged one.
@@ -358,8 +358,10 @@ class ActionInterpreter {
     const { pacer, history, threads, workload, database, parameters, rate } = this.#run;
     const { requests, timeout } = load;
 
-    threads.chooseTimeout = (client) =>
-      timeout?.at === undefined || this.#isAt(client, timeout.at) ? timeout?.ms : undefined;
+    threads.chooseTimeout = (client) => {
+      const isElsewhere = timeout?.at !== undefined && !this.#isAt(client, timeout.at);
+      return isElsewhere || timeout?.clients?.includes(client) === false ? undefined : timeout?.ms;
+    };
     const isSamePace = requests === this.#load.requests;
     this.#load = load;
     if (isSamePace || rate === 0) return;

@@ -54,8 +54,9 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   const ci = await runInProject(dir, ["ci", "--quiet"], { READS: "local" });
   expect(ci.exitCode, ci.output).toBe(1);
 
-  // The rate is written down instead of measured, which would take ten more reruns.
-  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/faults.json"), "utf8"));
+  // One rerun saves its trials. The counts are then raised, since measuring them takes nine more.
+  await runInProject(dir, [...LIKE, "--fail-fast"], { READS: "local" });
+  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/rate.json"), "utf8"));
   const rate = { trials, hits: 10, reruns: 10, missed: 0 };
   writeFileSync(join(dir, "runs/latest/rate.json"), JSON.stringify(rate));
 
