@@ -9,7 +9,7 @@ import { USUAL_LOAD, wait } from "./cast.js";
 const AROUND_REST_MS = 1000;
 
 /** Beside other clusters, a database may need so many times as long for a number of writes. */
-const SLOWDOWN = 4;
+const SLOWDOWN = 2;
 
 /**
  * A script has few requests, except where it asks for full speed or for impatient clients.
@@ -26,7 +26,7 @@ export function saveRequests(trial: Trial, { hasLeases }: { readonly hasLeases: 
   const lightLoad: Action = { load: hasLeases ? {} : { requests: "few" } };
 
   const replace = (action: Action): readonly Action[] => {
-    if (isDeepStrictEqual(action, USUAL_LOAD)) return [lightLoad];
+    if (isUsualLoad(action)) return [lightLoad];
     if (!("until" in action)) return [action];
 
     const { until, count = 1, limitMs = 0 } = action;
@@ -46,10 +46,13 @@ export function saveRequests(trial: Trial, { hasLeases }: { readonly hasLeases: 
     ];
   };
 
-  // The last action of a script is its calm time after the faults.
-  const actions = trial.actions.flatMap(replace);
-  return {
-    ...trial,
-    actions: [lightLoad, ...actions.slice(0, -1), lightLoad, ...actions.slice(-1)],
-  };
+  return { ...trial, actions: [lightLoad, ...trial.actions.flatMap(replace)] };
 }
+
+/** Whether a script mostly waits, so that it can run beside walks. */
+export const isQuiet = ({ actions }: Trial): boolean =>
+  actions.every(
+    (action) => !("load" in action) || isUsualLoad(action) || action.load.requests === "none",
+  );
+
+const isUsualLoad = (action: Action): boolean => isDeepStrictEqual(action, USUAL_LOAD);

@@ -197,11 +197,12 @@ test("a cluster that shares the plan runs what it is given, and rests in a long 
   const { trials } = await unfoldPlan(planned, { failover: { ms: 1000 }, pickTrial });
 
   expect(trials.map(({ name }) => name)).toEqual(["long partition of n3"]);
-  expect(trials[0]!.actions.slice(3, 8)).toEqual([
+  expect(trials[0]!.actions[0]).toEqual({ load: { requests: "few" } });
+  expect(trials[0]!.actions.slice(4, 9)).toEqual([
     { until: "time", limitMs: 1000 },
     { load: { requests: "none" } },
     { until: "time", limitMs: 8000 },
-    { load: {} },
+    { load: { requests: "few" } },
     { until: "time", limitMs: 1000 },
   ]);
 });

@@ -4,8 +4,8 @@
  * verdict.
  *
  * Most clusters walk until the time is over, and a few work through the scripts that mostly wait.
- * Scripts at full speed come afterwards. Beside walks they would cost twice the processor time, and
- * hold up each step.
+ * Scripts that need many requests come afterwards. Beside walks they would get too few through,
+ * and hold up each step.
  */
 
 import { rmSync } from "node:fs";
@@ -25,6 +25,7 @@ import {
   type Trial,
 } from "../../core/trial.js";
 import { findReached } from "../../diagnosis/outline.js";
+import { isQuiet } from "../../plan/gate.js";
 import type { RunResult } from "../../run/result.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
@@ -117,8 +118,6 @@ const isScript = (trial?: Trial): boolean =>
 const leavesNodeBehind = ({ aims }: Trial): boolean => aims?.includes("far-behind") === true;
 /** The trial that fills the database is the last of its cluster, so that its keys are read once. */
 const fills = (trial: Trial): boolean => hasLoad(trial, "fill");
-
-const isQuiet = (trial: Trial): boolean => !hasLoad(trial, "max");
 
 /** In less time, a walk would hardly get beyond its first step. */
 const WALK_MIN_MS = 2000;

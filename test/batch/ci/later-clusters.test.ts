@@ -87,6 +87,16 @@ test("the walks of the plan run without time, and further ones while there is so
   expect(await share(store, { forMs: 3_600_000, failFast: true })).toBe("mabcdww2345");
 });
 
+test("scripts that need many requests wait for the walks, and quiet ones run beside them", async () => {
+  const busy: Trial = { name: "x", actions: [{ load: { requests: "max" } }] };
+  const impatient: Trial = { name: "y", actions: [{ load: { timeout: { ms: 50 } } }] };
+  const trials = [TRIALS[3]!, busy, impatient, TRIALS[0]!, WALK, WALK];
+
+  const clusters = (await share({ trials }, { jobs: 2 })).split(" ");
+  expect(clusters.join("").split("").sort().join("")).toBe("admwwxy");
+  for (const done of clusters) expect(done).toMatch(/^[madw]*[xy]*$/);
+});
+
 test("a script is skipped if walks repeat its outage", async () => {
   const repeated: Trial = { name: "s", repeatedIn: "w", actions: [] };
   expect(await share({ trials: [repeated, WALK] })).toBe("mw");
