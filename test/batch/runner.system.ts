@@ -1,6 +1,6 @@
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { withRunner } from "../../src/batch/runner.js";
@@ -65,6 +65,23 @@ test("if a worker dies, its run fails, and another worker continues with the nex
     const running = runner.evaluate(job(3, "10000"), "outcome");
     stop.abort();
     expect(await Promise.all([running, runner.evaluate(job(4), "outcome")])).toEqual([null, null]);
+  });
+  expect(listProcesses(label)).toEqual([]);
+});
+
+test("the runs of a search share a worker", async () => {
+  const request = {
+    test: planReference({ timeLimit: "4", rate: "20" }),
+    kept: { out: label },
+  };
+  const workersMax = Math.ceil(availableParallelism() / 3);
+  await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
+    const seen = new Set<number>();
+    const onLateness = () => listWorkers().forEach((pid) => seen.add(pid));
+    const runs = [1, 2].map(() => runner.evaluate({ ...request, onLateness }, "outcome"));
+
+    expect((await Promise.all(runs)).map((run) => run?.result?.status)).toEqual(["valid", "valid"]);
+    expect(seen.size).toBe(Math.min(2, workersMax));
   });
   expect(listProcesses(label)).toEqual([]);
 });
