@@ -3,9 +3,9 @@
  * itself, so this costs no coverage. Each cluster is a run of its own, with its baseline and its
  * verdict.
  *
- * Most clusters walk until the time is over, and a few work through the scripts that mostly wait.
- * Scripts that need many requests come afterwards. Beside walks they would get too few through,
- * and hold up each step.
+ * The first cluster begins alone, with the scripts about races. Then most clusters walk until the
+ * time is over, and a few work through the scripts that mostly wait. Scripts with many writes come
+ * last, because they would hold up each step of the walks.
  */
 
 import { rmSync } from "node:fs";
@@ -119,6 +119,13 @@ const leavesNodeBehind = ({ aims }: Trial): boolean => aims?.includes("far-behin
 /** The trial that fills the database is the last of its cluster, so that its keys are read once. */
 const fills = (trial: Trial): boolean => hasLoad(trial, "fill");
 
+/**
+ * A race shows only if the clients react within milliseconds. Beside many clusters they are late, so
+ * that operations seem to overlap and nearly any order is allowed.
+ */
+const isAboutRaces = (trial: Trial): boolean =>
+  isScript(trial) && !isQuiet(trial) && !leavesNodeBehind(trial) && !fills(trial);
+
 /** In less time, a walk would hardly get beyond its first step. */
 const WALK_MIN_MS = 2000;
 
@@ -150,8 +157,8 @@ class SharedTest {
   readonly #walks = { further: 0, done: 0 };
   /** Further walks whose cluster has no verdict, so that a pass needs them too. */
   #undecidedWalks: readonly Trial[] = [];
-  /** When the failover became known. Only then can walks and further clusters begin. */
-  #measuredMs: number | null = null;
+  /** When the first cluster no longer needed the machine to itself. Only then can walks and further clusters begin. */
+  #openedMs: number | null = null;
   #hasAnnounced = false;
 
   constructor(run: RunOnCluster, options: Sharing) {
@@ -162,7 +169,7 @@ class SharedTest {
 
   get #walkingMs(): number {
     const nowMs = performance.now();
-    const leftMs = (this.#measuredMs ?? nowMs) + this.#options.forMs - nowMs;
+    const leftMs = (this.#openedMs ?? nowMs) + this.#options.forMs - nowMs;
     return this.#hasWalks ? Math.max(0, Math.floor(leftMs)) : 0;
   }
 
@@ -211,7 +218,7 @@ class SharedTest {
 
   #listLateness(): readonly (number | null)[] | null {
     const active = this.clusters.filter(isActive);
-    const isSteady = this.#measuredMs !== null && this.#takenPlaces === this.#scheduler.places;
+    const isSteady = this.#openedMs !== null && this.#takenPlaces === this.#scheduler.places;
     if (!isSteady || active.length === 0) return null;
     return active.map(({ state, lateMs }) => (state === "starting" ? null : lateMs));
   }
@@ -336,9 +343,8 @@ class SharedTest {
     this.#hasWalks = wanted.some(({ isWalk }) => isWalk);
     this.#queue.plan([...wanted, ...this.#undecidedWalks]);
 
-    // The first cluster measures the failover while it has the machine to itself.
-    if (!plan.trials.some((trial) => trial.measuresFailover)) this.#measuredMs ??= nowMs;
-    if (this.#measuredMs !== null && jobs !== null) this.#scheduler.resize(jobs);
+    if (this.#chooseAlone(plan) === undefined) this.#openedMs ??= nowMs;
+    if (this.#openedMs !== null && jobs !== null) this.#scheduler.resize(jobs);
 
     const trial = this.#choose(cluster, plan);
     if (trial === undefined) {
@@ -367,11 +373,8 @@ class SharedTest {
     const { open } = this.#queue;
     const others = this.clusters.filter((one) => one !== cluster && isActive(one));
 
-    // The trial without faults comes first, since a new replica may not be able to take over yet.
-    const measurement = plan.trials.find((trial) => trial.measuresFailover);
-    if (measurement !== undefined) {
-      return open.find(({ name }) => name === NO_FAULT) ?? measurement;
-    }
+    const alone = this.#chooseAlone(plan);
+    if (alone !== undefined) return alone;
 
     // What scripts have left only in memory shows after a restart, with which they end. Walks have
     // many restarts too, but never one after a node has caught up from a snapshot.
@@ -394,6 +397,16 @@ class SharedTest {
     const scripted = others.filter(({ trials }) => isScript(trials.at(-1)));
     const quiet = 4 * scripted.length < others.length ? byLength.find(isQuiet) : undefined;
     return quiet ?? this.#chooseWalk(plan) ?? fill ?? byLength[0];
+  }
+
+  /** The next trial for which the first cluster needs the machine to itself, if there is one. */
+  #chooseAlone({ trials }: Arranged): Trial | undefined {
+    const { open } = this.#queue;
+    const measurement = trials.find((trial) => trial.measuresFailover);
+    if (measurement === undefined) return this.#hasWalks ? open.find(isAboutRaces) : undefined;
+
+    // The trial without faults comes first, since a new replica may not be able to take over yet.
+    return open.find(({ name }) => name === NO_FAULT) ?? measurement;
   }
 
   /** A walk of the plan, or else a further one, which ends when the time is over. */

@@ -87,14 +87,13 @@ test("the walks of the plan run without time, and further ones while there is so
   expect(await share(store, { forMs: 3_600_000, failFast: true })).toBe("mabcdww2345");
 });
 
-test("scripts that need many requests wait for the walks, and quiet ones run beside them", async () => {
+test("scripts about races run before a second cluster starts, and many writes after the walks", async () => {
   const busy: Trial = { name: "x", actions: [{ load: { requests: "max" } }] };
   const impatient: Trial = { name: "y", actions: [{ load: { timeout: { ms: 50 } } }] };
-  const trials = [TRIALS[3]!, busy, impatient, TRIALS[0]!, WALK, WALK];
+  const behind: Trial = { ...busy, name: "f", aims: ["far-behind"] };
+  const trials = [TRIALS[3]!, behind, busy, impatient, WALK, WALK];
 
-  const clusters = (await share({ trials }, { jobs: 2 })).split(" ");
-  expect(clusters.join("").split("").sort().join("")).toBe("admwwxy");
-  for (const done of clusters) expect(done).toMatch(/^[madw]*[xy]*$/);
+  expect(await share({ trials }, { jobs: 2 })).toMatch(/^mxydwf? wf?$/);
 });
 
 test("a script is skipped if walks repeat its outage", async () => {
