@@ -88,16 +88,6 @@ interface WorkerOptions {
 }
 
 /**
- * The threads in which V8 optimizes code and collects garbage compete with the nodes. By default
- * they take a quarter of the processor time of a worker.
- */
-const ENGINE_OPTIONS = [
-  "--no-turbo-inlining",
-  "--no-parallel-scavenge",
-  "--min-semi-space-size=16",
-];
-
-/**
  * A process that runs tests. It takes another job after a simulation, if it keeps a cluster, or if
  * it is shared. Otherwise it ends, and with it whatever a client has left open.
  */
@@ -108,7 +98,7 @@ export class TestWorker {
   #lastJob = ALL_JOBS;
 
   constructor({ privateNetwork, output, label = "" }: WorkerOptions) {
-    const args = [...ENGINE_OPTIONS, packageFile("dist/src/worker.js"), label];
+    const args = [packageFile("dist/src/worker.js"), label];
     const child =
       privateNetwork === null
         ? startDetached(process.execPath, args, { stdio: output, ipc: true })
