@@ -6,7 +6,7 @@ import { execa } from "execa";
 import { split } from "shlex";
 import { expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { freshDir, program, repeatUntil } from "./kvtest.js";
+import { freshDir, program } from "./kvtest.js";
 
 const SILENCE_MAX_MS = 10_000;
 
@@ -73,12 +73,7 @@ test.concurrent.each([
   ["convert history.jsonl history.edn --map blocks.mjs", /converting the history/],
   ["report - --out page.html", /checking and drawing/],
 ])("kvtest %s is never silent for ten seconds", async (line, status) => {
-  // A busy machine may stall any process once.
-  const { output, statuses, silenceMs } = await repeatUntil<Awaited<ReturnType<typeof listen>>>(
-    (heard) => heard.silenceMs < SILENCE_MAX_MS,
-    () => listen(line, status),
-    1,
-  );
+  const { output, statuses, silenceMs } = await listen(line, status);
   expect(statuses, output).toBeGreaterThanOrEqual(2);
   expect(silenceMs, output).toBeLessThan(SILENCE_MAX_MS);
   expect(output).not.toContain("\u001B[2K");
