@@ -9,7 +9,7 @@
  */
 
 import { rmSync } from "node:fs";
-import { listMissed, describeMissed } from "../../../checker/run/situations.js";
+import { listMissed, describeMissed, LONG_MS } from "../../../checker/run/situations.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import { describeRunError } from "../../config/worker.js";
 import { type Learned, completeObserver } from "../../core/observer.js";
@@ -121,10 +121,15 @@ const fills = (trial: Trial): boolean => hasLoad(trial, "fill");
 
 /**
  * A race shows only if the clients react within milliseconds. Beside many clusters they are late, so
- * that operations seem to overlap and nearly any order is allowed.
+ * that operations seem to overlap and nearly any order is allowed. A long script would keep the
+ * walks waiting for minutes, so it runs after them.
  */
 const isAboutRaces = (trial: Trial): boolean =>
-  isScript(trial) && !isQuiet(trial) && !leavesNodeBehind(trial) && !fills(trial);
+  isScript(trial) &&
+  !isQuiet(trial) &&
+  !leavesNodeBehind(trial) &&
+  !fills(trial) &&
+  estimateDuration([trial]) < LONG_MS;
 
 /** In less time, a walk would hardly get beyond its first step. */
 const WALK_MIN_MS = 2000;
@@ -157,7 +162,7 @@ class SharedTest {
   readonly #walks = { further: 0, done: 0 };
   /** Further walks whose cluster has no verdict, so that a pass needs them too. */
   #undecidedWalks: readonly Trial[] = [];
-  /** When the first cluster no longer needed the machine to itself. Only then can walks and further clusters begin. */
+  /** When the first cluster no longer needed the machine to itself, so that the walks began. */
   #openedMs: number | null = null;
   #hasAnnounced = false;
 
