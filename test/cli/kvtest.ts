@@ -98,11 +98,15 @@ export function listProcesses(dir: string): readonly string[] {
     encoding: "utf8",
     maxBuffer: 64 * 1024 * 1024,
   })
+    .replaceAll(SOCKET_COVERS, "")
     .split("\n")
     .filter(
       (line) => line.includes(dir) && !/^\s*\d+\s+[ZX]/.test(line) && !line.includes("ps -ww"),
     );
 }
+
+/** A sandbox hides the sockets of folders beside its own, and so names those of other tests. */
+const SOCKET_COVERS = /kvtest table\/machine\S* overlay \S+/g;
 
 /** Attempts with real clusters before an expected result counts as missing. */
 const RUNS_MAX = 4;
