@@ -83,7 +83,7 @@ export function listStorySteps(
     .filter(({ done }) => !("nothing" in fieldsOf(done)))
     .toSorted((a, b) => Number(a.kind === "delay") - Number(b.kind === "delay"));
 
-  // An answer of the proof ends a step too, so that it is never told after a fault that followed it.
+  // An answer of the proof ends a step too, so that it is never shown after a fault that followed it.
   const bounds = requests.flatMap(({ invoked, completed, type }) =>
     proof.includes(invoked) && type !== "info" ? [invoked, completed!] : invoked,
   );
@@ -145,7 +145,7 @@ export function listStorySteps(
 }
 
 /**
- * Chooses the requests for the key that are told besides the proof. A read just before the end of
+ * Chooses the requests for the key that are shown besides the proof. A read just before the end of
  * the proof narrows down when the key went wrong. Without a proof, the last writes stand in for it.
  */
 function chooseNoted(ofKey: readonly ShownOperation[], proof: readonly number[]) {

@@ -29,10 +29,10 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
   const run = await runTest({ ...broken, written: trials }, { out: null });
   const violation = summarizeOutcome(run).violations[0]!;
 
-  const told = diagnose({ ...run, config: null }).violations[0]!;
-  const events = told.story!.steps.flatMap((step) => step.events);
+  const finding = diagnose({ ...run, config: null }).violations[0]!;
+  const events = finding.story!.steps.flatMap((step) => step.events);
   const proof = events.filter(({ kind }) => kind === "proof").map(({ operation }) => operation);
-  expect(new Set(proof)).toEqual(new Set(told.violation.operations));
+  expect(new Set(proof)).toEqual(new Set(finding.violation.operations));
 
   const isEnough = ({ same, all }: Tally) => same > 0 || all >= 4;
   const reproduces = async (written: readonly Trial[], planned = broken) => {

@@ -24,7 +24,7 @@ test("a walk of ten outages fits on a screen", async () => {
   await expect(text).toMatchFileSnapshot("snapshots/story.txt");
 });
 
-test("an answer between two faults is told between them, and nothing after the violation is", () => {
+test("an answer between two faults is shown between them, and nothing after the violation is", () => {
   const [request, answer] = write("n1", "x", 1);
   const [lastRequest, lastAnswer] = write("n3", "y", 2);
   const run = recordRun([
