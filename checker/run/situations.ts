@@ -67,6 +67,14 @@ const needsClientsEverywhere: Obstacle = ({ record: { serving, nodes } }) =>
   serving.length < nodes.length &&
   "the clients do not stay with each node; see clientNodes and --concurrency";
 
+const needsClientsBehindCut: Obstacle = (observed) => {
+  const cutOff = observed.outages
+    .filter(({ how }) => how === "cut off")
+    .flatMap(({ nodes }) => nodes);
+  const hasClients = cutOff.some((node) => observed.record.serving.includes(node));
+  return cutOff.length > 0 && !hasClients && needsClientsEverywhere(observed);
+};
+
 const needsWritesWithoutNode: Obstacle = ({ record, outages }) =>
   record.failover?.ms === null &&
   outages.some(({ nodes }) => nodes.length === 1) &&
@@ -84,7 +92,14 @@ const needsDeletes: Obstacle = ({ record }) =>
   "the test has no deletes; add a request for them";
 
 /** What the definition or the test says. The other obstacles are only what some run has seen. */
-const DECLARED = [needsPeers, needsFailover, needsKeys, needsClientsEverywhere, needsDeletes];
+const DECLARED = [
+  needsPeers,
+  needsFailover,
+  needsKeys,
+  needsClientsEverywhere,
+  needsClientsBehindCut,
+  needsDeletes,
+];
 
 /** The obstacles that all situations about elections share. */
 const OF_ELECTIONS = [needsPeers, needsFailover, needsServedKeys, needsOwners];
@@ -214,7 +229,7 @@ const SITUATIONS = {
   },
   "isolated-write": {
     name: "a write was sent to a node that was cut off from the majority",
-    obstacles: [needsPeers],
+    obstacles: [needsPeers, needsClientsBehindCut],
     occursIn: (outage) =>
       outage.how === "cut off" &&
       outage.during.some((one) => one.isWrite && one.sent >= outage.from && isAt(outage, one)),

@@ -57,6 +57,8 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   // One rerun saves its trials. The counts are then raised, since measuring them takes nine more.
   await runInProject(dir, [...LIKE, "--fail-fast"], { READS: "local" });
   const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/rate.json"), "utf8"));
+  // That rerun may have ended before it sent a write to n3.
+  trials[0].aims = ["isolated-read", "isolated-write"];
   const rate = { trials, hits: 10, reruns: 10, missed: 0 };
   writeFileSync(join(dir, "runs/latest/rate.json"), JSON.stringify(rate));
 

@@ -395,6 +395,15 @@ test("runs without faults have nothing to add up or to list", () => {
   ]);
 });
 
+test("no write can be expected at a node that is cut off and has no clients", () => {
+  const isRuledOut = (serving: string[]) =>
+    tell("cut n3, write n1, back n3", { start: { serving } }).situations.find(
+      ({ id }) => id === "isolated-write",
+    )!.isRuledOut;
+
+  expect([isRuledOut(["n1"]), isRuledOut(["n1", "n3"])]).toEqual([true, undefined]);
+});
+
 test("a situation belongs to the trial in which its outage began", () => {
   const story =
     "kill n1, write n2, back n1, cut n2, back n2, trial, trial, cut n3, write n3, back n3";
