@@ -36,7 +36,9 @@ export const tableRowSchema = z.object({
   name: z.string(),
   /** That name with remarks, such as the node that the trial hit. */
   trial: z.string(),
-  cells: z.array(z.object({ text: z.string(), status: validity })).readonly(),
+  cells: z
+    .array(z.object({ text: z.string(), status: validity, count: z.int().optional() }))
+    .readonly(),
   /** Such as `yes` or `writes stop`; empty if that was not measured. */
   available: z.string(),
 });

@@ -60,6 +60,7 @@ type Cell = TrialTable["rows"][number]["cells"][number];
 const toCell = (status: Validity, count?: number): Cell => ({
   text: formatAnswer({ status, count }),
   status,
+  count: count || undefined,
 });
 
 const UNDECIDED = toCell("unknown");
@@ -186,13 +187,22 @@ export function joinTables(ofRuns: readonly (TrialTable | null)[]): TrialTable |
     })),
   );
 
-  // Most clusters have walks. Rows with violations all stay, since their counts add up.
-  const distinct = rows.filter(
-    (row, i) =>
-      row.cells.some(({ status }) => status === "invalid") ||
-      rows.findIndex((other) => JSON.stringify(other) === JSON.stringify(row)) === i,
-  );
-  return tables.length === 0 ? null : { columns, rows: distinct };
+  // Most clusters have walks, which get a single row.
+  const identify = ({ trial, available }: (typeof rows)[number]): string => `${trial} ${available}`;
+  const joined = [...new Set(rows.map(identify))].map((id) => {
+    const same = rows.filter((row) => identify(row) === id);
+    return {
+      ...same[0]!,
+      cells: columns.map((_, i) => joinCells(same.map(({ cells }) => cells[i]!))),
+    };
+  });
+  return tables.length === 0 ? null : { columns, rows: joined };
+}
+
+function joinCells(cells: readonly Cell[]): Cell {
+  const worst = cells.find(({ status }) => status === worstValidity(cells))!;
+  const sum = cells.reduce((total, { count = 0 }) => total + count, 0);
+  return sum > 0 ? toCell(worst.status, sum) : worst;
 }
 
 /** Names the node that a trial hit, as in `n2` or `leader n2`. */
