@@ -69,7 +69,7 @@ interface Following {
   readonly listLateness: () => Lateness | null;
   /** Whether there is work for another cluster. Default: yes. */
   readonly wantsMore?: () => boolean;
-  readonly onWarning: (text: string) => void;
+  readonly onWarning?: (text: string) => void;
 }
 
 /**
@@ -100,7 +100,7 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
     if (clusters.length > 1) scheduler.resize(scheduler.places - 1);
     if (lacking.has(advice.lack)) return;
     lacking.add(advice.lack);
-    onWarning(
+    onWarning?.(
       `this machine is short of ${advice.lack}, so fewer clusters run, and the test tries fewer outages or takes longer`,
     );
   }, INTERVAL_MS);

@@ -33,7 +33,7 @@ import {
   shortenError,
 } from "./evaluations.js";
 
-export interface RunRequest extends Pick<WorkerJob, "needsNewCluster"> {
+export interface RunRequest {
   readonly test: PlannedTest;
   /** Where the run directory is written. With null, the test is simulated in memory. */
   readonly kept: WorkerJob["options"];
@@ -42,6 +42,10 @@ export interface RunRequest extends Pick<WorkerJob, "needsNewCluster"> {
    * run. Default: false.
    */
   readonly mayShareCluster?: boolean;
+  /** A cluster that has had so many runs is replaced by a new one. Default: no limit. */
+  readonly runsPerCluster?: number;
+  /** Whether the run may share its worker, and needs a report only for a finding. Default: false. */
+  readonly isOneOfMany?: boolean;
   /**
    * Whether the run builds on what earlier runs have learned about the same database. It then does
    * not repeat their findings about unusual keys and values. Default: false.
@@ -50,6 +54,7 @@ export interface RunRequest extends Pick<WorkerJob, "needsNewCluster"> {
   /** Called if the run only waits for its database, and a second cluster would not disturb it. */
   readonly onWaiting?: () => void;
   readonly onLateness?: RunObserver["lateness"];
+  readonly onLearned?: RunObserver["learned"];
 }
 
 interface RunnerOptions {
@@ -93,10 +98,13 @@ interface Seat {
   readonly worker: TestWorker;
   /** Null if the worker has no other seats. */
   readonly shared: SharedWorker | null;
+  /** The number of jobs since a new cluster was last asked for. */
+  runs: number;
 }
 
 /** `keepsCluster` says whether a later job may take over the cluster of this one. */
-type Job = Omit<WorkerJob, "test" | "seat"> & { readonly keepsCluster?: boolean };
+type Job = Omit<WorkerJob, "test" | "seat"> &
+  Pick<RunRequest, "runsPerCluster"> & { readonly keepsCluster?: boolean };
 
 export class Runner {
   readonly #options: RunnerOptions;
@@ -142,7 +150,9 @@ export class Runner {
       test,
       kept,
       mayShareCluster = false,
-      needsNewCluster,
+      runsPerCluster,
+      isOneOfMany = false,
+      onLearned,
       usesLearned = false,
       onWaiting,
       onLateness,
@@ -166,11 +176,16 @@ export class Runner {
         failover: this.#failovers.get(database),
         failedEdgeCases: this.#failedEdgeCases.get(name),
       };
-      // A run that reports its lateness is one of many in a search, and keeps only its findings.
-      const isAdditional = onLateness !== undefined && test.test.simulated !== true;
+      const isAdditional = isOneOfMany && test.test.simulated !== true;
       const sharesWorker = isAdditional && canShareWorker(test);
-      const options = kept && { ...kept, isAdditional, learned: usesLearned ? known : undefined };
-      const learned = ({ failover, failedEdgeCases }: Learned): void => {
+      const options = kept && {
+        ...kept,
+        isAdditional,
+        learned: { ...kept.learned, ...(usesLearned && known) },
+      };
+      const learned = (facts: Learned): void => {
+        const { failover, failedEdgeCases } = facts;
+        onLearned?.(facts);
         if (failover !== undefined) this.#failovers.set(database, failover);
         if (failedEdgeCases !== undefined) this.#failedEdgeCases.set(name, failedEdgeCases);
       };
@@ -179,7 +194,7 @@ export class Runner {
       const send = (watching: RunObserver) =>
         this.#send(
           test,
-          { options, evaluation, keepsCluster, needsNewCluster, sharesWorker },
+          { options, evaluation, keepsCluster, runsPerCluster, sharesWorker },
           { signal: stop, observer: watching },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
       const waiting = onWaiting && (await isPrivate(test)) ? onWaiting : () => undefined;
@@ -234,10 +249,13 @@ export class Runner {
 
     const cluster = identifyCluster(test, job);
     const seat = (await this.#takeIdle(cluster)) ?? (await this.#addSeat(test, job));
+    const needsNewCluster = seat.runs >= (job.runsPerCluster ?? Infinity);
+    seat.runs = needsNewCluster ? 1 : seat.runs + 1;
     try {
       const result = await seat.worker.run(
         {
           ...packed,
+          needsNewCluster,
           seat: job.keepsCluster ? seat.number : undefined,
           sharesWorker: seat.shared !== null,
         },
@@ -269,7 +287,8 @@ export class Runner {
 
   async #addSeat(test: PlannedTest, { sharesWorker }: Job): Promise<Seat> {
     const number = this.#seats++;
-    if (sharesWorker !== true) return { number, worker: await this.#start(test), shared: null };
+    if (sharesWorker !== true)
+      return { number, worker: await this.#start(test), shared: null, runs: 0 };
 
     const programs = identifyPrograms(test);
     const running = [...this.#shared].filter((one) => one.programs === programs);
@@ -278,7 +297,7 @@ export class Runner {
         ? this.#startShared(test, programs)
         : running.toSorted((a, b) => a.seats - b.seats)[0]!;
     shared.seats++;
-    return { number, worker: await shared.worker, shared };
+    return { number, worker: await shared.worker, shared, runs: 0 };
   }
 
   /** Stops the cluster of a seat. A worker ends with its last seat. */
@@ -336,6 +355,13 @@ function canShareWorker({ test, database }: PlannedTest): boolean {
  */
 export const isContained = async (planned: PlannedTest): Promise<boolean> =>
   planned.test.database.name === REFERENCE || isPrivate(planned);
+
+/** Returns how many clusters may run at once, or null for as many as the machine has room for. */
+export async function limitJobs(planned: PlannedTest, jobs: number | null): Promise<number | null> {
+  const { test } = planned;
+  if (test.database.isAttached === true || test.network === "hosts") return 1;
+  return jobs ?? ((await isContained(planned)) ? null : 1);
+}
 
 /** Whether each cluster of the test has a network of its own. */
 const isPrivate = async ({ test }: PlannedTest): Promise<boolean> =>

@@ -32,11 +32,11 @@ import {
   type TestResult,
 } from "../batch/ci/run-suite.js";
 import { writeSuitePage } from "../batch/ci/suite-page.js";
-import { formatSuiteNotes, formatTestResult } from "./ci-text.js";
+import { formatShrunk, formatSuiteNotes, formatTestResult } from "./ci-text.js";
 import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
-import { describeTrials } from "./progress-text.js";
+import { describeReruns, describeTrials } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
@@ -221,9 +221,14 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
             );
           }
         },
+        shrinking: (progress) => progressLine.summarize(describeReruns(progress)),
+        shrunk: (shrunk) => {
+          if (flags.json !== true) process.stdout.write(`${formatShrunk(shrunk)}\n`);
+        },
         end: (result) => {
           if (!shutdown.signal.aborted) remaining[ended.length] = [];
           ended.push(result);
+          writeUnfinishedJunit();
           if (flags.json !== true) {
             process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
           }

@@ -10,7 +10,7 @@ import {
   describeReached,
   listUnreached,
 } from "../../checker/run/situations.js";
-import { listLogged } from "../batch/ci/policy.js";
+import { type Attempt, listLogged } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-suite.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
@@ -80,6 +80,12 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   }
   if (lastNotPassed !== undefined) lines.push(`reproduce: ${lastNotPassed.command}`);
   return [head, ...lines.map((line) => line && INDENT + line)].join("\n");
+}
+
+/** Formats the shortest walk of a test, whose failure has been printed before. */
+export function formatShrunk({ story, dir }: NonNullable<Attempt["shrunk"]>): string {
+  const report = dir === null ? [] : [`report: ${relative(".", join(dir, RUN_FILES.report))}`];
+  return ["", ...story, ...report].map((line) => line && INDENT + line).join("\n");
 }
 
 function describeOutline({ expected, outcome }: TestResult, { title, reason }: Outline): string {

@@ -2,6 +2,7 @@
 
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
+import type { RerunProgress } from "../batch/shrink/reruns.js";
 import type { SharedProgress } from "../batch/ci/share-trials.js";
 import type { FinishedTask } from "../batch/sweep/sweep-plan.js";
 
@@ -42,6 +43,17 @@ export function describeTrials(progress: SharedProgress): string {
 
   const names = running.length === 0 ? "" : `; running: ${[...new Set(running)].join(", ")}`;
   return parts.join(", ") + names;
+}
+
+/** Such as `confirming: 7 of 12 reruns without the violation, 5 running`. */
+export function describeReruns({ phase, tally, needed, running }: RerunProgress): string {
+  const done = formatCount(tally.all, "rerun");
+  const texts = {
+    shrinking: `looking for fewer steps: ${done} done`,
+    measuring: `measuring: the violation in ${tally.same} of ${done}, and ${needed} are needed`,
+    confirming: `confirming: ${tally.passed} of ${needed} reruns without the violation`,
+  };
+  return `${texts[phase]}, ${running} running`;
 }
 
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";

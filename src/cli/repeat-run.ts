@@ -24,6 +24,8 @@ import { RUN_FILES } from "../directory/files.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
+import { describeReruns } from "./progress-text.js";
+import { readWalk } from "../plan/walk.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
@@ -59,7 +61,7 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
   };
   await requireResourcesOfAll([planned], print);
 
-  const shutdown = handleShutdown((name) => print(`${name}: stopping the rerun in progress`));
+  const shutdown = handleShutdown((name) => print(`${name}: stopping the reruns in progress`));
   let count = 0;
   const repetition = await repeatViolation({
     dir,
@@ -68,7 +70,12 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
     command,
     failFast: flags.failFast === true,
     signal: shutdown.signal,
-    onRerun: (rerun, series) => print(formatRerun(++count, rerun, series)),
+    // Only a rerun that shows something new keeps its folder, and gets a line.
+    onRerun(rerun, series) {
+      count++;
+      if (rerun.dir !== null) print(formatRerun(count, rerun, nameSeries(series, planned)));
+    },
+    onProgress: (done) => progress.summarize(describeReruns(done)),
     observer: {
       ...progress.observe(shutdown),
       // A violation is not printed here, because the line of its rerun follows at once and names
@@ -103,25 +110,28 @@ const WORDS = {
   unknown: "no verdict",
 } as const;
 
-function formatRerun(number: number, { result, text, dir }: Rerun, series: readonly Trial[]) {
+function formatRerun(number: number, { result, text, dir }: Rerun, series: string) {
   const what = result === "passed" ? WORDS.passed : `${WORDS[result]}: ${text}`;
   const report = dir === null ? "" : ` (${join(dir, RUN_FILES.report)})`;
-  return `rerun ${number} (${nameSeries(series)}): ${what}${report}`;
+  return `rerun ${number} (${series}): ${what}${report}`;
 }
 
-function nameSeries(series: readonly Trial[]): string {
-  const { name } = series.at(-1)!;
+function nameSeries(series: readonly Trial[], planned: PlannedTest): string {
+  const last = series.at(-1)!;
+  const walk = readWalk(last, planned);
+  const again = walk?.isForEachNode ? ", for each node in turn" : "";
+  const name = walk ? `a walk of ${formatCount(walk.steps.length, "step")}${again}` : last.name;
   return series.length === 1 ? name : `${formatCount(series.length, "trial")}, the last: ${name}`;
 }
 
 /**
  * Chooses the rerun whose report is opened: one with the same violation, or else with another.
  */
-const findShown = ({ kept }: Repetition): Rerun | undefined =>
-  findHit(kept) ?? kept.find(({ result }) => result === "other");
+const findShown = ({ kept, shortest }: Repetition): Rerun | undefined =>
+  shortest?.hit ?? findHit(kept) ?? kept.find(({ result }) => result === "other");
 
 function formatResult(result: Result): string {
-  const { status, title, tally, before, series, kept, command } = result;
+  const { status, title, tally, before, series, kept, command, story } = result;
   const style = readTerminalStyle();
   const field = (name: string, text: string) => formatField(name, [text], style);
   const reruns = formatCount(tally.counted, "rerun");
@@ -130,7 +140,7 @@ function formatResult(result: Result): string {
   const other = tally.other === 0 ? "" : ` (and another one in ${tally.other})`;
 
   const describeKept = (wanted: Rerun["result"], name: string, lead = "") =>
-    kept
+    (wanted === "same" ? [findShown(result)!] : kept)
       .filter((rerun) => rerun.result === wanted)
       .flatMap(({ text, dir }) => [
         ...field(name, lead + text),
@@ -141,7 +151,8 @@ function formatResult(result: Result): string {
 
   return [
     `${paint(style, status, status.toUpperCase())}  ${same}${other}${earlier}`,
-    ...field("repeated", nameSeries(series)),
+    ...(story.length === 0 ? [] : ["", ...story.map((line) => line && `  ${line}`)]),
+    ...field("repeated", nameSeries(series, result.planned)),
     ...(findHit(kept) ? describeKept("same", "violation") : field("looked for", title)),
     ...describeKept("other", "another"),
     ...(tally.missed === 0 ? [] : describeUncounted("missed", "left out")),
@@ -154,7 +165,10 @@ function formatResult(result: Result): string {
 }
 
 /** Says whether the reruns confirm a fix and, if they do not, what the user can do next. */
-function describeNextStep({ status, tally, before, measured }: Result): string {
+function describeNextStep({ status, tally, before, measured, lacksFailover }: Result): string {
+  if (lacksFailover) {
+    return 'This confirms no fix, because kvtest could not measure a failover, so the steps may now be too short for one. If the database has none, add "failover: never" to its definition.';
+  }
   if (status === "valid") {
     return "Luck is unlikely to explain this. Only these trials were repeated, and the defect may now need a longer fault, so run the whole suite next.";
   }
@@ -165,6 +179,9 @@ function describeNextStep({ status, tally, before, measured }: Result): string {
   const rate = measured ?? before;
   if (tally.same === 0 && tally.other > 0) {
     return "This violation is of another kind. It may be a second defect, or a new symptom of the first.";
+  }
+  if (rate === null && tally.same > 0) {
+    return "Do not change the store yet: the rate of the violation is not measured, so no fix could be confirmed. The same line goes on from this walk. If that ends like this again, the violation is too rare, and a campaign may find a better walk.";
   }
   if (rate === null) {
     return "This confirms no fix, because the rate of the violation was never measured. Run this line on the code that has the defect first. If this is that code, the violation is rare: kvtest ci without --fail-fast may find a trial that shows it more often.";
@@ -198,8 +215,7 @@ function formatRegressionTest({ status, tally, regression, dir }: Result): reado
     `To keep it as a regression test, add these lines to the tests of ${suiteFile}:`,
     "",
     ...lines.map(escapeInvisible),
-    "",
-    `and copy its trials beside that file: ${copy}`,
+    ...(trialsFile === null ? [] : ["", `and copy its trials beside that file: ${copy}`]),
   ];
 }
 

@@ -23,6 +23,7 @@ import {
 } from "./options.js";
 import { describeDraws, listUsualPatterns, findKinds } from "../plan/drawn-faults.js";
 import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
+import { listTurns } from "../plan/walk.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
 
 /**
@@ -117,7 +118,9 @@ const LINK_KINDS = DRAWN_KINDS.filter(
  */
 export function createPlan(input: PlanInput & ScheduledTest, problems: string[] = []): Plan {
   const { nemesis, timeLimitMs } = input.test;
-  if (input.written !== null) return createWrittenPlan(input.written);
+  if (input.written !== null) {
+    return createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
+  }
   if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);
   if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);
 

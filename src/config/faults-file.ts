@@ -6,27 +6,35 @@ import { isObject, parseJson } from "../../checker/base/json.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { readScript } from "../../nemesis/schedule/script.js";
 import { readInput } from "../core/inputs.js";
-import type { ParseResult, TestSpec } from "../core/test-spec.js";
+import type { ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import { parseTrials } from "../directory/config-file.js";
 import { isDirectory } from "../directory/files.js";
 import { readTrials } from "../directory/run-directory.js";
-import { wrapSchedule } from "../plan/written-plan.js";
+import type { PlanInput } from "../plan/cast.js";
+import { buildWalk } from "../plan/walk.js";
+import { parseWalk } from "../plan/walk-text.js";
+import { createNumbering, wrapSchedule } from "../plan/written-plan.js";
 
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
-const isStatement = (faults: string): boolean => /^at\s/i.test(faults);
+const isStatement = (faults: string): boolean => /^at\s/i.test(faults) || isWalk(faults);
+
+const isWalk = (text: string): boolean => /^\s*walk\s/.test(text);
 
 /**
- * Reads the trials that the value of `--faults` asks for. That value is a schedule, or the path of
- * a file or of a run's folder, relative to `cwd`. Each problem names its file and line.
+ * Reads the trials that the value of `--faults` asks for. That value is a schedule, a walk, or the
+ * path of a file or of a run's folder, relative to `cwd`. Each problem names its file and line.
  */
 export function readWrittenTrials(
   faults: string,
-  test: Pick<TestSpec, "nodes" | "timeLimitMs" | "seed">,
+  input: PlanInput,
   cwd: string,
 ): ParseResult<readonly Trial[]> {
+  const { test } = input;
   const { nodes, timeLimitMs, seed } = test;
   const parse = (text: string, locate: (line: number) => string): ParseResult<readonly Trial[]> => {
+    if (isWalk(text)) return readWalk(text, input);
+
     const script = readScript(text, { nodes, seed, durationMs: timeLimitMs });
     if (script.ok) return { ok: true, value: [wrapSchedule(script.faults, timeLimitMs)] };
     return {
@@ -50,6 +58,13 @@ export function readWrittenTrials(
   return saved.ok
     ? saved
     : { ok: false, problems: saved.problems.map((problem) => `${path}: ${problem}`) };
+}
+
+function readWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]> {
+  const walk = parseWalk(text.split(/[;\n]/), input.test.nodes);
+  return walk.ok
+    ? { ok: true, value: [createNumbering()(buildWalk(input, walk.value))] }
+    : { ok: false, problems: walk.problems.map((problem) => `--faults: ${problem}`) };
 }
 
 /** `--faults partition` is an easy mistake for `--nemesis partition`, so it gets a hint. */

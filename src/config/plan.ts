@@ -34,6 +34,7 @@ import { readPlacement, readDatabaseSettings } from "./placement.js";
 import { withoutFaults, expandAllFaults, chooseFaultsOfPlan } from "./possible-faults.js";
 import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
+import type { PlanInput } from "../plan/cast.js";
 import { limitTime } from "../plan/written-plan.js";
 
 /** Validates a test and plans it. `freshSeed` is used if the test has no seed of its own. */
@@ -160,12 +161,13 @@ export function planOnCluster(
   const own = loaded.faults.map(({ name }) => name);
   const drawn = readNemesis(options, { ...cluster, own, leaseMs: chosen?.leaseMs }, problems);
 
-  const written = problems.length > 0 ? null : readWritten(loaded, drawn.script, cluster, problems);
+  const input = { test: { ...cluster, nemesis: drawn }, database };
+  const written = problems.length > 0 ? null : readWritten(loaded, input, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
   // long the run takes.
   let fixedTrials = written;
   if (fixedTrials === null && drawn.trials !== undefined && problems.length === 0) {
-    fixedTrials = createStandardPlan({ test: { ...cluster, nemesis: drawn }, database }, []).known;
+    fixedTrials = createStandardPlan(input, []).known;
   }
   let nemesis = drawn;
   if (fixedTrials !== null) {
@@ -233,13 +235,14 @@ export function planOnCluster(
 /** Reads the trials of `--faults`. Returns null without that option, or after adding a problem. */
 function readWritten(
   { scheduleFolder = ".", options }: LoadedTest,
-  script: string | undefined,
-  test: Pick<TestSpec, "nodes" | "timeLimitMs" | "seed">,
+  input: PlanInput,
   problems: string[],
 ): readonly Trial[] | null {
+  const { test } = input;
+  const { script } = test.nemesis;
   if (script === undefined) return null;
 
-  const read = readWrittenTrials(script, test, scheduleFolder);
+  const read = readWrittenTrials(script, input, scheduleFolder);
   if (!read.ok) {
     problems.push(...read.problems);
     return null;

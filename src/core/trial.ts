@@ -62,6 +62,11 @@ export function describeTrial(names: readonly string[]) {
       isOnEveryCluster: z.literal(true, "true").exactOptional(),
       /** Set if the trial is a walk: it has no load, and nothing that it must bring about. */
       isWalk: z.literal(true, "true").exactOptional(),
+      /** The steps from which the actions of a walk were made, so that it can be shrunk. */
+      lines: z
+        .array(z.string("a line").max(10_000, "a short line"), "a list of lines")
+        .readonly()
+        .exactOptional(),
       /** After this time the remaining actions are left out. Default: no limit. */
       limitMs: milliseconds.exactOptional(),
       /** Set if the trial measures the failover. The rest of the plan depends on its result. */

@@ -83,12 +83,9 @@ export function formatFindings(
       ? [...fill(text).slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"]
       : fill(text);
 
-  return violations.flatMap(({ violation, picture, story }, i) => {
-    // A story shows a missed write in full. Other proofs may rest on how their operations overlap.
-    const drawn = story && violation.missed !== null ? [] : drawPicture(picture, width);
-    const figures = [formatStory(story?.steps ?? [], width), drawn].filter(
-      ({ length }) => length > 0,
-    );
+  return violations.flatMap((finding, i) => {
+    const { violation, story } = finding;
+    const drawing = drawFinding(finding, width);
     const { why } = story ?? violation;
     // The second part names the faults, so it is never abridged.
     const what = sentenceText(violation.what);
@@ -97,7 +94,7 @@ export function formatFindings(
       : fill(describeExample({ ...violation, why }));
     const lines = [
       ...example,
-      ...figures.flatMap((figure, j) => [...(j === 0 ? [""] : []), ...figure, ""]),
+      ...(drawing.length === 0 ? [] : ["", ...drawing, ""]),
       ...abridge(describeRest(violation)),
     ];
     const heading = hasTitles ? [`${i + 1}. ${escapeInvisible(capitalize(violation.title))}`] : [];
@@ -107,6 +104,17 @@ export function formatFindings(
       ...(lines.at(-1) === "" ? [] : [""]),
     ];
   });
+}
+
+/** The story of a finding and the picture of its operations, as far as it has them. */
+export function drawFinding(
+  { violation, picture, story }: IllustratedViolation,
+  columns: number,
+): readonly string[] {
+  const steps = formatStory(story?.steps ?? [], columns);
+  // A story shows a missed write in full. Other proofs may rest on how their operations overlap.
+  const drawn = story && violation.missed !== null ? [] : drawPicture(picture, columns);
+  return steps.length > 0 && drawn.length > 0 ? [...steps, "", ...drawn] : [...steps, ...drawn];
 }
 
 /** Formats a paragraph for each step. An operation of the proof gets a marked line of its own. */

@@ -24,7 +24,7 @@ import { joinSentences, type Sentence } from "../../checker/sentence.js";
 import { findEdgeCase, type EdgeCase, EDGE_CASES } from "../../checker/edge-cases.js";
 import { findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { RecordedMessage } from "../core/message.js";
-import type { RunConfig } from "../core/test-spec.js";
+import type { TestSpec } from "../core/test-spec.js";
 import {
   type Delivery,
   describeCauses,
@@ -120,7 +120,7 @@ interface DiagnosisInput {
   readonly history: History;
   readonly verdict: RunVerdict;
   readonly messages?: readonly RecordedMessage[];
-  readonly config?: RunConfig | null;
+  readonly config?: TestSpec | null;
 }
 
 /**
@@ -169,7 +169,7 @@ export function diagnose({
 }
 
 interface Context extends Evidence {
-  readonly config: RunConfig | null;
+  readonly config: TestSpec | null;
 }
 
 function place(occurrence: Occurrence, context: Context): Placed {

@@ -14,6 +14,7 @@ export const RUN_FILES = {
   report: "report.html",
   messages: "messages.jsonl",
   rate: "rate.json",
+  shrunk: "shrunk.json",
   traces: "traces.json",
   log: "kvtest.log",
 } as const;

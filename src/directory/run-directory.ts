@@ -27,6 +27,7 @@ const BYTES_MAX = {
   config: 2 ** 20,
   faults: 16 * 2 ** 20,
   rate: 16 * 2 ** 20,
+  shrunk: 16 * 2 ** 20,
   verdict: 256 * 2 ** 20,
   messages: 256 * 2 ** 20,
   traces: 16 * 2 ** 20,
@@ -61,8 +62,9 @@ export function readConfig(dir: string): ParseResult<RunConfig> {
 export function readTrials(
   dir: string,
   { nodes }: Pick<RunConfig, "nodes">,
+  file: "faults" | "shrunk" = "faults",
 ): ParseResult<readonly Trial[]> {
-  return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
+  return parse(dir, file, (text) => parseTrials(JSON.parse(text), nodes));
 }
 
 /**

@@ -116,6 +116,13 @@ export function createCast({ test, database }: PlanInput, measured: Measured): C
   };
 }
 
+/** The same cast for a cluster whose timeouts expire within `holdMs`. */
+export const withHold = (cast: Cast, holdMs: number): Cast => ({
+  ...cast,
+  holdMs,
+  limitMs: LIMIT_HOLDS * holdMs,
+});
+
 /** A database that can be asked for its leader has one, even if it names none at the moment. */
 export const assumeLeader = ({ database }: PlanInput, measured: Measured): Measured =>
   database.support.faults.hasLeader ? { ...measured, leader: "leader" } : measured;

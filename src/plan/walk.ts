@@ -16,32 +16,10 @@ import type { Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
 import type { Action, Trial } from "../core/trial.js";
-import { type Cast, createCast, type PlanInput, slowLinks } from "./cast.js";
+import { type Cast, createCast, type PlanInput, slowLinks, withHold } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
-
-/** One step of a walk, as plain data. */
-interface Step {
-  readonly way: keyof typeof WAYS;
-  /** The nodes in a drawn order. The first `absent` are taken away. */
-  readonly nodes: readonly string[];
-  readonly absent: number;
-  /** The nodes that are killed and started again when the step begins. */
-  readonly restarts: readonly string[];
-  /** The latency of all links, as a share of `Cast.holdMs`. */
-  readonly latency: number;
-  /** So many writes go to the absent nodes. Their answers may come in a later step. */
-  readonly absentWrites: number;
-  readonly until: keyof typeof ENDS;
-  /** How many messages pass, if the step ends by counting them. */
-  readonly messages: number;
-  /** So many recent keys are read at the other nodes in the end. */
-  readonly reads: number;
-}
-
-interface Sides {
-  readonly away: readonly string[];
-  readonly present: readonly string[];
-}
+import { formatWalk, LATENCIES, parseWalk, type Sides, type Step, type Walk } from "./walk-text.js";
+import { createNumbering } from "./written-plan.js";
 
 /** A way to take nodes away. */
 interface Way {
@@ -66,7 +44,7 @@ const cutBetween = (...sides: readonly (readonly string[])[]): Fault => cut(comp
 const cutOneWay = (senders: readonly string[], receivers: readonly string[]): Fault =>
   cut(Object.fromEntries(receivers.map((receiver) => [receiver, senders])));
 
-const WAYS = {
+const WAYS: Record<Step["way"], Way> = {
   "cut off": { weight: 8, faults: ({ away, present }) => [cutBetween(away, present)] },
   killed: { weight: 1, faults: ({ away }) => [{ f: "kill", who: away }] },
   paused: { weight: 1, faults: ({ away }) => [{ f: "pause", who: away }] },
@@ -89,13 +67,13 @@ const WAYS = {
     faults: ({ away, present }) => [cutBetween(away, present.slice(0, 1))],
     isPartial: true,
   },
-} satisfies { readonly [name: string]: Way };
+};
 
 /** What ends a step. */
 interface End {
   readonly weight: number;
   /** `limitMs` is the time in which the present nodes should serve. */
-  readonly actions: (step: Step & Sides, times: { holdMs: number; limitMs: number }) => Action[];
+  readonly actions: (step: Step, times: { holdMs: number; limitMs: number }) => Action[];
   readonly countsMessages?: true;
 }
 
@@ -108,10 +86,8 @@ const START = 0.2;
 const ANSWERS = 0.15;
 /** Within this time a request has reached its node. */
 const ARRIVAL = 0.01;
-/** Latency stretches an election, so that requests and faults arrive within it. */
-const LATENCIES = [0, 0, 0.005, 0.02];
 
-const ENDS = {
+const ENDS: Record<Step["until"], End> = {
   write: {
     weight: 3,
     actions: ({ present }, { limitMs }) => [{ repeat: "write", to: present, limitMs }],
@@ -138,7 +114,7 @@ const ENDS = {
     ],
     countsMessages: true,
   },
-} satisfies { readonly [name: string]: End };
+};
 
 const STEPS = 10;
 
@@ -165,16 +141,55 @@ export function listWalkKinds(input: PlanInput): readonly string[] {
 export function drawWalk(input: PlanInput, cast: Cast, number: number): Trial {
   const kinds = listWalkKinds(input);
   const dueKind = kinds[number % kinds.length];
-  const walks = describeSteps(input, cast)
-    .map((steps) => listActions(steps, { ...cast, nodes: input.test.nodes }))
-    .filter((actions) => actions.some((one) => "inject" in one && one.inject.f === dueKind));
+  const hasDueKind = (steps: readonly Step[]): boolean =>
+    listActions(steps, { ...cast, nodes: input.test.nodes }).some(
+      (one) => "inject" in one && one.inject.f === dueKind,
+    );
+  const walks = describeSteps(input, cast).filter(hasDueKind);
   const seed = deriveSeed(input.test.seed, number, WALK);
-  const [drawn] = fc.sample(walks, { seed, numRuns: 1, unbiased: true });
+  const [steps] = fc.sample(walks, { seed, numRuns: 1, unbiased: true });
+  return buildWalk(input, { holdMs: cast.holdMs, steps: steps! }, cast);
+}
 
-  const actions = drawn!.map((action, turn) =>
+/** Turns a walk into a trial, whose faults are not numbered yet. */
+export function buildWalk(
+  input: PlanInput,
+  walk: Walk,
+  cast = withHold(createCast(input, { leader: null }), walk.holdMs),
+): Trial {
+  const { nodes } = input.test;
+  const actions = listActions(walk.steps, { ...cast, nodes }).map((action, turn) =>
     "inject" in action ? { ...action, inject: applySettings(input, action.inject, turn) } : action,
   );
-  return { name: WALK, isWalk: true, actions };
+  return { name: WALK, isWalk: true, lines: formatWalk(walk), actions };
+}
+
+/** Returns null for a script, and for a walk of a run that did not record its steps. */
+export function readWalk({ lines }: Trial, { test }: PlanInput): Walk | null {
+  const walk = lines && parseWalk(lines, test.nodes);
+  return walk?.ok ? walk.value : null;
+}
+
+/**
+ * Turns a walk that is for each node into as many walks, in which the nodes change places. The
+ * names of their faults begin with the turn, as in `2/w1f3`. Other trials stay as they are.
+ */
+export function listTurns(trial: Trial, place: number, input: PlanInput): readonly Trial[] {
+  const { nodes } = input.test;
+  const walk = readWalk(trial, input);
+  if (!walk?.isForEachNode) return [trial];
+
+  return nodes.map((_, turn) => {
+    const rename = (node: string) => nodes[(nodes.indexOf(node) + turn) % nodes.length]!;
+    const steps = walk.steps.map((step) => ({
+      ...step,
+      away: step.away.map(rename),
+      present: step.present.map(rename),
+      restarts: step.restarts.map(rename),
+    }));
+    const renamed = buildWalk(input, { holdMs: walk.holdMs, steps });
+    return createNumbering(`${turn + 1}/w${place + 1}f`)({ ...trial, ...renamed });
+  });
 }
 
 /**
@@ -205,12 +220,12 @@ function describeSteps(input: PlanInput, { failover }: Cast): fc.Arbitrary<reado
   const kinds = listWalkKinds(input);
   const minority = Math.max(1, nodes.length - majorityOf(nodes.length));
 
-  const ways = listByWeight(WAYS, ({ faults }: Way) =>
+  const ways = listByWeight(WAYS, ({ faults }) =>
     faults({ away: [], present: [] }).every(({ f }) => kinds.includes(f)),
   );
   // To hold messages is to cut their links.
   const canCount = kinds.includes("partition") && input.database.support.faults.countsMessages;
-  const ends = listByWeight(ENDS, (end: End) =>
+  const ends = listByWeight(ENDS, (end) =>
     end === ENDS["every key"] ? failover?.ms !== null : !end.countsMessages || canCount === true,
   );
 
@@ -219,7 +234,7 @@ function describeSteps(input: PlanInput, { failover }: Cast): fc.Arbitrary<reado
     absent: someOf([1, minority]),
     // A start costs as much processor time as several steps without one.
     hasRestart: someOf([false, false, false, false, false, kinds.includes("kill")]),
-    latency: someOf(kinds.includes("delay") ? LATENCIES : [0]),
+    latency: someOf(kinds.includes("delay") ? [0, 0, ...Object.values(LATENCIES)] : [0]),
     absentWrites: someOf([0, 1, 1, 3, 8]),
     until: someOf(ends),
     reads: someOf([0, 6, 6]),
@@ -241,12 +256,28 @@ function describeSteps(input: PlanInput, { failover }: Cast): fc.Arbitrary<reado
     .map(alternateNodes);
 }
 
+/** `nodes` are in a drawn order, and the first `absent` of them are taken away. */
+type DrawnStep = Omit<Step, keyof Sides> & {
+  readonly nodes: readonly string[];
+  readonly absent: number;
+};
+
 /** Taking the same node away again would change nothing, so such a step gets other nodes. */
-function alternateNodes(steps: readonly Step[]): readonly Step[] {
+function alternateNodes(steps: readonly DrawnStep[]): readonly Step[] {
   const result: Step[] = [];
-  for (const step of steps) {
-    const isRepeated = step.nodes[0] === result.at(-1)?.nodes[0];
-    result.push(isRepeated ? { ...step, nodes: step.nodes.toReversed() } : step);
+  for (const { nodes, absent, ...step } of steps) {
+    const ordered = nodes[0] === result.at(-1)?.away[0] ? nodes.toReversed() : nodes;
+    const way = WAYS[step.way];
+    const until = way.needsWrite ? "write" : step.until;
+    const end = ENDS[until];
+    result.push({
+      ...step,
+      away: ordered.slice(0, absent),
+      present: ordered.slice(absent),
+      until,
+      // While messages are held, no read could be answered.
+      reads: end.countsMessages ? 0 : step.reads,
+    });
   }
   return result;
 }
@@ -277,10 +308,9 @@ function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
   };
 
   for (const step of steps) {
-    const way: Way = WAYS[step.way];
-    const end: End = ENDS[way.needsWrite ? "write" : step.until];
-    const away = step.nodes.slice(0, step.absent);
-    const present = step.nodes.slice(step.absent);
+    const way = WAYS[step.way];
+    const end = ENDS[step.until];
+    const { away, present } = step;
 
     const delays = step.latency === 0 ? [] : [slowLinks(cast, nodes, toMs(step.latency))];
     const faults = [...way.faults({ away, present }), ...delays];
@@ -292,47 +322,21 @@ function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
     // The first election may end in a tie, so there is time for a second.
     const limitMs = way.isPartial || failover?.ms === null ? holdMs : 2 * holdMs;
     if (step.absentWrites > 0) actions.push({ send: "write", to: away, count: step.absentWrites });
-    actions.push(...end.actions({ ...step, away, present }, { holdMs, limitMs }));
+    actions.push(...end.actions(step, { holdMs, limitMs }));
 
     // Both sides are asked for the latest write. A paused node finds that request as it wakes up.
     actions.push({ send: "read-latest", to: nodes, count: nodes.length, limitMs: toMs(ARRIVAL) });
     changeTo(faults.filter(({ f }) => f !== "pause"));
-    if (step.reads > 0 && !end.countsMessages) {
+    if (step.reads > 0) {
       actions.push({ send: "read", to: present, count: step.reads, limitMs: toMs(ANSWERS) });
     }
   }
   return actions;
 }
 
-/**
- * For each step of a walk, the positions of the actions that it needs: the beginning of the walk,
- * its requests, and both ends of its faults. The actions of any of the steps are a walk again.
- */
-export function findSteps(actions: readonly Action[]): readonly (readonly number[])[] {
-  const findEnds = (begin: number, name: string): readonly number[] => {
-    const end = actions.findIndex((one, i) => i > begin && "revert" in one && one.revert === name);
-    return end < 0 ? [begin] : [begin, end];
-  };
-
-  const beginning: number[] = [];
-  const steps: number[][] = [];
-  const active = new Map<string, readonly number[]>();
-  let isComplete = true;
-  for (const [i, action] of actions.entries()) {
-    if ("inject" in action) {
-      if (isComplete) steps.push([...beginning]);
-      isComplete = false;
-      active.set(action.as, findEnds(i, action.as));
-      steps.at(-1)!.push(...active.get(action.as)!);
-    } else if ("revert" in action) {
-      active.delete(action.revert);
-    } else {
-      (steps.at(-1) ?? beginning).push(i, ...[...active.values()].flat());
-      isComplete ||= "send" in action && action.send === "read-latest";
-    }
-  }
-  return steps.length === 0 ? [beginning] : steps;
-}
+/** The number of the step, from 0, in which the action of a walk at this position is. */
+export const findStep = ({ actions }: Trial, position: number): number =>
+  actions.slice(0, position).filter((one) => "send" in one && one.send === "read-latest").length;
 
 /** Gives a fault the signal or the kind of cut that the test asks for. */
 function applySettings(input: PlanInput, fault: Fault, turn: number): Fault {

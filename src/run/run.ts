@@ -176,8 +176,8 @@ async function runInDirectory(
     if (isClean) rmSync(join(dir, "data"), { recursive: true, force: true });
   }
 
-  // The page of a suite lists the clusters that share the trials of a test.
-  if (runnable.pickTrial === undefined) updateIndex(out, observer);
+  // A search with many runs has a page of its own.
+  if (runnable.pickTrial === undefined && !options.isAdditional) updateIndex(out, observer);
   const mistakes = listModelMistakes(judged.verdict);
   if (mistakes.length > 0) {
     throw new UsageError("the test has a mistake, so the database was not judged:", mistakes);

@@ -5,11 +5,12 @@ import { diagnose } from "../../src/diagnosis/violations.js";
 import { runTest } from "../../src/config/run-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { Runner } from "../../src/batch/runner.js";
-import { findHit, repeatTest, type Tally } from "../../src/batch/shrink/repeat-test.js";
+import { createRerunLoop } from "../../src/batch/shrink/repeat-test.js";
 import { planReference } from "../config/plan-test.js";
-import { findShortestSeries, listEpisodes } from "../../src/batch/shrink/fewer-trials.js";
+import { listEpisodes } from "../../src/batch/shrink/fewer-trials.js";
 import { createPlan } from "../../src/config/choose-plan.js";
-import type { Trial } from "../../src/core/trial.js";
+import { makeReruns } from "../../src/batch/shrink/reruns.js";
+import { freshDir } from "../cli/kvtest.js";
 
 const neverAborted = new AbortController().signal;
 const runner = new Runner({ label: "planted bugs", signal: neverAborted });
@@ -34,16 +35,18 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
   const proof = events.filter(({ kind }) => kind === "proof").map(({ operation }) => operation);
   expect(new Set(proof)).toEqual(new Set(finding.violation.operations));
 
-  const isEnough = ({ same, all }: Tally) => same > 0 || all >= 4;
-  const reproduces = async (written: readonly Trial[], planned = broken) => {
-    const reruns = await repeatTest(
-      { ...planned, written },
-      { runner, violation, kept: null, isEnough },
-    );
-    return findHit(reruns) !== undefined;
-  };
-  const series = (await findShortestSeries({ trials, reproduces, isOver: () => false }))!;
+  const { shortest } = await makeReruns({
+    planned: broken,
+    trials: trials.slice(0, violation.trial + 1),
+    lastFaults: violation.lastFaults,
+    before: null,
+    failFast: false,
+    rerunsMax: 4,
+    repeat: createRerunLoop(broken, { runner, violation, kept: { out: freshDir() }, jobs: 1 }),
+  });
+  const { series, hit } = shortest!;
+  expect(listEpisodes(series, broken).length).toBeLessThanOrEqual(2);
 
-  expect(listEpisodes(series).length).toBeLessThan(listEpisodes(trials).length / 2);
-  expect(await reproduces(series, planReference(options))).toBe(false);
+  const correct = { ...planReference(options, hit.seed), written: series };
+  expect(summarizeOutcome(await runTest(correct, { out: null })).violations).toEqual([]);
 });

@@ -1,16 +1,20 @@
 /** Makes reruns whose results a test dictates. */
 
 import { type RerunsInput, makeReruns } from "../../src/batch/shrink/reruns.js";
-import { type Rerun, countResults } from "../../src/batch/shrink/repeat-test.js";
+import type { Rerun } from "../../src/batch/shrink/repeat-test.js";
 import type { Trial } from "../../src/core/trial.js";
+import { planReference } from "../config/plan-test.js";
 import { wait } from "../../src/plan/cast.js";
 
 export const TRIALS = ["a", "b", "c", "d"].map((name): Trial => ({ name, actions: [wait(9)] }));
+export const PLANNED = planReference({ simulate: true, mode: "raft", nodes: 3 });
 const RESULTS = { s: "same", o: "other", p: "passed", m: "missed", u: "unknown" } as const;
 
 export type RerunResult = Rerun["result"];
 export type Script = Partial<RerunsInput> & {
   readonly rerun?: (series: readonly Trial[]) => Promise<RerunResult>;
+  /** So many reruns are in progress at once. Default: 1. */
+  readonly clusters?: number;
   /** The situations of the reruns, again and again, in place of those that the letters say. */
   readonly seen?: readonly Rerun["situations"][];
 };
@@ -19,23 +23,37 @@ export type Script = Partial<RerunsInput> & {
  * The reruns end as these letters say, again and again. "!" is an interruption. All go through a
  * conflict, and those with a capital letter through a failover too.
  */
-export function play(letters: string, { rerun, seen, ...input }: Script = {}) {
+export function play(letters: string, { rerun, seen, clusters = 1, ...input }: Script = {}) {
   let count = 0;
-  const repeat: RerunsInput["repeat"] = async (series, { earlier, isEnough }) => {
-    const reruns = [...earlier];
-    while (!isEnough(countResults(reruns))) {
+  const repeat: RerunsInput["repeat"] = async ({ take, finish }) => {
+    const running: (readonly Trial[])[] = [];
+    for (;;) {
+      const taken = running.length < clusters ? take() : undefined;
+      if (taken !== undefined) {
+        running.push(taken);
+        continue;
+      }
+      const series = running.shift();
+      if (series === undefined) return true;
+
       // No timeout could end this loop, because it never waits for a timer.
       if (count === 1000) throw new Error("the reruns do not end");
 
       const letter = letters[count++ % letters.length] ?? "";
       const result =
         (await rerun?.(series)) ?? RESULTS[letter.toLowerCase() as keyof typeof RESULTS];
-      if (result === undefined) break;
+      if (result === undefined) return false;
       const ofLetter = /[A-Z]/.test(letter) ? ["conflict", "failover"] : ["conflict"];
-      const situations = seen ? seen[reruns.length % seen.length] : ofLetter;
-      reruns.push({ result, situations, text: "", seed: 0, dir: null });
+      const situations = seen ? seen[(count - 1) % seen.length] : ofLetter;
+      if (!finish(series, { result, situations, text: "", seed: 0, dir: null })) return false;
     }
-    return reruns;
   };
-  return makeReruns({ trials: TRIALS, before: null, failFast: false, repeat, ...input });
+  return makeReruns({
+    planned: PLANNED,
+    trials: TRIALS,
+    before: null,
+    failFast: false,
+    repeat,
+    ...input,
+  });
 }

@@ -12,6 +12,7 @@ import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { freshDir } from "../cli/kvtest.js";
+import { createNumbering } from "../../src/plan/written-plan.js";
 import { oneIn } from "../long-tests.js";
 
 const dir = freshDir();
@@ -24,7 +25,7 @@ async function write(planned: PlannedTest) {
   const rateFile = join(dir, "rate.json");
   writeFileSync(rateFile, JSON.stringify(rate));
   const written = await writeRegressionTest({ planned, title: "data was lost", rate, rateFile });
-  if (written !== null) copyFileSync(rateFile, join(dir, written.trialsFile));
+  if (written?.trialsFile) copyFileSync(rateFile, join(dir, written.trialsFile));
   return written;
 }
 
@@ -121,5 +122,6 @@ test("a walk keeps its actions, which another seed would draw differently", asyn
   const planned = await planWithSuite("database: etcd", { trials: "walk" });
   const [, kept] = await load(["database: etcd", ...(await write(planned))!.lines].join("\n"));
 
-  expect(kept!.planned.written).toEqual(createPlan(planned).known.slice(-1));
+  expect(kept!.planned.written).toEqual(createPlan(planned).known.slice(-1).map(createNumbering()));
+  expect(kept!.planned.test.nemesis.script).toMatch(/^walk with waits of/);
 });

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { type RunOutcome, summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { withRunner } from "../../src/batch/runner.js";
-import { judgeRerun, type Rerun, repeatTest } from "../../src/batch/shrink/repeat-test.js";
+import { createRerunLoop, judgeRerun, type Rerun } from "../../src/batch/shrink/repeat-test.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 import { runTest } from "../../src/config/run-test.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
@@ -76,13 +77,20 @@ test("each rerun has the next seed, also when it continues earlier reruns", asyn
   const planned = planReference(options, 7);
   const violation = (await simulate(options)).violations[0]!;
   const kept = { out: freshDir() };
-  const earlier: Rerun[] = [{ result: "passed", text: "", seed: 7, dir: null }];
+  const series = createPlan(planned).known;
+  const reruns: Rerun[] = [];
 
-  const reruns = await withRunner(
-    { label: "reruns", signal: new AbortController().signal },
-    (runner) =>
-      repeatTest(planned, { runner, violation, kept, earlier, isEnough: ({ all }) => all >= 3 }),
-  );
+  await withRunner({ label: "reruns", signal: new AbortController().signal }, async (runner) => {
+    // The first rerun is no hit, so that the second one keeps its folder.
+    const listFindings = ({ violations }: RunOutcome) => (reruns.length === 0 ? [] : violations);
+    const repeat = createRerunLoop(planned, { runner, violation, kept, jobs: 1, listFindings });
+    for (const count of [1, 3]) {
+      await repeat({
+        take: () => (reruns.length < count ? series : undefined),
+        finish: (_, rerun) => reruns.push(rerun!) > 0,
+      });
+    }
+  });
 
   expect(reruns.map(({ seed }) => seed)).toEqual([7, 8, 9]);
   // The folder shows that the seed has reached the run itself.

@@ -78,7 +78,9 @@ test("the runs of a search share a worker", async () => {
   await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
     const seen = new Set<number>();
     const onLateness = () => listWorkers().forEach((pid) => seen.add(pid));
-    const runs = [1, 2].map(() => runner.evaluate({ ...request, onLateness }, "outcome"));
+    const runs = [1, 2].map(() =>
+      runner.evaluate({ ...request, onLateness, isOneOfMany: true }, "outcome"),
+    );
 
     expect((await Promise.all(runs)).map((run) => run?.result?.status)).toEqual(["valid", "valid"]);
     expect(seen.size).toBe(Math.min(2, workersMax));

@@ -3,7 +3,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { findShortestSeries } from "../../src/batch/shrink/fewer-trials.js";
+import { play } from "../batch/play-reruns.js";
 import { loadDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/plan.js";
@@ -196,9 +196,10 @@ test("the shortest series has only the trials that a violation needs", async () 
   const trials = "abcdefg".split("").map((name): Trial => ({ name, actions: [wait(9)] }));
   const nameTrials = (series: readonly Trial[]) => series.map(({ name }) => name).join("");
   const shorten = async (needed: RegExp) => {
-    const reproduces = async (one: readonly Trial[]) => needed.test(nameTrials(one));
-    const found = await findShortestSeries({ trials, reproduces, isOver: () => false });
-    return found && nameTrials(found);
+    const rerun = async (one: readonly Trial[]) =>
+      needed.test(nameTrials(one)) ? "same" : "passed";
+    const { shortest } = await play("", { trials, rerun });
+    return shortest && nameTrials(shortest.series);
   };
   expect(await Promise.all([/g/, /d.*g/, /b/, /h/].map(shorten))).toEqual(["g", "dg", "b", null]);
 });

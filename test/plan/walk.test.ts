@@ -1,14 +1,14 @@
 /** What walks are drawn, and what they show on simulated stores. */
 
-import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { runTest } from "../../src/config/run-test.js";
-import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
+import { listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
 import { findReached } from "../../src/diagnosis/outline.js";
-import { findSteps } from "../../src/plan/walk.js";
-import { createNumbering } from "../../src/plan/written-plan.js";
+import { buildWalk } from "../../src/plan/walk.js";
+import { parseWalk } from "../../src/plan/walk-text.js";
+import { requireValue } from "../../src/core/usage-error.js";
 import { planReference } from "../config/plan-test.js";
 import { planStore } from "./plan-store.js";
 
@@ -23,18 +23,6 @@ function drawWalks(planned: PlannedTest, failoverMs?: number): readonly Trial[] 
 const listActions = (walks: readonly Trial[]) => walks.flatMap(({ actions }) => actions);
 const listKinds = (walks: readonly Trial[]): string =>
   [...new Set(listFaults(walks).map(({ fault }) => fault.f))].sort().join();
-
-/** Each request of a walk, with the names of the faults that are in effect when it is sent. */
-function listRequests(actions: readonly Action[]): ReadonlyMap<Action, readonly string[]> {
-  const active = new Set<string>();
-  const requests = new Map<Action, readonly string[]>();
-  for (const action of actions) {
-    if ("inject" in action) active.add(action.as);
-    else if ("revert" in action) expect(active.delete(action.revert)).toBe(true);
-    else requests.set(action, [...active]);
-  }
-  return requests;
-}
 
 test("the seed and the number decide a walk, which is plain data", async () => {
   const draw = async (seed: number) => drawWalks(await planStore({}, undefined, seed));
@@ -89,20 +77,32 @@ test("where kvtest does not carry the traffic, walks count no messages, and the 
   expect(arrange(await planStore({})).untested).not.toContainEqual(UNCOUNTED_MESSAGES);
 });
 
-test("whichever steps are left out, the requests of the others meet the same faults", async () => {
-  for (const { actions } of drawWalks(await planStore({})).map(createNumbering())) {
-    const steps = findSteps(actions);
-    expect([steps.length, new Set(steps.flat()).size]).toEqual([10, actions.length]);
-
-    const original = listRequests(actions);
-    const keepsFaults = (kept: typeof steps): void => {
-      const shorter = actions.filter((_, i) => kept.some((step) => step.includes(i)));
-      for (const [request, faults] of listRequests(shorter)) {
-        expect(faults).toEqual(original.get(request));
-      }
-    };
-    fc.assert(fc.property(fc.subarray([...steps]), keepsFaults), { numRuns: 3 });
+test.each([3, 5])("the lines of a walk on %d nodes give the same walk again", async (nodes) => {
+  const planned = await planStore({}, { nodes, trials: "all" });
+  for (const walk of drawWalks(planned)) {
+    const read = requireValue(parseWalk(walk.lines!, planned.test.nodes), "invalid walk:");
+    expect(buildWalk(planned, read)).toEqual(walk);
   }
+});
+
+const planWalk = (steps: string) =>
+  planReference({ simulate: true, nodes: 3, faults: `walk with waits of 1000ms; ${steps}` });
+
+test("a written walk can be repeated for each node", () => {
+  const { known } = createPlan(planWalk("n1 killed, until write at n2 n3; again for each node"));
+
+  expect(listFaults(known).map(({ fault }) => fault)).toEqual(
+    ["n1", "n2", "n3"].map((node) => ({ f: "kill", who: [node] })),
+  );
+});
+
+test.each([
+  ["", "and then steps"],
+  ["n1 isolated, until write at n2 n3", "WAY is one of: cut off"],
+  ["n1 cut off, until write at n1 n2", "expected only the nodes n1 n2 n3"],
+  ["n1 cut off, restart n4, until write at n2 n3", "expected only the nodes n1 n2 n3"],
+])("a walk with the steps %j is refused", (steps, problem) => {
+  expect(() => planWalk(steps)).toThrow(problem);
 });
 
 const simulate = (options: object) =>

@@ -111,7 +111,12 @@ const repeatSchema = z.object({
    * number of trials of the original run. `runs` and `recurred` count the runs of this series.
    */
   shortest: z
-    .object({ trials: z.array(z.string()), of: countSchema, command: z.string() })
+    .object({
+      trials: z.array(z.string()),
+      of: countSchema,
+      command: z.string(),
+      finding: violation.optional(),
+    })
     .nullable(),
   tookMs: z.number(),
 });

@@ -13,7 +13,6 @@ import { formatLikeCommand } from "../../config/run-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import { hideInOptions, hideInCommand } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
-import type { Trial } from "../../core/trial.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import {
   type CampaignBudget,
@@ -31,12 +30,12 @@ import {
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { isViolation, type RunOutcome, sumExercised } from "./run-outcome.js";
-import { type Rerun, findHit, removeFolders, repeatTest } from "../shrink/repeat-test.js";
+import { type Rerun, createRerunLoop, removeFolders } from "../shrink/repeat-test.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
-import { type RerunsInput, makeReruns } from "../shrink/reruns.js";
+import { makeReruns } from "../shrink/reruns.js";
 
 export interface CampaignTest {
   readonly name: string;
@@ -51,7 +50,10 @@ export interface CampaignTest {
 }
 
 export interface CampaignRun
-  extends Pick<RunRequest, "mayShareCluster" | "usesLearned" | "onWaiting" | "onLateness"> {
+  extends Pick<
+    RunRequest,
+    "mayShareCluster" | "usesLearned" | "isOneOfMany" | "onWaiting" | "onLateness"
+  > {
   readonly test: PlannedTest;
   /** The command with which the user can repeat the run. */
   readonly command: string;
@@ -309,6 +311,8 @@ class PartRun {
 
     // One failure of each kind is repeated, to find the trials that are needed for it.
     const findings = this.#listUnrepeated();
+    // The reruns of a real database take all clusters, so its findings take turns.
+    if (findings.some(({ progress }) => !progress.test.simulated)) this.#scheduler.resize(1);
     const untilMs = this.#spentMs + REPEAT_SHARE * (budget.forMs ?? Infinity);
     await this.#scheduler.run(
       () => findings.shift(),
@@ -398,6 +402,7 @@ class PartRun {
       ...run,
       mayShareCluster,
       usesLearned: test.drawn,
+      isOneOfMany: true,
       onLateness: (ms) => running.has(job) && running.set(job, ms),
       onWaiting: () => {
         running.delete(job);
@@ -423,7 +428,7 @@ class PartRun {
    * often that does.
    */
   async #repeat({ test }: TestProgress, failure: CampaignFailure, untilMs: number): Promise<void> {
-    const { signal, onProgress } = this.#options;
+    const { signal, onProgress, jobs } = this.#options;
     const { title, seed } = failure;
     const drawn = test.plan(failure);
 
@@ -435,36 +440,33 @@ class PartRun {
     const trials = recorded?.ok === true ? recorded.value.written : null;
     if (trials === null) return;
 
-    const isOver = (): boolean => signal.aborted || this.#spentMs >= untilMs;
     const like = formatLikeCommand(drawn.test);
-    const rerunsBySeries = new Map<readonly Trial[], readonly Rerun[]>();
-    const rerun: RerunsInput["repeat"] = async (written, { earlier, isEnough }) => {
-      const reruns = await repeatTest(
-        { ...drawn.test, written },
-        {
-          earlier,
-          runner: this.#runner,
-          violation: failure,
-          kept: { out: this.#runsFolder, command: like },
-          usesLearned: true,
-          stop: this.#overdue,
-          listFindings: (outcome) => listFindings(test, outcome),
-          isEnough: (tally) => isEnough(tally) || (tally.all > 0 && isOver()),
-        },
-      );
-      rerunsBySeries.set(written, reruns);
-      return reruns;
-    };
-    const { series, tally } = await makeReruns({
+    const everyRerun: Rerun[] = [];
+    const {
+      series,
+      tally,
+      shortest: found,
+    } = await makeReruns({
+      planned: drawn.test,
       trials: trials.slice(0, failure.trial + 1),
+      lastFaults: failure.lastFaults,
       before: null,
-      repeat: rerun,
+      repeat: createRerunLoop(drawn.test, {
+        runner: this.#runner,
+        violation: failure,
+        kept: { out: this.#runsFolder, command: like },
+        jobs: test.simulated ? 1 : jobs,
+        usesLearned: true,
+        stop: this.#overdue,
+        isLate: () => this.#spentMs >= untilMs,
+        listFindings: (outcome) => listFindings(test, outcome),
+        onRerun: (rerun) => everyRerun.push(rerun),
+      }),
       failFast: false,
       rerunsMax: TRIES[test.simulated ? "simulated" : "real"],
     });
 
-    const everyRerun = [...rerunsBySeries.values()].flat();
-    const hitDir = findHit(rerunsBySeries.get(series) ?? [])?.dir;
+    const hitDir = found?.hit.dir;
     removeFolders(everyRerun.filter((one) => one.dir !== hitDir));
     if (signal.aborted || tally.all === 0) return;
 
@@ -473,6 +475,7 @@ class PartRun {
           trials: series.map(({ name }) => name),
           of: trials.length,
           command: appendDirectory(like, hitDir),
+          finding: found.hit.finding,
         }
       : null;
     const index = this.#progress.findIndex((one) => one.test === test);
@@ -600,15 +603,7 @@ class PartRun {
     run: CampaignRun,
     isKept = !test.simulated,
   ): Promise<Ended | null> {
-    const {
-      test: planned,
-      command,
-      suite,
-      mayShareCluster,
-      usesLearned,
-      onWaiting,
-      onLateness,
-    } = run;
+    const { test: planned, command, suite, usesLearned, ...sharing } = run;
     const like = formatLikeCommand(planned);
     const out = this.#runsFolder;
     // After a violation the cluster may be broken, so a run on a new one is more useful.
@@ -619,11 +614,7 @@ class PartRun {
     const stop = test.simulated
       ? undefined
       : AbortSignal.any([this.#scheduler.signal, this.#overdue]);
-    let ended = await this.#runner.evaluate(
-      { ...request, mayShareCluster, onWaiting, onLateness },
-      "outcome",
-      stop,
-    );
+    let ended = await this.#runner.evaluate({ ...request, ...sharing }, "outcome", stop);
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
     if (ended?.result === null && test.drawn && !test.simulated) {
       ended = await this.#runner.evaluate(request, "outcome", stop);

@@ -14,7 +14,7 @@ import type { Evidence, Labelled, Search, SearchedTest } from "../search-page.js
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";
 import { type CampaignReport, type TestReport, type ViolationReport } from "./campaign-report.js";
 import { judgeCampaign, listOpenQuestions, listRepeated } from "./judge-campaign.js";
-import { type Exercised, sumExercised } from "./run-outcome.js";
+import { type Exercised, type FoundViolation, formatFound, sumExercised } from "./run-outcome.js";
 
 export function describeSearch(report: CampaignReport): Search {
   const { header, parts, runs, costMs, tests } = report;
@@ -325,11 +325,15 @@ function describeTest({ commits, known }: CampaignReport, test: TestReport): Sea
   };
 }
 
+const findSimplest = ({ repeated, failures }: ViolationReport): FoundViolation =>
+  repeated?.shortest?.finding ??
+  failures.toSorted((a, b) => a.picture.length - b.picture.length)[0]!;
+
 function describeFinding(test: TestReport, found: ViolationReport): Evidence {
   const { title, failures, repeated, firstCommit, lastCommit } = found;
   // A finding is made from its failures, so it has at least one.
   const first = failures[0]!;
-  const simplest = failures.toSorted((a, b) => a.picture.length - b.picture.length)[0]!;
+  const simplest = findSimplest(found);
 
   const commands: Labelled[] = [[`To repeat it, in ${formatCost(first.costMs)}`, first.command]];
   if (repeated?.shortest) {
@@ -370,6 +374,7 @@ function formatTest(report: CampaignReport, test: TestReport, width: number): re
     if (first !== undefined) lines.push(`      ${first.command}`);
     const shortest = found.repeated?.shortest;
     if (shortest) lines.push(`      ${describeShortest(shortest)}`, `      ${shortest.command}`);
+    lines.push("", ...formatFound(findSimplest(found)).map((line) => line && `      ${line}`));
   }
   return lines;
 }

@@ -12,7 +12,13 @@ import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
 import { listTrials, markLoad } from "../../../checker/run/run-record.js";
 import { reachedSchema } from "../../../checker/run/situation-count.js";
 import { sumReached } from "../../../checker/run/situations.js";
-import { describeExample, describeRest, drawPicture } from "../../diagnosis/diagnosis-text.js";
+import {
+  describeExample,
+  describeRest,
+  drawFinding,
+  wrap,
+} from "../../diagnosis/diagnosis-text.js";
+import { escapeInvisible } from "../../diagnosis/format.js";
 import { findReached } from "../../diagnosis/outline.js";
 import { explainPattern } from "../../diagnosis/patterns.js";
 import { diagnose, type Violation } from "../../diagnosis/violations.js";
@@ -31,6 +37,8 @@ export const violation = z.object({
   picture: z.array(z.string()),
   /** Index of the trial in which it showed. */
   trial: z.int().nonnegative(),
+  /** For each operation of the counterexample, the id of the last fault that began before it. */
+  lastFaults: z.array(z.string()).optional(),
 });
 export type FoundViolation = Readonly<z.output<typeof violation>>;
 
@@ -119,6 +127,12 @@ export interface RunOutcome {
 
 const PICTURE_COLUMNS = 80;
 
+/** Formats a violation for the terminal, followed by an empty line. */
+export const formatFound = ({ cause, picture }: FoundViolation): readonly string[] =>
+  [wrap(cause, PICTURE_COLUMNS), picture]
+    .filter((lines) => lines.length > 0)
+    .flatMap((lines) => [...lines.map(escapeInvisible), ""]);
+
 export function summarizeOutcome(run: JudgedHistory): RunOutcome {
   const { history, verdict } = run;
   const isUnknown = verdict.status === "unknown";
@@ -127,7 +141,7 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
   );
   const missingEvidence = expected.find((one) => isEvidence(one) && one.status === "unknown");
   const notRecovered = expected.find((one) => findDetails([one], NO_RECOVERY)?.recovered === false);
-  const violations = describeViolations(history, verdict);
+  const violations = describeViolations(run);
 
   return {
     stall:
@@ -149,7 +163,11 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
   };
 }
 
-function describeViolations(history: History, verdict: RunVerdict): readonly FoundViolation[] {
+function describeViolations({
+  history,
+  verdict,
+  config,
+}: JudgedHistory): readonly FoundViolation[] {
   if (verdict.status !== "invalid") return [];
 
   // A violation without a time is about the whole run, and so shows in the last trial.
@@ -159,15 +177,19 @@ function describeViolations(history: History, verdict: RunVerdict): readonly Fou
       listTrials(history).findLastIndex(({ fromMs }) => time === 0 || fromMs <= time / 1e6),
     );
 
-  const { violations, symptoms } = diagnose({ history, verdict });
-  return violations.map(({ violation, picture }, i) => ({
+  const findLastFault = (operation: number): string | undefined =>
+    history.faults.findLast(({ phase, index }) => phase === "begin" && index < operation)?.fault;
+
+  const { violations, symptoms } = diagnose({ history, verdict, config });
+  return violations.map(({ violation, picture, story }, i) => ({
     checker: violation.checker,
     // Findings are grouped by title, so the title must not depend on the counts of one run.
     title: explainPattern(violation.pattern).title,
     symptoms: [...symptoms[i]!],
-    cause: `${describeExample(violation)} ${describeRest(violation)}`,
-    picture: [...drawPicture(picture, PICTURE_COLUMNS)],
+    cause: `${describeExample({ ...violation, why: (story ?? violation).why })} ${describeRest(violation)}`,
+    picture: [...drawFinding({ violation, picture, story }, PICTURE_COLUMNS)],
     trial: findTrial(violation),
+    lastFaults: [...new Set(violation.operations.flatMap((one) => findLastFault(one) ?? []))],
   }));
 }
 

@@ -22,6 +22,10 @@ export interface Attempt {
   readonly because: string;
   /** Its defects with their pictures, and the table of its trials, as lines. */
   readonly details: readonly string[];
+  /** Whether its first violation showed in a walk. */
+  readonly hasStory?: boolean;
+  /** The shortest walk that showed the violation again: its story, and the folder of its run. */
+  readonly shrunk?: { readonly story: readonly string[]; readonly dir: string | null };
   /** The failures that nodes have logged, in a sentence for each cluster that has any. */
   readonly logged: readonly string[];
   /** Absent when the run failed. */

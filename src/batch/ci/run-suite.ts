@@ -1,7 +1,7 @@
 /** Runs the tests of a suite one after another and decides their outcomes. */
 
 import { mkdirSync } from "node:fs";
-import { relative, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDetails } from "../../../checker/details.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
@@ -11,10 +11,11 @@ import { createPlan } from "../../config/choose-plan.js";
 import { requirePlan } from "../../config/plan.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import type { SuiteTest } from "../../config/suite.js";
-import type { RunObserver } from "../../core/observer.js";
+import { readRecordedTest } from "../../config/recorded.js";
+import { completeObserver, type RunObserver } from "../../core/observer.js";
 import { hideInCommand } from "../../core/secrets.js";
 import { chooseCommand } from "../../core/test-spec.js";
-import { UsageError } from "../../core/usage-error.js";
+import { requireValue, UsageError } from "../../core/usage-error.js";
 import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
 import {
   describeLoad,
@@ -26,7 +27,7 @@ import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import type { RunResult } from "../../run/result.js";
-import { isContained, type Runner, withRunner } from "../runner.js";
+import { limitJobs, type Runner, withRunner } from "../runner.js";
 import {
   type Attempt,
   countsIfInterrupted,
@@ -35,6 +36,8 @@ import {
   shouldRetry,
   type TestOutcome,
 } from "./policy.js";
+import { repeatViolation } from "../shrink/repeat-violation.js";
+import type { RerunProgress } from "../shrink/reruns.js";
 import { type Sharing, shareTrials } from "./share-trials.js";
 import { describeRunError } from "../../config/worker.js";
 
@@ -55,6 +58,9 @@ export interface TestResult {
 interface SuiteObserver {
   begin(test: SuiteTest, index: number, attempt: number): void;
   end(result: TestResult): void;
+  /** Called after `end`, while and when a walk of that test is shrunk. */
+  shrinking(progress: RerunProgress): void;
+  shrunk(shrunk: NonNullable<Attempt["shrunk"]>): void;
 }
 
 export interface SelectedTest extends Pick<Sharing, "isWanted"> {
@@ -122,10 +128,14 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
   const results: TestResult[] = [];
   for (const { index, test, isWanted } of options.tests) {
     const attempts: Attempt[] = [];
+    let leftMs = 0;
+    const mayShrink =
+      test.expected === "valid" && !options.failFast && !test.planned.test.database.isAttached;
+    const onFailedWalk = mayShrink ? (ms: number) => (leftMs = ms) : undefined;
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
       const attempt = await runAttempt(
-        { runner, test, isWanted, earlier: attempts.length },
+        { runner, test, isWanted, onFailedWalk, earlier: attempts.length },
         options,
       );
       attempts.push(attempt);
@@ -142,21 +152,59 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
     results.push(result);
     options.observer.end(result);
     if (options.failFast && outcome === "fail") break;
+
+    const canShrink = leftMs > 0 && last.hasStory === true && !options.signal.aborted;
+    const shrunk = canShrink ? await shrinkWalk(test, { ...last, leftMs }, options) : null;
+    if (shrunk !== null) {
+      attempts.splice(-1, 1, { ...last, shrunk });
+      options.observer.shrunk(shrunk);
+    }
   }
   return results;
+}
+
+/** Returns null if no walk has failed again in time. Whatever happens here, the test stays failed. */
+async function shrinkWalk(
+  { planned }: SuiteTest,
+  { dir, command, leftMs }: Attempt & { readonly leftMs: number },
+  options: RunSuiteOptions,
+): Promise<NonNullable<Attempt["shrunk"]> | null> {
+  const { warning } = completeObserver(options.runObserver);
+  const overdue = new AbortController();
+  const timer = setTimeout(() => overdue.abort(), leftMs);
+  try {
+    const { written, test } = requireValue(readRecordedTest(dir!), "cannot read the run:");
+    const { story, shortest } = await repeatViolation({
+      dir: dir!,
+      planned: { ...planned, test: { ...planned.test, seed: test.seed }, written },
+      out: join(dirname(options.clustersDir), "reruns"),
+      command,
+      failFast: false,
+      jobs: options.jobs,
+      signal: AbortSignal.any([options.signal, overdue.signal]),
+      onProgress: (progress) => options.observer.shrinking(progress),
+      observer: { warning },
+    });
+    return story.length === 0 ? null : { story, dir: shortest!.hit.dir };
+  } catch (error) {
+    warning(`the walk was not shrunk: ${describeRunError(error)}`);
+    return null;
+  } finally {
+    clearTimeout(timer);
+  }
 }
 
 /** The width of the counterexamples in the details of an attempt. */
 const DETAIL_COLUMNS = 90;
 
-interface AttemptInput extends Omit<SelectedTest, "index"> {
+interface AttemptInput extends Omit<SelectedTest, "index">, Pick<Sharing, "onFailedWalk"> {
   readonly runner: Runner;
   /** The number of previous attempts. */
   readonly earlier: number;
 }
 
 async function runAttempt(
-  { runner, test, isWanted, earlier }: AttemptInput,
+  { runner, test, isWanted, earlier, onFailedWalk }: AttemptInput,
   options: RunSuiteOptions,
 ): Promise<Attempt> {
   const began = performance.now();
@@ -205,6 +253,7 @@ async function runAttempt(
           canRestart: planned.test.database.isAttached !== true,
           isWanted,
           onProgress,
+          onFailedWalk,
         })
       : [await run()];
 
@@ -230,7 +279,9 @@ async function runAttempt(
 
 /** The worst verdict decides. A defect that several clusters have found is described once. */
 function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
-  const worst = selectDeciding(runs);
+  // A violation in a walk comes first, because it has a story and can be shrunk.
+  const hasStory = ({ violations }: RunResult): boolean => violations[0]?.story !== undefined;
+  const worst = selectDeciding(runs).toSorted((a, b) => Number(hasStory(b)) - Number(hasStory(a)));
   const { dir, config, verdict } = worst[0]!;
   const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
   const violations = worst
@@ -258,6 +309,7 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   return {
     dir,
     command: chooseCommand(config, judgeWithoutLimits(verdict)),
+    hasStory: hasStory(worst[0]!),
     otherDirs: runs.map((run) => run.dir).filter((other) => other !== dir),
     verdict: missed === "" ? judgeWithoutLimits(verdict) : status,
     ...decideOutcome(test, { status, because: missed || because }),
@@ -309,10 +361,3 @@ function keepFailedTrials(table: TrialTable | null): TrialTable | null {
  */
 export const canShareTrials = ({ test }: PlannedTest): boolean =>
   test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;
-
-/** Returns how many clusters may run at once, or null for as many as the machine has room for. */
-async function limitJobs(planned: PlannedTest, jobs: number | null): Promise<number | null> {
-  const { test } = planned;
-  if (test.database.isAttached === true || test.network === "hosts") return 1;
-  return jobs ?? ((await isContained(planned)) ? null : 1);
-}

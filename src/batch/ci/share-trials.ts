@@ -55,6 +55,8 @@ export interface Sharing extends Pick<RunTestOptions, "signal" | "failFast" | "o
   /** Whether a trial belongs to this part. */
   readonly isWanted: (trial: Trial) => boolean;
   readonly onProgress: (progress: SharedProgress) => void;
+  /** With this, no further walks are drawn once one has failed. It gets the time that they had left. */
+  readonly onFailedWalk?: (leftMs: number) => void;
 }
 
 /** Runs the test on a new cluster, with these options in place of the usual ones. */
@@ -165,6 +167,7 @@ class SharedTest {
   /** When the first cluster no longer needed the machine to itself, so that the walks began. */
   #openedMs: number | null = null;
   #hasAnnounced = false;
+  #hasFailedWalk = false;
 
   constructor(run: RunOnCluster, options: Sharing) {
     this.#run = run;
@@ -175,7 +178,7 @@ class SharedTest {
   get #walkingMs(): number {
     const nowMs = performance.now();
     const leftMs = (this.#openedMs ?? nowMs) + this.#options.forMs - nowMs;
-    return this.#hasWalks ? Math.max(0, Math.floor(leftMs)) : 0;
+    return this.#hasWalks && !this.#hasFailedWalk ? Math.max(0, Math.floor(leftMs)) : 0;
   }
 
   /** The place of a cluster that has ended stays empty, unless that cluster is to be replaced. */
@@ -322,6 +325,12 @@ class SharedTest {
 
     this.#hasAnnounced = true;
     this.#options.observer?.violation?.(text);
+    // A cluster asks for its next trial before it reads the last one back.
+    const { onFailedWalk } = this.#options;
+    if (onFailedWalk && finder.trials.slice(-2).some(({ isWalk }) => isWalk)) {
+      onFailedWalk(this.#walkingMs);
+      this.#hasFailedWalk = true;
+    }
     if (this.#options.failFast !== true) return;
     for (const other of this.clusters) if (other !== finder) other.stop.abort();
     setTimeout(() => finder.stop.abort(), AFTER_PROOF_MS).unref();

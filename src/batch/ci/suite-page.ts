@@ -124,12 +124,28 @@ function describeTest(result: TestResult, suiteDir: string): SearchedTest {
     reports: attempts.flatMap(({ dir }, i) =>
       linkTo(suiteDir, dir, attempts.length > 1 ? `attempt ${i + 1}` : "report"),
     ),
-    evidence: [describeEvidence(result, suiteDir)],
+    evidence: [...describeShrunk(result, suiteDir), describeEvidence(result, suiteDir)],
   };
 }
 
 const linkTo = (suiteDir: string, runDir: string | null, text: string): readonly ReportLink[] =>
   runDir === null ? [] : [{ text, dir: relative(suiteDir, runDir) }];
+
+function describeShrunk({ name, attempts }: TestResult, suiteDir: string): readonly Evidence[] {
+  const { shrunk } = attempts.at(-1)!;
+  if (shrunk === undefined) return [];
+
+  const reports = linkTo(suiteDir, shrunk.dir, "Open the report of this walk");
+  return [
+    {
+      title: `${name}: the shortest walk that failed`,
+      paragraphs: [],
+      diagram: shrunk.story,
+      reports,
+      commands: [],
+    },
+  ];
+}
 
 function describeEvidence({ name, because, attempts }: TestResult, suiteDir: string): Evidence {
   const { outline, outcome, verdict, details, dir, otherDirs, command } = attempts.at(-1)!;

@@ -38,7 +38,8 @@ export function arrangeCircumstances(
 
   const record = readRunRecord(history)!;
   const takeover = createTakeover(trials.at(-1)!, record, planned);
-  if (takeover === null || seen.at(-1)!.includes("failover")) {
+  // A walk has takeovers of its own.
+  if (takeover === null || trials.at(-1)!.isWalk || seen.at(-1)!.includes("failover")) {
     return { trials, situations };
   }
 

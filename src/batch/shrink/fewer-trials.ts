@@ -1,36 +1,62 @@
-/** Finds the shortest series of trials of a run that still shows its violation. */
+/** Proposes series of trials that are smaller than one which has shown a violation. Pure. */
 
-import type { Trial, Action } from "../../core/trial.js";
-import { asyncProperty, check, subarray } from "fast-check";
-import { findSteps } from "../../plan/walk.js";
+import { subarray } from "fast-check";
+import { findStatedFailover } from "../../core/database.js";
+import type { Action, Trial } from "../../core/trial.js";
+import type { PlanInput } from "../../plan/cast.js";
+import { buildWalk, findStep, readWalk } from "../../plan/walk.js";
+import type { Step, Walk } from "../../plan/walk-text.js";
+import { createNumbering } from "../../plan/written-plan.js";
 
-export interface SeriesSearch {
-  /** The trials of the run, up to the trial in which the violation showed. */
-  readonly trials: readonly Trial[];
-  /** Whether a run of these trials shows the violation. */
-  readonly reproduces: (series: readonly Trial[]) => Promise<boolean>;
-  /** Whether to stop trying further series. The first series is always tried. */
-  readonly isOver: () => boolean;
-}
+/** The trials of one rerun. */
+export type Series = readonly Trial[];
 
-/** Each series takes several runs, so the search tries at most so many. */
-const SERIES_MAX = 12;
-
-/** Actions of a trial that need none of its other actions, such as one step of a walk. */
-export interface Episode {
+/** A step of a walk, or actions of a script that need none of its other actions. */
+interface Episode {
   readonly trial: Trial;
-  /** The positions of the actions in the trial. */
+  /** The position of the step in the walk, or those of the actions in the script. */
   readonly positions: readonly number[];
 }
 
-/** Splits walks into steps, and other trials wherever they wait for a recovery from their faults. */
-export const listEpisodes = (trials: readonly Trial[]): readonly Episode[] =>
-  trials.flatMap((trial) =>
-    (trial.isWalk ? findSteps : splitAtRecoveries)(trial.actions).map((positions) => ({
-      trial,
-      positions,
-    })),
-  );
+/** Each proposal takes several reruns, so a list has at most so many. */
+const PROPOSALS_MAX = 12;
+
+const SIMPLIFICATIONS: readonly ((step: Step) => Step)[] = [
+  (step) => ({ ...step, restarts: [] }),
+  (step) => ({ ...step, latency: 0 }),
+  (step) => ({ ...step, reads: 0 }),
+  (step) => ({ ...step, absentWrites: Math.min(1, step.absentWrites) }),
+];
+
+/** Changes each walk of a series, and leaves its scripts as they are. */
+export const changeWalks = (
+  series: Series,
+  input: PlanInput,
+  change: (walk: Walk, trial: Trial) => Partial<Walk>,
+): Series =>
+  series.map((trial, i) => {
+    const walk = readWalk(trial, input);
+    if (walk === null) return trial;
+
+    const changed = buildWalk(input, { ...walk, ...change(walk, trial) });
+    return createNumbering(`w${i + 1}f`)({ ...trial, ...changed });
+  });
+
+/**
+ * A walk mostly needs a certain node to lead, and its steps cost little beside the start of a
+ * cluster. So a single walk is repeated for each node, unless the leader is fixed.
+ */
+export function giveEachNodeTurn(series: Series, input: PlanInput): Series {
+  const isForEachNode = series.length === 1 && findStatedFailover(input.database)?.ms !== null;
+  return changeWalks(series, input, () => ({ isForEachNode }));
+}
+
+/** Splits walks into steps, and scripts wherever they wait for a recovery from their faults. */
+export const listEpisodes = (series: Series, input: PlanInput): readonly Episode[] =>
+  series.flatMap((trial) => {
+    const steps = readWalk(trial, input)?.steps.map((_, i) => [i]);
+    return (steps ?? splitAtRecoveries(trial.actions)).map((positions) => ({ trial, positions }));
+  });
 
 function splitAtRecoveries(actions: readonly Action[]): readonly (readonly number[])[] {
   const parts: number[][] = [[]];
@@ -42,45 +68,82 @@ function splitAtRecoveries(actions: readonly Action[]): readonly (readonly numbe
   return parts;
 }
 
-function joinEpisodes(episodes: readonly Episode[]): readonly Trial[] {
-  return [...new Set(episodes.map(({ trial }) => trial))].map((trial) => {
-    const kept = new Set(episodes.flatMap((one) => (one.trial === trial ? one.positions : [])));
-    return { ...trial, actions: trial.actions.filter((_, i) => kept.has(i)) };
-  });
+function joinEpisodes(episodes: readonly Episode[], input: PlanInput): Series {
+  const keep = <Part>(parts: readonly Part[], trial: Trial): readonly Part[] =>
+    parts.filter((_, i) =>
+      episodes.some((one) => one.trial === trial && one.positions.includes(i)),
+    );
+
+  const series = [...new Set(episodes.map(({ trial }) => trial))].map((trial) =>
+    readWalk(trial, input) ? trial : { ...trial, actions: keep(trial.actions, trial) },
+  );
+  return changeWalks(series, input, ({ steps }, trial) => ({ steps: keep(steps, trial) }));
+}
+
+/** How large a series is. A request that is repeated until it succeeds counts once. */
+export function measureSeries(series: Series, input: PlanInput) {
+  const actions = series.flatMap((trial) => trial.actions);
+  const requests = actions.map((one) => ("send" in one ? one.count : Number("repeat" in one)));
+  return {
+    steps: listEpisodes(series, input).length,
+    requests: requests.reduce((sum, count) => sum + count, 0),
+    actions: actions.length,
+  };
 }
 
 /**
- * Lets fast-check shrink the list of episodes. It begins with the last one alone. Returns null if
- * none of the series that were tried showed the violation.
+ * The parts of a series that are the likeliest to be enough: the steps around the counterexample,
+ * or else the last episode. `lastFaults` are those of a `FoundViolation`.
  */
-export async function findShortestSeries({
-  trials,
-  reproduces,
-  isOver,
-}: SeriesSearch): Promise<readonly Trial[] | null> {
-  const all = [...listEpisodes(trials)];
-  const harmless: (readonly Episode[])[] = [];
-  const found: (readonly Trial[])[] = [];
+export function proposeLikely(
+  series: Series,
+  input: PlanInput,
+  lastFaults: readonly string[] = [],
+): readonly Series[] {
+  const episodes = listEpisodes(series, input);
+  const inProof = lastFaults.flatMap((idWithTurn) => {
+    const id = idWithTurn.split("/").at(-1);
+    const index = episodes.findIndex(({ trial, positions }) => {
+      const position = trial.actions.findIndex((one) => "inject" in one && one.as === id);
+      return trial.isWalk && position >= 0 && findStep(trial, position) === positions[0];
+    });
+    return index < 0 ? [] : index;
+  });
+  if (inProof.length === 0) return [joinEpisodes(episodes.slice(-1), input)];
 
-  const passes = async (episodes: readonly Episode[]): Promise<boolean> => {
-    // The run has shown that the whole list fails.
-    if (episodes.length === all.length) return false;
+  // A write is mostly lost soon after it was made, and a read mostly goes wrong for a recent cause.
+  const windows = [...new Set([Math.min(...inProof), Math.max(...inProof)])].flatMap((index) => [
+    episodes.slice(Math.max(0, index - 1), index + 3),
+    episodes.slice(Math.max(0, index - 2), index + 1),
+  ]);
+  return windows.map((window) => joinEpisodes(window, input));
+}
 
-    const tried = harmless.length + found.length;
-    const isKnown =
-      episodes.length === 0 || harmless.some((more) => episodes.every((one) => more.includes(one)));
-    if (isKnown || tried >= SERIES_MAX || (tried > 0 && isOver())) return true;
+/** What fast-check shrinks a series to: one group with fewer steps, and one with simpler steps. */
+export function proposeSmaller(series: Series, input: PlanInput): readonly (readonly Series[])[] {
+  const shorter = shrinkList(listEpisodes(series, input))
+    .filter((episodes) => episodes.length > 0)
+    .map((episodes) => joinEpisodes(episodes, input));
 
-    const series = joinEpisodes(episodes);
-    const fails = await reproduces(series);
-    if (fails) found.push(series);
-    else harmless.push(episodes);
-    return !fails;
-  };
-  if (all.length > 1 && (await passes(all.slice(-1)))) {
-    await check(asyncProperty(subarray(all), passes), { examples: [[all]], numRuns: 1, seed: 0 });
-  }
+  const simpler = shrinkList(SIMPLIFICATIONS).map((unused) => {
+    const used = SIMPLIFICATIONS.filter((one) => !unused.includes(one));
+    return changeWalks(series, input, ({ steps }) => ({
+      steps: steps.map((step) => used.reduce((simple, simplify) => simplify(simple), step)),
+    }));
+  });
 
-  if (found.length > 0) return found.at(-1)!;
-  return (harmless.length === 0 || !isOver()) && (await reproduces(trials)) ? trials : null;
+  // Often one step needs its writes to the absent nodes, and the others do not.
+  const quieter = listEpisodes(series.slice(-1), input).map((_, quiet) =>
+    changeWalks(series, input, ({ steps }) => ({
+      steps: steps.map((step, i) => (i === quiet ? { ...step, absentWrites: 0 } : step)),
+    })),
+  );
+  return [shorter, [...simpler, ...quieter]];
+}
+
+/** Of a long list, the result has an even sample of the shorter ones. */
+function shrinkList<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
+  const shrunk = [...subarray([...items]).shrink([...items], undefined)];
+  const distance = Math.ceil(shrunk.length / PROPOSALS_MAX);
+  return shrunk.filter((_, i) => i % distance === 0).map(({ value }) => value);
 }

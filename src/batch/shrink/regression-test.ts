@@ -1,7 +1,7 @@
 /**
  * Writes down the trials of a violation as a test of a suite, so that the user can keep it as a
- * regression test. The test reads its trials from a file, because the rate was measured with
- * exactly those actions. It gets only the options that it needs.
+ * regression test. The rate holds only for exactly these actions, so the test has the lines of a
+ * walk that give them, or else reads them from a file. It gets only the options that it needs.
  */
 
 import { dirname, resolve } from "node:path";
@@ -18,14 +18,16 @@ import { splitTest } from "../../config/test.js";
 import { HIDDEN, hideSecrets, isSecretName, replaceTexts } from "../../core/secrets.js";
 import { nameNodes, type TestSpec } from "../../core/test-spec.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
+import type { Trial } from "../../core/trial.js";
+import { createNumbering } from "../../plan/written-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
 
 export interface RegressionTest {
   /** The suite that gets the lines. */
   readonly suiteFile: string;
   readonly lines: readonly string[];
-  /** The file beside the suite from which the test reads its trials. */
-  readonly trialsFile: string;
+  /** The file beside the suite from which the test reads its trials, if it needs one. */
+  readonly trialsFile: string | null;
 }
 
 export interface RegressionInput {
@@ -49,7 +51,14 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
   if (options === null) return null;
 
   const name = `${rate.trials.at(-1)!.name}: ${title}`;
-  const trialsFile = `${name.replaceAll(/\W+/g, "-")}.json`;
+  const walk = writeWalk(
+    rate,
+    withOptions(
+      target.base,
+      normalizeOptions(options, () => undefined),
+    ),
+  );
+  const trialsFile = walk === null ? `${name.replaceAll(/\W+/g, "-")}.json` : null;
   const { expect, ...run } = options;
   // One extra miss is assumed, because 10 hits in 10 reruns do not prove a rate of 100 %.
   const missShare = 1 - rate.hits / (rate.reruns + 1);
@@ -60,9 +69,20 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
     ),
     expect,
     runs: Math.ceil(Math.log(MISS_SHARE) / Math.log(missShare)),
-    run: { faults: trialsFile, ...run },
+    run: { faults: walk ?? trialsFile, ...run },
   };
   return { suiteFile: target.suiteFile, lines: formatTests(entry, target.suite), trialsFile };
+}
+
+/** Returns the text that gives this test exactly the trials of the rate, if they are one walk. */
+function writeWalk({ trials }: MeasuredRate, loaded: LoadedTest): string | null {
+  const faults = trials[0]!.lines?.join("\n");
+  if (faults === undefined) return null;
+
+  const listActions = (series: readonly Trial[]): string =>
+    JSON.stringify(series.map(createNumbering()).map(({ actions }) => actions));
+  const again = planTest(withOptions(loaded, { faults }));
+  return again.ok && listActions(again.value.written!) === listActions(trials) ? faults : null;
 }
 
 /**

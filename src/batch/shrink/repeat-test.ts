@@ -1,16 +1,20 @@
 /**
  * Runs a test again and again, and says of each rerun whether it showed a known violation.
- * `run --like` and campaigns count their reruns with this file.
+ * This is the one loop of reruns, for gates, campaigns and `run --like`.
  */
 
-import { rmSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { describeMissed } from "../../../checker/run/situations.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
 import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
 import type { EndedRun } from "../evaluations.js";
 import type { Runner, RunRequest } from "../runner.js";
+import type { Learned } from "../../core/observer.js";
+import { DATA_CHECKERS } from "../../diagnosis/outline.js";
+import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
+import type { Series } from "./fewer-trials.js";
 
 export interface Rerun {
   /**
@@ -27,12 +31,14 @@ export interface Rerun {
   readonly text: string;
   /** The ids of the situations that the rerun went through. */
   readonly situations?: readonly string[];
+  /** The violation, if it is the same. */
+  readonly finding?: FoundViolation;
   readonly seed: number;
   /** The folder of the rerun, or null if it was not kept. */
   readonly dir: string | null;
 }
 
-export function countResults(reruns: readonly Rerun[]) {
+export function countResults(reruns: readonly Pick<Rerun, "result">[]) {
   const tally = { same: 0, other: 0, passed: 0, missed: 0, unknown: 0 };
   for (const { result } of reruns) tally[result]++;
   return { ...tally, counted: tally.same + tally.other + tally.passed, all: reruns.length };
@@ -40,85 +46,171 @@ export function countResults(reruns: readonly Rerun[]) {
 
 export type Tally = ReturnType<typeof countResults>;
 
+/** Says which reruns are made. Several may be in progress. */
+interface RerunQueue {
+  /** The series of the next rerun. After undefined, it is asked again when a rerun ends. */
+  readonly take: () => Series | undefined;
+  /** Gets the result, or null if the rerun did not take place. Returns false to stop all reruns. */
+  readonly finish: (series: Series, rerun: Rerun | null) => boolean;
+}
+
+/** Makes reruns until the queue has no more. Resolves with false if they were stopped before that. */
+export type RerunLoop = (queue: RerunQueue) => Promise<boolean>;
+
 export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
   readonly runner: Runner;
-  readonly violation: Pick<FoundViolation, "symptoms">;
+  readonly violation: Pick<FoundViolation, "symptoms" | "checker">;
   /**
-   * Where the folders of the reruns go. A rerun keeps its folder if it did not pass, and no
-   * earlier rerun ended alike. With null, the test is simulated and needs no folders.
+   * Where the folders of the reruns go. A rerun keeps its folder if it is the first hit of its
+   * series, or if it did not pass and no earlier rerun ended alike.
    */
-  readonly kept: RunRequest["kept"];
-  readonly isEnough: (tally: Tally) => boolean;
-  /** Earlier reruns with the same test, which the new reruns continue. Default: none. */
-  readonly earlier?: readonly Rerun[];
-  /**
-   * For how many valid reruns a cluster stays up. By default each rerun has its own cluster, in
-   * a new process.
-   */
-  readonly rerunsPerCluster?: number;
+  readonly kept: NonNullable<RunRequest["kept"]> & { readonly out: string };
+  /** The number of reruns at once, or null for as many as the machine has room for. */
+  readonly jobs: number | null;
+  /** For how many valid trials a cluster stays up. Default: each rerun has its own cluster. */
+  readonly trialsPerCluster?: number;
+  /** Whether it is too late to begin another rerun. The first one always begins. */
+  readonly isLate?: () => boolean;
   /** What counts as a violation. Default: what refutes an expectation. */
   readonly listFindings?: (outcome: RunOutcome) => readonly FoundViolation[];
   /** Ends the reruns in progress, which then do not count. */
   readonly stop?: AbortSignal;
-  readonly onRerun?: (rerun: Rerun) => void;
+  readonly onRerun?: (rerun: Rerun, series: Series) => void;
 }
 
-/**
- * Makes reruns until `isEnough` holds. The first rerun has the seed of the test, and each
- * further rerun has the next seed. Returns the earlier and the new reruns, which are too few if
- * the runner was interrupted.
- */
-export async function repeatTest(
-  planned: PlannedTest,
-  options: RepeatOptions,
-): Promise<readonly Rerun[]> {
-  const { runner, usesLearned, isEnough, rerunsPerCluster } = options;
-  const isSimulated = planned.test.simulated === true;
-  // After a violation the cluster may be broken, and the rest of the run would only take time.
-  const kept = options.kept && { ...options.kept, failFast: !isSimulated };
-  const reruns = [...(options.earlier ?? [])];
+/** The first rerun of a series has the seed of the test, and each further one has the next seed. */
+export function createRerunLoop(planned: PlannedTest, options: RepeatOptions): RerunLoop {
+  const repeater = new Repeater(planned, options);
+  return (queue) => repeater.run(queue);
+}
 
-  const scheduler = new Scheduler(1);
-  let begun = reruns.length;
+class Repeater {
+  readonly #planned: PlannedTest;
+  readonly #options: RepeatOptions;
+  /** How many reruns of each series have begun. */
+  readonly #begun = new Map<Series, number>();
+  readonly #kept: (Judgement & { readonly series: Series })[] = [];
+  /** The reruns in progress, each with how late its timers are, or null while it starts. */
+  readonly #running = new Map<symbol, number | null>();
+  #jobs: number | null;
+  #places = 1;
+  #learned: Learned = {};
 
-  const rerun = async (number: number, onWaiting: () => void): Promise<void> => {
-    const seed = (planned.test.seed + number) % 2 ** 32;
-    const test = planRerun(planned, seed);
-    const request = {
-      test,
+  constructor(planned: PlannedTest, options: RepeatOptions) {
+    this.#planned = planned;
+    this.#options = options;
+    this.#jobs = options.jobs;
+  }
+
+  async run(queue: RerunQueue): Promise<boolean> {
+    const { runner, kept, stop, isLate, onRerun } = this.#options;
+    const scheduler = new Scheduler(this.#jobs ?? this.#places, stop);
+    const running = this.#running;
+    const isOver = (): boolean => this.#begun.size > 0 && isLate?.() === true;
+
+    const rerun = async (series: Series, stepAside: () => void): Promise<void> => {
+      const ended = await this.#runOnce(series, scheduler, stepAside);
+      // If the place of this rerun is gone, no other one takes over its cluster.
+      if (running.size >= scheduler.places) await runner.closeIdle();
+      if (ended !== null) onRerun?.(ended, series);
+      if (!queue.finish(series, ended)) scheduler.stop();
+    };
+
+    mkdirSync(kept.out, { recursive: true });
+    const listLateness = () =>
+      this.#jobs === null && running.size === scheduler.places ? [...running.values()] : null;
+    const stopFollowing =
+      this.#jobs === null ? followMachine(scheduler, { dir: kept.out, listLateness }) : null;
+    await scheduler
+      .run(() => (isOver() ? undefined : queue.take()), rerun)
+      .finally(() => stopFollowing?.());
+
+    // The clusters of the next queue all start at once, which takes more of the machine.
+    this.#places = Math.ceil(scheduler.places / 2);
+    return !scheduler.signal.aborted && !isOver();
+  }
+
+  /** Returns null if the rerun was stopped, or is to be made again. */
+  async #runOnce(
+    series: Series,
+    scheduler: Scheduler,
+    stepAside: () => void,
+  ): Promise<Rerun | null> {
+    const { runner, usesLearned, violation, trialsPerCluster = 1 } = this.#options;
+    const isSimulated = this.#planned.test.simulated === true;
+    const number = this.#begun.get(series) ?? 0;
+    const seed = (this.#planned.test.seed + number) % 2 ** 32;
+    this.#begun.set(series, number + 1);
+
+    const id = Symbol("rerun");
+    const hasNeighbours = this.#running.size > 0;
+    const running = this.#running.set(id, null);
+    // Unusual data is tried only when a cluster starts without knowing the result.
+    const isAboutData = DATA_CHECKERS.includes(violation.checker);
+    // After a violation the cluster may be broken, and the rest of the run would only take time.
+    const kept = {
+      ...this.#options.kept,
+      failFast: !isSimulated,
+      learned: isAboutData ? {} : this.#learned,
+    };
+    const request: RunRequest = {
+      test: planRerun({ ...this.#planned, written: series }, seed),
       usesLearned,
       kept: isSimulated ? null : kept,
-      mayShareCluster: rerunsPerCluster !== undefined,
-      onWaiting,
-      needsNewCluster: number % (rerunsPerCluster ?? 1) === 0,
+      isOneOfMany: this.#options.jobs !== 1,
+      mayShareCluster: this.#options.trialsPerCluster !== undefined,
+      runsPerCluster: isAboutData ? 1 : Math.floor(trialsPerCluster / series.length),
+      onLateness: (ms) => running.has(id) && running.set(id, ms),
+      onLearned: ({ edgeCases, baseline }) => {
+        this.#learned = {
+          edgeCases: this.#learned.edgeCases ?? edgeCases,
+          baseline: this.#learned.baseline ?? baseline,
+        };
+      },
+      onWaiting: () => {
+        running.delete(id);
+        stepAside();
+      },
     };
-    const ended = await runner.evaluate(request, "outcome", options.stop);
-    if (ended === null) return scheduler.stop();
-
-    const judged = judgeRerun(ended, options);
-    const { result } = judged;
-    const isKnown = reruns.some((earlier) => isAlike(earlier, judged));
-    let dir = isKnown || result === "passed" ? null : ended.dir;
-    if (dir === null) removeFolders([ended]);
-    // A simulation is faster without a folder, so it is repeated, with the same result, only when a
-    // folder is wanted.
-    if (isSimulated && kept !== null && result === "same" && !isKnown) {
-      dir = (await runner.evaluate({ ...request, kept }, "outcome"))?.dir ?? null;
+    const ended = await runner.evaluate(request, "outcome", scheduler.signal);
+    running.delete(id);
+    if (ended === null) {
+      scheduler.stop();
+      return null;
     }
 
-    reruns.push({ ...judged, situations: listSeen(ended.result), seed, dir });
-    options.onRerun?.(reruns.at(-1)!);
-  };
+    // The database may be unable to run twice, or the machine too busy for its start.
+    if (ended.result === null && hasNeighbours) {
+      this.#jobs = Math.max(1, Math.floor(scheduler.places / 2));
+      scheduler.resize(this.#jobs);
+      return null;
+    }
 
-  await scheduler.run(() => (isEnough(countResults(reruns)) ? undefined : begun++), rerun);
-  return reruns;
+    const judged = judgeRerun(ended, this.#options);
+    const isHit = judged.result === "same";
+    const isKnown = this.#kept.some((one) =>
+      isHit ? one.result === "same" && one.series === series : isAlike(one, judged),
+    );
+    const isKept = !isKnown && judged.result !== "passed";
+    if (isKept) this.#kept.push({ ...judged, series });
+    else removeFolders([ended]);
+
+    // A simulation is faster without a folder, so it is repeated, with the same result, only when a
+    // folder is wanted.
+    const recorded =
+      isSimulated && isKept && isHit
+        ? await runner.evaluate({ ...request, kept }, "outcome")
+        : ended;
+    const dir = isKept ? (recorded?.dir ?? null) : null;
+    return { ...judged, situations: listSeen(ended.result), seed, dir };
+  }
 }
 
 /** The situations that a rerun went through, or undefined if they were not counted. */
 export const listSeen = (outcome: RunOutcome | null): readonly string[] | undefined =>
   outcome?.exercised.reached?.situations.filter(({ count }) => count > 0).map(({ id }) => id);
 
-type Judgement = Pick<Rerun, "result" | "text">;
+type Judgement = Pick<Rerun, "result" | "text" | "finding">;
 
 /**
  * Whether two reruns ended in the same way. The texts of reruns that do not count are ignored,
@@ -135,7 +227,7 @@ export function removeFolders(runs: readonly Pick<Rerun, "dir">[]): void {
 }
 
 /** Makes all faults and aims optional, because `judgeRerun` handles those that are missed. */
-function planRerun(planned: PlannedTest, seed: number): PlannedTest {
+export function planRerun(planned: PlannedTest, seed: number): PlannedTest {
   const { test } = planned;
   const faults = listFaultNames(createPlan(planned).known);
   const nemesis = { ...test.nemesis, faults, optional: faults, mayMissAims: true } as const;
@@ -152,7 +244,7 @@ export function judgeRerun(
   const { status, because, exercised } = outcome;
   const findings = listFindings?.(outcome) ?? outcome.violations;
   const same = findings.find((finding) => isSameViolation(finding, violation));
-  if (same !== undefined) return { result: "same", text: same.title };
+  if (same !== undefined) return { result: "same", text: same.title, finding: same };
   if (status === "invalid") return { result: "other", text: findings[0]?.title ?? because };
   if (status === "unknown") return { result: "unknown", text: because };
 

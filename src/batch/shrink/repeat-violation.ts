@@ -1,33 +1,38 @@
 /**
  * Repeats the trials in which a run found a violation, with the code as it is now. This is the work
- * behind `kvtest run --like`. reruns.ts decides how many reruns are made.
+ * behind `kvtest run --like`, which a gate begins in the time that it has left.
+ * reruns.ts decides how many reruns are made.
  */
 
 import { join } from "node:path";
-import { errorMessage } from "../../../checker/base/text.js";
-import { readRunRecord } from "../../../checker/run/run-record.js";
+import { errorMessage, formatCount } from "../../../checker/base/text.js";
+import { type Failover, readRunRecord } from "../../../checker/run/run-record.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import type { RunObserver } from "../../core/observer.js";
 import type { TestSpec } from "../../core/test-spec.js";
-import { type Trial, estimateDuration, listFaults } from "../../core/trial.js";
+import { type Trial, estimateDuration, hasLoad, listFaults } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
-import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { writeJson } from "../../directory/create-run.js";
 import { RUN_FILES } from "../../directory/files.js";
-import { type MeasuredRate, readRate } from "../../directory/run-directory.js";
+import { type MeasuredRate, readRate, readTrials } from "../../directory/run-directory.js";
 import { updateIndex } from "../../directory/update-index.js";
 import type { JudgedHistory } from "../../run/result.js";
-import { type FoundViolation, summarizeOutcome } from "../campaign/run-outcome.js";
+import { type FoundViolation, formatFound, summarizeOutcome } from "../campaign/run-outcome.js";
 import { readRun } from "../evaluations.js";
-import { withRunner } from "../runner.js";
-import { type RerunsInput, type RerunsResult, makeReruns } from "./reruns.js";
-import { type Rerun, isAlike, repeatTest } from "./repeat-test.js";
-import { USUAL_LOAD } from "../../plan/cast.js";
+import { limitJobs, type Runner, withRunner } from "../runner.js";
+import { type RerunsInput, type RerunsResult, type Shortest, makeReruns } from "./reruns.js";
+import { type Rerun, createRerunLoop, isAlike, planRerun, removeFolders } from "./repeat-test.js";
+import { createCast, USUAL_LOAD } from "../../plan/cast.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
 import { judgeHistory } from "../../../checker/judge.js";
+import { changeWalks, measureSeries } from "./fewer-trials.js";
+import { readWalk } from "../../plan/walk.js";
+import { listFaultNames } from "../../config/choose-plan.js";
+import { measureFailover } from "../../plan/scripts.js";
+import { createNumbering } from "../../plan/written-plan.js";
 import { arrangeCircumstances } from "./circumstances.js";
 
-export interface RepetitionOptions {
+export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
   /** The folder of the invalid run. The measured rate is saved there. */
   readonly dir: string;
   /** The test of that run, with its trials. */
@@ -38,7 +43,9 @@ export interface RepetitionOptions {
   readonly command: string;
   readonly failFast: boolean;
   readonly signal: AbortSignal;
-  readonly onRerun: (rerun: Rerun, series: readonly Trial[]) => void;
+  /** The number of clusters. Default: as many as the machine has room for. */
+  readonly jobs?: number | null;
+  readonly onRerun?: (rerun: Rerun, series: readonly Trial[]) => void;
   /** Receives the progress of each rerun, and the warnings. */
   readonly observer: Partial<RunObserver> & Pick<RunObserver, "warning">;
 }
@@ -51,6 +58,10 @@ export interface Repetition extends RerunsResult {
   readonly before: MeasuredRate | null;
   /** The first rerun with each kind of result, except for reruns that passed. */
   readonly kept: readonly Rerun[];
+  /** The story of the shortest walk, as lines. Empty if no walk was shrunk. */
+  readonly story: readonly string[];
+  /** Set if a walk passed, but it is not known whether its waits are still long enough. */
+  readonly lacksFailover: boolean;
 }
 
 /** Repeats the violation of a run. If it has several, the most harmful violation is chosen. */
@@ -74,47 +85,111 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
     .written!.slice(0, violation.trial + 1)
     .map((trial) => addWaitingClients(trial, planned.test));
   const failed = { history: run.history, failing: violation.trial };
-  const series = arrangeCircumstances(trials, failed, planned);
+  const circumstances = arrangeCircumstances(trials, failed, planned);
+  const shrunk = readTrials(dir, planned.test, "shrunk");
 
   // Limits are about the whole run, so a rerun, which is only a part of the run, has no limits.
   // A store that serves nobody has no violation either, so a rerun must not pass without
   // evidence, whatever the test allows.
   const test = { ...planned.test, limits: undefined };
   const loaded = withOptions(planned.loaded, { allowUntested: false });
-  // Some defects show only on a new cluster, so no cluster runs more trials than it took to show
-  // the violation. A violation about unusual data needs a new cluster for each rerun, because
-  // such data is tried only when a cluster starts.
-  const trialsPerCluster = DATA_CHECKERS.includes(violation.checker) ? 1 : trials.length;
+  const rerunnable = { ...planned, test, loaded };
+  // Beside other clusters, clients at full speed would be too late to see a race.
+  const failing = trials.at(-1)!;
+  const isBusy = hasLoad(failing, "max") || hasLoad(failing, "fill");
+  const jobs = isBusy ? 1 : await limitJobs(planned, options.jobs ?? null);
 
   const kept: Rerun[] = [];
-  const result = await withRunner({ label: dir, signal, observer }, (runner) => {
-    const repeat: RerunsInput["repeat"] = (written, until) =>
-      repeatTest(
-        { ...planned, test, loaded, written },
-        {
-          ...until,
-          runner,
-          violation,
-          kept: { out, command },
-          rerunsPerCluster: Math.max(1, Math.floor(trialsPerCluster / written.length)),
-          onRerun(rerun) {
-            if (rerun.result !== "passed" && !kept.some((earlier) => isAlike(earlier, rerun))) {
-              kept.push(rerun);
-            }
-            options.onRerun(rerun, written);
-          },
-        },
-      );
-    return makeReruns({ ...series, before, repeat, failFast });
+  const result = await withRunner({ label: dir, signal, observer }, async (runner) => {
+    const adapted = before && (await adaptWalks(before, rerunnable, { runner, out }));
+    const repeat = createRerunLoop(rerunnable, {
+      runner,
+      violation,
+      jobs,
+      kept: { out, command },
+      // Some defects show only on a new cluster, so no cluster runs more trials than it took to show
+      // the violation. Reruns of a walk on one cluster would depend on each other through its leader.
+      trialsPerCluster: failing.isWalk ? undefined : trials.length,
+      onRerun(rerun, series) {
+        if (rerun.result !== "passed" && !kept.some((earlier) => isAlike(earlier, rerun))) {
+          kept.push(rerun);
+        }
+        options.onRerun?.(rerun, series);
+      },
+    });
+    const made = await makeReruns({
+      ...circumstances,
+      planned,
+      shrunk: shrunk.ok && shrunk.value.length > 0 ? shrunk.value : undefined,
+      lastFaults: violation.lastFaults,
+      before: adapted ?? before,
+      repeat,
+      failFast,
+      onProgress: options.onProgress,
+    });
+    const lacksFailover = made.status === "valid" && adapted === null;
+    return { ...made, lacksFailover, status: lacksFailover ? ("unknown" as const) : made.status };
   });
   updateIndex(out, observer);
 
+  const shortest = failing.lines === undefined ? null : result.shortest;
   try {
+    if (shortest !== null) writeJson(join(dir, RUN_FILES.shrunk), { trials: shortest.series });
     if (result.measured !== null) writeJson(join(dir, RUN_FILES.rate), result.measured);
   } catch (error) {
     observer.warning(`cannot save the rate, so no fix can be confirmed: ${errorMessage(error)}`);
   }
-  return { ...result, title: violation.title, planned, before, kept };
+  const story = shortest === null ? [] : formatShortest(shortest, { ...planned, written: trials });
+  return { ...result, title: violation.title, planned, before, kept, story };
+}
+
+function formatShortest({ series, tally, hit }: Shortest, planned: PlannedTest): readonly string[] {
+  const describe = (trials: readonly Trial[]): string => {
+    const { steps, requests } = measureSeries(trials, planned);
+    return `${formatCount(steps, "step")} and ${formatCount(requests, "request")}`;
+  };
+  const turns = readWalk(series[0]!, planned)?.isForEachNode
+    ? ["In each rerun, the nodes took turns in the parts of this walk."]
+    : [];
+  return [
+    `With ${describe(series)}, it showed in ${tally.same} of ${formatCount(tally.counted, "rerun")}.`,
+    ...turns,
+    `The walk that failed first had ${describe(planned.written!.slice(-1))}.`,
+    "",
+    ...formatFound(hit.finding!),
+  ];
+}
+
+/**
+ * A step of a walk ends after a time, so a slower election would look like a fix. This measures the
+ * failover again, and stretches the walks that it would outlast. Returns null if that measurement fails.
+ */
+async function adaptWalks(
+  rate: MeasuredRate,
+  planned: PlannedTest,
+  { runner, out }: { readonly runner: Runner; readonly out: string },
+): Promise<MeasuredRate | null> {
+  const holdsMs = rate.trials.flatMap((trial) => readWalk(trial, planned)?.holdMs ?? []);
+  const cast = createCast(planned, { leader: null });
+  const trial = measureFailover(
+    { ...cast, failover: undefined },
+    listFaultNames(rate.trials),
+    planned.test.recoveryTimeoutMs,
+  );
+  if (holdsMs.length === 0 || cast.failover?.ms === null || trial === null) return rate;
+
+  let failover = undefined as Failover | undefined;
+  const test = planRerun({ ...planned, written: [createNumbering()(trial)] }, planned.test.seed);
+  const ended = await runner.evaluate(
+    { test, kept: { out }, isOneOfMany: true, onLearned: (facts) => (failover ??= facts.failover) },
+    "outcome",
+  );
+  if (ended !== null) removeFolders([ended]);
+  if (failover === undefined || failover.ms === null) return null;
+  if (failover.ms <= Math.min(...holdsMs)) return rate;
+
+  const { holdMs } = createCast(planned, { leader: null, failover });
+  return { ...rate, trials: changeWalks(rate.trials, planned, () => ({ holdMs })) };
 }
 
 /**
@@ -160,7 +235,7 @@ function dropUnreadableChecks(
 /**
  * A change may only delay the wrong answer until the clients have given up. So one client of each
  * node waits for as long as the faults last, provided that the node has another client that does
- * not wait.
+ * not wait. A walk ends its faults right after its reads, so there the usual timeout does that.
  */
 function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: TestSpec): Trial {
   const clients = [...Array(concurrency).keys()].slice(
@@ -170,5 +245,5 @@ function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: Test
   const actions = [USUAL_LOAD, ...trial.actions].map((action) =>
     "load" in action ? { load: { timeout, ...action.load } } : action,
   );
-  return listFaults([trial]).length === 0 ? trial : { ...trial, actions };
+  return listFaults([trial]).length === 0 || trial.isWalk ? trial : { ...trial, actions };
 }

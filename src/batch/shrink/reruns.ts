@@ -6,11 +6,19 @@
  * shows the violation.
  */
 
-import type { Validity } from "../../../checker/verdict.js";
+import { toValidity, type Validity } from "../../../checker/verdict.js";
 import type { Trial } from "../../core/trial.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
-import { findShortestSeries, listEpisodes } from "./fewer-trials.js";
-import { type Rerun, countResults, type Tally } from "./repeat-test.js";
+import type { PlanInput } from "../../plan/cast.js";
+import {
+  giveEachNodeTurn,
+  listEpisodes,
+  measureSeries,
+  proposeLikely,
+  proposeSmaller,
+  type Series,
+} from "./fewer-trials.js";
+import { type Rerun, type RerunLoop, countResults, findHit, type Tally } from "./repeat-test.js";
 import { memoize } from "../../../checker/base/memoize.js";
 import type { SituationId } from "../../../checker/run/situations.js";
 
@@ -38,27 +46,51 @@ const ENOUGH_HITS = Math.ceil(-Math.log(RISK));
  */
 const MEASUREMENTS_MAX = Math.floor(CONFIRMATIONS_MAX / (RISK ** (-1 / ENOUGH_HITS) - 1));
 
+/** A smaller walk is given up after so many reruns. Others that are like it get as many. */
+const WALK_TRIES = 2;
+
 export interface RerunsInput {
+  readonly planned: PlanInput;
+  /** As in `FoundViolation`. */
+  readonly lastFaults?: readonly string[];
   /** The trials of the run, up to the trial in which the violation showed. */
   readonly trials: readonly Trial[];
+  /** What an earlier search has shrunk them to. This one goes on from there. */
+  readonly shrunk?: Series;
   /** Trials that come before every series, and are never left out. Default: none. */
   readonly prelude?: readonly Trial[];
   /** The situations that the failing trial went through. Default: none. */
   readonly situations?: readonly SituationId[];
   /** The latest measurement of how often the violation occurs, if there is one. */
   readonly before: MeasuredRate | null;
-  /** Does what `repeatTest` does, for a series of trials. */
-  readonly repeat: (
-    series: readonly Trial[],
-    until: { readonly earlier: readonly Rerun[]; readonly isEnough: (tally: Tally) => boolean },
-  ) => Promise<readonly Rerun[]>;
+  readonly repeat: RerunLoop;
+  readonly onProgress?: (progress: RerunProgress) => void;
   /** Whether the first violation is enough. */
   readonly failFast: boolean;
   /** The most reruns with one series. Default: as many as it takes to measure its rate. */
   readonly rerunsMax?: number;
 }
 
+export interface RerunProgress {
+  readonly phase: "shrinking" | "measuring" | "confirming";
+  /** The results of the reruns of this phase. */
+  readonly tally: Tally;
+  /** The hits that measure the rate, or the passes that confirm a fix. */
+  readonly needed?: number;
+  readonly running: number;
+}
+
+/** The smallest series that has shown the violation. */
+export interface Shortest {
+  readonly series: Series;
+  /** The results of all its reruns, and the first that showed the violation. */
+  readonly tally: Tally;
+  readonly hit: Rerun;
+}
+
 export interface RerunsResult {
+  /** Null if the rate had been measured before, or no rerun showed the violation. */
+  readonly shortest: Shortest | null;
   /** The status is "valid" if the violation is gone, unless the reruns were very unlucky. */
   readonly status: Validity;
   readonly series: readonly Trial[];
@@ -76,51 +108,16 @@ export interface RerunsResult {
  * earlier measurement, it first looks for the shortest series that shows the violation.
  */
 export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
-  const { before, prelude = [], situations = [], failFast, rerunsMax = Infinity } = input;
+  const { before, situations = [] } = input;
   // What counts is what the trials went through, and not what they aimed at.
-  const trials: readonly Trial[] = input.trials.map((trial) => ({ ...trial, aims: undefined }));
-  const rerunsBySeries = new Map<readonly Trial[], readonly Rerun[]>();
-  const addPrelude = memoize((series: readonly Trial[]) => [...prelude, ...series]);
-  const countAll = (): Tally => countResults([...rerunsBySeries.values()].flat());
-  // Reruns end early after a violation with `failFast`, or if far too many of them do not count.
-  const mustEnd = (tally: Tally): boolean =>
-    (failFast && tally.same + tally.other > 0) ||
-    tally.missed + tally.unknown >= tally.counted + RERUNS_MIN;
+  const trials: Series = input.trials.map((trial) => ({ ...trial, aims: undefined }));
+  const reruns = new Reruns(input);
 
-  let isOver = false;
-  const repeat = async (series: readonly Trial[], isKnown: (tally: Tally) => boolean) => {
-    const isDone = (tally: Tally): boolean => tally.all >= rerunsMax || isKnown(tally);
-    const isEnough = (tally: Tally): boolean => isOver || mustEnd(tally) || isDone(tally);
-    rerunsBySeries.set(
-      series,
-      await input.repeat(series, { earlier: rerunsBySeries.get(series) ?? [], isEnough }),
-    );
-
-    const tally = countResults(rerunsBySeries.get(series)!);
-    // Reruns that end before they are done were interrupted.
-    isOver ||= mustEnd(tally) || !isDone(tally);
-    return tally;
-  };
-
-  // Each series has about the same budget of episodes, so a long series gets few reruns. The series
-  // of all trials gets the larger budget of a measurement, because nothing is left to try after it.
-  const reproduces = async (series: readonly Trial[]): Promise<boolean> => {
-    const budget = series === trials ? MEASUREMENTS_MAX : RERUNS_MIN;
-    const reruns = Math.max(2, budget / listEpisodes(series).length);
-    return (
-      (await repeat(addPrelude(series), ({ same, counted }) => same > 0 || counted >= reruns))
-        .same > 0
-    );
-  };
-  const isSearchOver = (): boolean => isOver || (countAll().same === 0 && countAll().other > 0);
-  const shortest = before
-    ? null
-    : await findShortestSeries({ trials, reproduces, isOver: isSearchOver });
-  const series = before?.trials ?? (shortest && addPrelude(shortest));
-  if (series === null) {
-    const tally = countAll();
+  const smallest = before?.trials ?? (await shrink(input.shrunk ?? trials, reruns, input));
+  if (smallest === null) {
+    const tally = countResults(reruns.all);
     const status = tally.other > 0 ? "invalid" : "unknown";
-    return { status, series: trials, tally, measured: null };
+    return { status, series: trials, tally, measured: null, shortest: null };
   }
 
   const needed = before && countConfirmations(before);
@@ -134,13 +131,195 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
     if (other + unknown > 0) return all >= RERUNS_MIN;
     return isFixed(tally) || counted >= (needed === null ? MEASUREMENTS_MAX : CONFIRMATIONS_MAX);
   };
-  const tally = await repeat(series, isDecided);
+  const count = (series: Series, skipped: number, isEnough = isDecided): Promise<void> =>
+    reruns.run(
+      () => (isEnough(reruns.expect(series, skipped)) ? [] : [series]),
+      () => {
+        const tally = countResults(reruns.of(series).slice(skipped));
+        return needed === null || tally.same > 0
+          ? { phase: "measuring", tally, needed: ENOUGH_HITS }
+          : { phase: "confirming", tally, needed };
+      },
+    );
 
-  // An incomplete measurement is saved only if there is no earlier measurement.
-  const isSaved = tally.same > 0 && (before === null || isDecided(tally));
-  const measured = isSaved ? measureRate(series, rerunsBySeries.get(series)!, situations) : null;
-  if (tally.same + tally.other > 0) return { status: "invalid", series, tally, measured };
-  return { status: isFixed(tally) ? "valid" : "unknown", series, tally, measured };
+  // Among many walks, the one that failed has probably been lucky, so its rate is measured anew. The
+  // shortest walk tells the story, but if it is rare, the whole one may show the violation more often.
+  const isChosen = before === null && input.rerunsMax === undefined && hasWalks(smallest);
+  const searched = isChosen ? reruns.of(smallest).length : 0;
+  const isRare = ({ same, counted }: Tally): boolean =>
+    isChosen && same === 0 && counted >= RERUNS_MIN;
+  await count(smallest, searched, (tally) => isDecided(tally) || isRare(tally));
+
+  let series = smallest;
+  let sample = reruns.of(smallest).slice(searched);
+  if (isRare(countResults(sample))) {
+    series = giveEachNodeTurn(trials.slice(-smallest.length), input.planned);
+    await count(series, 0);
+    sample = [...reruns.of(series)];
+  }
+
+  const tally = countResults(sample);
+  const ofSmallest = reruns.of(smallest);
+  const shortest = before
+    ? null
+    : { series: smallest, tally: countResults(ofSmallest), hit: findHit(ofSmallest)! };
+  if (shortest !== null && tally.same === 0) {
+    return { status: "invalid", series: smallest, tally: shortest.tally, measured: null, shortest };
+  }
+
+  // A part of a measurement is saved only if there is nothing else to go on from. If reruns were
+  // stopped, the quick ones are overrepresented.
+  const isWhole = isDecided(tally) && !reruns.isOver;
+  const isSaved = tally.same > 0 && (isWhole || (before === null && !hasWalks(trials)));
+  const measured = isSaved ? measureRate(series, sample, situations) : null;
+  const status = toValidity({
+    isViolated: tally.same + tally.other > 0,
+    isUndecided: !isWhole || !isFixed(tally),
+  });
+  return { status, series, tally, measured, shortest };
+}
+
+const hasWalks = (series: Series): boolean => series.some(({ lines }) => lines !== undefined);
+
+/** The reruns of all series, both those that have ended and those in progress. */
+class Reruns {
+  readonly #input: RerunsInput;
+  readonly #ended: { readonly series: Series; readonly rerun: Rerun }[] = [];
+  readonly #running: Series[] = [];
+  /** Whether the reruns were interrupted, or further ones are pointless. */
+  isOver = false;
+
+  constructor(input: RerunsInput) {
+    this.#input = input;
+  }
+
+  get all(): readonly Rerun[] {
+    return this.#ended.map(({ rerun }) => rerun);
+  }
+
+  of(series: Series): readonly Rerun[] {
+    return this.#ended.filter((one) => one.series === series).map(({ rerun }) => rerun);
+  }
+
+  /** The results of a series after its first `skipped`, if its reruns in progress all pass. */
+  expect(series: Series, skipped = 0): Tally {
+    const running = this.#running.filter((one) => one === series);
+    const passes = running.map(() => ({ result: "passed" }) as const);
+    return countResults([...this.of(series).slice(skipped), ...passes]);
+  }
+
+  /**
+   * Makes reruns of the first wanted series, until none is wanted. Reruns in progress are then
+   * awaited, because the slow ones may be those with the violation.
+   */
+  async run(
+    listWanted: () => readonly Series[],
+    describe: (tally: Tally) => Omit<RerunProgress, "running">,
+    onHit?: (series: Series, hit: Rerun) => void,
+  ): Promise<void> {
+    if (this.isOver) return;
+
+    const { repeat, failFast, rerunsMax = Infinity, onProgress } = this.#input;
+    const earlier = this.#ended.length;
+    const report = (): void =>
+      onProgress?.({
+        ...describe(countResults(this.all.slice(earlier))),
+        running: this.#running.length,
+      });
+
+    const isComplete = await repeat({
+      take: () => {
+        const series = listWanted().find((one) => this.expect(one).all < rerunsMax);
+        if (series !== undefined) this.#running.push(series);
+        report();
+        return series;
+      },
+      finish: (series, rerun) => {
+        this.#running.splice(this.#running.indexOf(series), 1);
+        if (rerun === null) return true;
+
+        this.#ended.push({ series, rerun });
+        if (rerun.result === "same") onHit?.(series, rerun);
+        report();
+
+        // Reruns end after a violation with `failFast`, or if far too many of them do not count.
+        const { same, other, missed, unknown, counted } = countResults(this.all);
+        return !(failFast && same + other > 0) && missed + unknown < counted + RERUNS_MIN;
+      },
+    });
+    this.isOver = !isComplete;
+  }
+}
+
+/**
+ * Returns the smallest series that has shown the violation. A series fails only in some of its
+ * reruns, so all proposals are tried side by side, and the first that fails replaces them by its own.
+ */
+async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promise<Series | null> {
+  const { planned, prelude = [], rerunsMax = Infinity } = input;
+  const measure = memoize((series: Series) => measureSeries(series, planned));
+  const isSmaller = (one: Series, other: Series): boolean => {
+    const a = measure(one);
+    const b = measure(other);
+    return (a.steps - b.steps || a.requests - b.requests || a.actions - b.actions) < 0;
+  };
+
+  // Equal proposals become one object, so that they share their reruns.
+  const known = new Map<string, Series>();
+  const complete = (proposal: Series): Series => {
+    const series = giveEachNodeTurn(proposal, planned);
+    const text = JSON.stringify(series);
+    if (!known.has(text)) known.set(text, [...prelude, ...series]);
+    return known.get(text)!;
+  };
+  const whole = complete(trials);
+
+  // Each series has about the same budget of time, so a long one gets few reruns. That of all
+  // trials gets the larger budget of a measurement, because nothing is left to try after it.
+  const countTries = memoize((series: Series): number => {
+    const own = series.slice(prelude.length);
+    if (hasWalks(own)) return series === whole ? 2 * RERUNS_MIN : WALK_TRIES;
+
+    const budget = series === whole ? MEASUREMENTS_MAX : RERUNS_MIN;
+    return Math.max(2, budget / listEpisodes(own, planned).length);
+  });
+  const isOpen = (series: Series): boolean => {
+    const { counted, all } = reruns.expect(series);
+    return (
+      counted < countTries(series) && all < Math.min(rerunsMax, countTries(series) + RERUNS_MIN)
+    );
+  };
+
+  // A group is tried only when those before it are used up.
+  const propose = (series: Series, lastFaults?: readonly string[]): (readonly Series[])[] => {
+    const own = series.slice(prelude.length);
+    return [proposeLikely(own, planned, lastFaults), ...proposeSmaller(own, planned)].map((group) =>
+      group.map(complete).filter((one) => isSmaller(one, series)),
+    );
+  };
+  let groups = [...propose([...prelude, ...trials], input.lastFaults), [whole]].filter(
+    ({ length }) => length > 0,
+  );
+  let found: Series | null = null;
+
+  await reruns.run(
+    () => {
+      // If there is only another violation, a long search for this one is not worth its time.
+      const isMisled = found === null && !hasWalks(trials) && countResults(reruns.all).other > 0;
+      const isWanted = (one: Series): boolean =>
+        isOpen(one) && (!isMisled || reruns.expect(one).other > 0);
+      const open = groups.map((group) => group.filter(isWanted));
+      const group = open.find(({ length }) => length > 0) ?? [];
+      return group.toSorted((a, b) => reruns.expect(a).all - reruns.expect(b).all);
+    },
+    (tally) => ({ phase: "shrinking", tally }),
+    (series, hit) => {
+      if (found !== null && !isSmaller(series, found)) return;
+      found = series;
+      groups = propose(series, hit.finding?.lastFaults);
+    },
+  );
+  return found;
 }
 
 /**
