@@ -83,6 +83,13 @@ test("every remote host runs one node", () => {
   expect(listProblems({ via: "ssh {}" })).toEqual(['--via "ssh {}" requires --hosts']);
 });
 
+test.each([
+  ["is named twice", "db-1,db-2,db-1"],
+  ["looks like an option of ssh", "db-1,-o,db-3"],
+])("a host that %s is rejected", (_, hosts) => {
+  expect(listProblems({ hosts })).toEqual([expect.stringContaining("invalid value for --hosts")]);
+});
+
 test("a flag without an effect is rejected", () => {
   expect(listProblems({ mode: "quorum", readFrom: "any" })).toHaveLength(1);
   expect(listProblems({ mode: "leader", set: { versioning: "lww" } })).toHaveLength(1);
