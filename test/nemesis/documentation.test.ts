@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { readScript } from "../../nemesis/schedule/script.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
+import { reportRepetition } from "../cli/kvtest.js";
 
 const docs = join(import.meta.dirname, "../../src/docs");
 
@@ -16,6 +17,7 @@ test("the example of the library runs, and every fault in it is effective", asyn
   let ends: readonly string[] = [];
   // On a busy machine, a fault of 300 ms may see no traffic. Then the example is run again.
   for (let tries = 0; tries < 4 && (tries === 0 || !ends.every(isEffective)); tries++) {
+    if (tries > 0) reportRepetition("a fault of the example had no effect");
     const { stdout } = await promisify(execFile)(process.execPath, [example], { timeout: 120_000 });
     const lines = stdout.trim().split("\n");
     expect(lines.at(-1)).toBe("all faults are reverted");
