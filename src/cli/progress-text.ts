@@ -50,7 +50,7 @@ export function describeReruns({ phase, tally, needed, running }: RerunProgress)
   const done = formatCount(tally.all, "rerun");
   const texts = {
     shrinking: `looking for fewer steps: ${done} done`,
-    measuring: `measuring: the violation in ${tally.same} of ${done}, and ${needed} are needed`,
+    measuring: `measuring: the violation in ${tally.same} of ${done} (at least ${needed} reruns are needed)`,
     confirming: `confirming: ${tally.passed} of ${needed} reruns without the violation`,
   };
   return `${texts[phase]}, ${running} running`;

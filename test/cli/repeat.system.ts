@@ -1,6 +1,6 @@
 /** `kvtest run --like` after a change to the store. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runInProject } from "../run/broken-stores.js";
@@ -34,7 +34,7 @@ test.concurrent("a change that only delays the stale answer past the timeout is 
     INDEX_MS: "2000",
   });
   expect(delayed.exitCode, delayed.output).toBe(1);
-  expect(delayed.output).toContain("the same violation in 1 of");
+  expect(delayed.output).toMatch(/the same violation in [1-9]/);
 });
 
 test.concurrent("a fix is confirmed although it makes the followers refuse reads", async () => {
@@ -66,4 +66,40 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   const fixed = await runInProject(dir, LIKE, { READS: "leader" });
   expect(fixed.exitCode, fixed.output).toBe(0);
   expect(fixed.output).toContain("the reruns do not compare the replicas");
+});
+
+test("a gate prints its failure, and then shrinks the walk in the time that it has left", async () => {
+  const dir = freshDir();
+  writeSuite(dir, { trials: "walk", nemesis: "partition" }, { failover: "never" });
+  const args = ["ci", "--quiet", "--seed", "1", "--jobs", "2", "--for", "5m"];
+  const ci = await runInProject(dir, args, { READS: "local" });
+
+  expect(ci.exitCode, ci.output).toBe(1);
+  expect(ci.output).toMatch(
+    /FAIL .* reproduce: .* With [1-4] steps? and \d+ requests, it showed in/,
+  );
+  expect(existsSync(join(dir, "runs/latest/shrunk.json"))).toBe(true);
+});
+
+test("an election that outlasts the steps of a walk is no fix", async () => {
+  const dir = freshDir();
+  const raft = join(import.meta.dirname, "../run/raft-store.mjs");
+  const start = { command: "node", args: [raft, "{name}", "{port}", "{data}", "{peers}"] };
+  const faults =
+    "walk with waits of 2000ms; n1 cut off, until write at n2 n3, 6 reads; again for each node";
+  writeSuite(dir, { faults }, { start });
+  const broken = { BUGS: "reads-without-quorum", ELECT_MS: "500" };
+  const ci = await runInProject(dir, ["ci", "--quiet", "--fail-fast", "--runs", "5"], broken);
+  expect(ci.exitCode, ci.output).toBe(1);
+
+  // As above, the counts are written down instead of being measured.
+  await runInProject(dir, [...LIKE, "--fail-fast"], broken);
+  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/shrunk.json"), "utf8"));
+  writeFileSync(
+    join(dir, "runs/latest/rate.json"),
+    JSON.stringify({ trials, hits: 10, reruns: 10 }),
+  );
+
+  const slower = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ELECT_MS: "4500" });
+  expect(slower.exitCode, slower.output).toBe(1);
 });

@@ -323,6 +323,7 @@ async function readIndex() {
     throw new Error("not the leader");
   }
   let index = commit;
+  if (bug("reads-without-quorum")) return index;
   if (term === t && bug("reads-when-long-alone", (ticks - most(ticks, ackTick)) * 20 > 5000)) {
     return index;
   }

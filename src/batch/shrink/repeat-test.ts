@@ -52,6 +52,8 @@ interface RerunQueue {
   readonly take: () => Series | undefined;
   /** Gets the result, or null if the rerun did not take place. Returns false to stop all reruns. */
   readonly finish: (series: Series, rerun: Rerun | null) => boolean;
+  /** Whether the reruns of this series that are in progress can be stopped. Default: no. */
+  readonly isObsolete?: (series: Series) => boolean;
 }
 
 /** Makes reruns until the queue has no more. Resolves with false if they were stopped before that. */
@@ -84,6 +86,15 @@ export function createRerunLoop(planned: PlannedTest, options: RepeatOptions): R
   return (queue) => repeater.run(queue);
 }
 
+/** Where a rerun takes place. */
+interface Place {
+  readonly scheduler: Scheduler;
+  /** Leaves the place to another rerun, while this one only waits. */
+  readonly stepAside: () => void;
+  /** Aborted if the result is no longer needed. */
+  readonly obsolete: AbortSignal;
+}
+
 class Repeater {
   readonly #planned: PlannedTest;
   readonly #options: RepeatOptions;
@@ -107,13 +118,23 @@ class Repeater {
     const scheduler = new Scheduler(this.#jobs ?? this.#places, stop);
     const running = this.#running;
     const isOver = (): boolean => this.#begun.size > 0 && isLate?.() === true;
+    const stoppable = new Map<AbortController, Series>();
 
     const rerun = async (series: Series, stepAside: () => void): Promise<void> => {
-      const ended = await this.#runOnce(series, scheduler, stepAside);
+      const obsolete = new AbortController();
+      stoppable.set(obsolete, series);
+      const ended = await this.#runOnce(series, {
+        scheduler,
+        stepAside,
+        obsolete: obsolete.signal,
+      });
+      stoppable.delete(obsolete);
+
       // If the place of this rerun is gone, no other one takes over its cluster.
       if (running.size >= scheduler.places) await runner.closeIdle();
       if (ended !== null) onRerun?.(ended, series);
       if (!queue.finish(series, ended)) scheduler.stop();
+      for (const [other, itsSeries] of stoppable) if (queue.isObsolete?.(itsSeries)) other.abort();
     };
 
     mkdirSync(kept.out, { recursive: true });
@@ -131,11 +152,7 @@ class Repeater {
   }
 
   /** Returns null if the rerun was stopped, or is to be made again. */
-  async #runOnce(
-    series: Series,
-    scheduler: Scheduler,
-    stepAside: () => void,
-  ): Promise<Rerun | null> {
+  async #runOnce(series: Series, { scheduler, stepAside, obsolete }: Place): Promise<Rerun | null> {
     const { runner, usesLearned, violation, trialsPerCluster = 1 } = this.#options;
     const isSimulated = this.#planned.test.simulated === true;
     const number = this.#begun.get(series) ?? 0;
@@ -172,8 +189,16 @@ class Repeater {
         stepAside();
       },
     };
-    const ended = await runner.evaluate(request, "outcome", scheduler.signal);
+    const ended = await runner.evaluate(
+      request,
+      "outcome",
+      AbortSignal.any([scheduler.signal, obsolete]),
+    );
     running.delete(id);
+    if (obsolete.aborted) {
+      removeFolders(ended ? [ended] : []);
+      return null;
+    }
     if (ended === null) {
       scheduler.stop();
       return null;

@@ -75,7 +75,7 @@ export interface RerunProgress {
   readonly phase: "shrinking" | "measuring" | "confirming";
   /** The results of the reruns of this phase. */
   readonly tally: Tally;
-  /** The hits that measure the rate, or the passes that confirm a fix. */
+  /** The fewest reruns that can measure the rate, or confirm a fix. */
   readonly needed?: number;
   readonly running: number;
 }
@@ -137,7 +137,11 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
       () => {
         const tally = countResults(reruns.of(series).slice(skipped));
         return needed === null || tally.same > 0
-          ? { phase: "measuring", tally, needed: ENOUGH_HITS }
+          ? {
+              phase: "measuring",
+              tally,
+              needed: Math.max(RERUNS_MIN, tally.all + ENOUGH_HITS - tally.same),
+            }
           : { phase: "confirming", tally, needed };
       },
     );
@@ -181,6 +185,12 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
 
 const hasWalks = (series: Series): boolean => series.some(({ lines }) => lines !== undefined);
 
+/** What only the search for a smaller series needs. */
+interface Search {
+  readonly onHit?: (series: Series, hit: Rerun) => void;
+  readonly isObsolete?: (series: Series) => boolean;
+}
+
 /** The reruns of all series, both those that have ended and those in progress. */
 class Reruns {
   readonly #input: RerunsInput;
@@ -215,7 +225,7 @@ class Reruns {
   async run(
     listWanted: () => readonly Series[],
     describe: (tally: Tally) => Omit<RerunProgress, "running">,
-    onHit?: (series: Series, hit: Rerun) => void,
+    { onHit, isObsolete }: Search = {},
   ): Promise<void> {
     if (this.isOver) return;
 
@@ -228,6 +238,7 @@ class Reruns {
       });
 
     const isComplete = await repeat({
+      isObsolete,
       take: () => {
         const series = listWanted().find((one) => this.expect(one).all < rerunsMax);
         if (series !== undefined) this.#running.push(series);
@@ -301,6 +312,12 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
     ({ length }) => length > 0,
   );
   let found: Series | null = null;
+  const isObsolete = (series: Series): boolean => found !== null && !isSmaller(series, found);
+  const onHit = (series: Series, hit: Rerun): void => {
+    if (isObsolete(series)) return;
+    found = series;
+    groups = propose(series, hit.finding?.lastFaults);
+  };
 
   await reruns.run(
     () => {
@@ -313,11 +330,8 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
       return group.toSorted((a, b) => reruns.expect(a).all - reruns.expect(b).all);
     },
     (tally) => ({ phase: "shrinking", tally }),
-    (series, hit) => {
-      if (found !== null && !isSmaller(series, found)) return;
-      found = series;
-      groups = propose(series, hit.finding?.lastFaults);
-    },
+    // Other reruns of the smallest series go on, because they count for its rate.
+    { onHit, isObsolete: (series) => series !== found && isObsolete(series) },
   );
   return found;
 }
