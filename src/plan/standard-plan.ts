@@ -62,6 +62,10 @@ const MARGIN_MS = 500;
 /** The writes and the time of the trial without faults. Rare defects need many operations. */
 const CALM_WRITES = 500;
 const CALM_MS = 3500;
+const CALM: Trial = {
+  name: NO_FAULT,
+  actions: [{ load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)],
+};
 /**
  * The writes that fill the database before its last restart. They are enough for most stores to
  * take two snapshots.
@@ -205,6 +209,9 @@ class PlanProgress {
     const { nemesis, seed, timeLimitMs, recoveryTimeoutMs, simulated } = input.test;
     const findCast = (): Cast => createCast(input, assumeLeader(input, this.#run));
 
+    // As in a gate, races come first. They need many requests, and the drawn trials may have few.
+    if (!simulated) yield* this.#runTrial(CALM);
+
     const measurement = measureFailover(findCast(), nemesis.faults, recoveryTimeoutMs);
     if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);
 
@@ -216,7 +223,7 @@ class PlanProgress {
 
     let walkedMs = 0;
     let turn = 0;
-    for (; this.#elapsedMs < timeLimitMs; turn++) {
+    for (; this.#elapsedMs < timeLimitMs || (turn === 0 && !simulated); turn++) {
       const pick = createDraw(seed, turn, "random trial");
       const beganMs = this.#elapsedMs;
       const isWalkDue = turn === 0 ? pick("walk") < 0.5 : 2 * walkedMs <= beganMs;
@@ -406,7 +413,6 @@ function findDataLoss({ nodes, againstKillingAll }: Cast, trial: Trial): string 
 /** Every trial that this cluster can have, as `--trials all` runs them. */
 function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
   const { nemesis, nodes } = input.test;
-  const calm: Action[] = [{ load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)];
   const fill: Action[] = [{ load: { requests: "fill" } }, awaitWrites(MANY_WRITES), USUAL_LOAD];
   const restart = killAll("restart after many writes", nodes, fill);
 
@@ -428,7 +434,7 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
       : [];
 
   return [
-    { name: NO_FAULT, actions: calm },
+    CALM,
     ...listScripts(input, cast),
     ...(hasScripts ? [measurement, ...walks] : unmeasured),
     isWanted(input, "kill") ? { ...restart, obstacle: cast.againstKillingAll } : null,
