@@ -19,6 +19,12 @@ const PICTURE_LINES_MAX = 6;
 const TEXT_LINES_MAX = 6;
 const LOG_LINES_MAX = 3;
 
+const STACK_FRAME = /^\s*at /;
+
+/** Keeps only the first frame of a stack trace, so that the end of a log still shows the error. */
+const shortenStacks = (lines: readonly string[]): readonly string[] =>
+  lines.filter((line, i) => !STACK_FRAME.test(line) || !STACK_FRAME.test(lines[i - 1] ?? ""));
+
 /** The counterexample in words. */
 export const describeExample = ({ what, why }: Violation): string =>
   sentenceText(joinSentences(what, why));
@@ -47,7 +53,7 @@ export function addFindings(
   if (violations.length === 0) return verdict;
 
   const texts = violations.map(({ violation, picture }) => {
-    const log = picture.kind === "log" ? picture.lines.slice(-LOG_LINES_MAX) : [];
+    const log = picture.kind === "log" ? shortenStacks(picture.lines).slice(-LOG_LINES_MAX) : [];
     const quoted = log.length === 0 ? "" : `It ends with: ${log.join(" | ")}.`;
     return [
       `${capitalize(violation.title)}.`,
@@ -190,7 +196,7 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
   if (picture.kind === "replicas") return [];
 
   if (picture.kind === "log") {
-    return picture.lines
+    return shortenStacks(picture.lines)
       .slice(-PICTURE_LINES_MAX)
       .map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
   }
