@@ -22,7 +22,7 @@ export interface PlanInput {
     TestSpec,
     "nodes" | "timeLimitMs" | "nemesis" | "seed" | "simulated" | "recoveryTimeoutMs"
   > &
-    Partial<Pick<TestSpec, "workload">>;
+    Partial<Pick<TestSpec, "workload" | "rate">>;
   readonly database: Pick<ConfiguredDatabase, "support" | "tolerance" | "writeSchedule">;
 }
 

@@ -206,11 +206,12 @@ class PlanProgress {
   /** Gives half of the time to walks, and the rest to any script or to faults of any kind. */
   async *drawTrials(): ReturnType<Plan["trials"]> {
     const input = this.#input;
-    const { nemesis, seed, timeLimitMs, recoveryTimeoutMs, simulated } = input.test;
+    const { nemesis, seed, timeLimitMs, recoveryTimeoutMs, simulated, rate } = input.test;
     const findCast = (): Cast => createCast(input, assumeLeader(input, this.#run));
 
-    // As in a gate, races come first. They need many requests, and the drawn trials may have few.
-    if (!simulated) yield* this.#runTrial(CALM);
+    // Races need many requests, and the drawn trials may have few. So a test at full speed begins as
+    // a gate does. The other tests stay cheap, and have more outages.
+    if (!simulated && rate === null) yield* this.#runTrial(CALM);
 
     const measurement = measureFailover(findCast(), nemesis.faults, recoveryTimeoutMs);
     if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);

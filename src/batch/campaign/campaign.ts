@@ -297,8 +297,12 @@ class PartRun {
     const { signal, budget, jobs, out, onWarning } = this.#options;
     const listLateness = () =>
       this.#running.size === this.#scheduler.places ? [...this.#running.values()] : null;
+    // Drawn tests differ much in their load, so clusters are added one by one.
+    const wantsMore = (): boolean => ![...this.#running.values()].includes(null);
     const stopFollowing =
-      jobs === null ? followMachine(this.#scheduler, { dir: out, listLateness, onWarning }) : null;
+      jobs === null
+        ? followMachine(this.#scheduler, { dir: out, listLateness, wantsMore, onWarning })
+        : null;
     await this.#scheduler
       .run(
         () => this.#takeSeed(),
