@@ -211,7 +211,8 @@ class PlanProgress {
 
     // Races need many requests, and the drawn trials may have few. So a test at full speed begins as
     // a gate does. The other tests stay cheap, and have more outages.
-    if (!simulated && rate === null) yield* this.#runTrial(CALM);
+    const isFullSpeed = !simulated && rate === null;
+    if (isFullSpeed) yield* this.#runTrial(CALM);
 
     const measurement = measureFailover(findCast(), nemesis.faults, recoveryTimeoutMs);
     if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);
@@ -221,6 +222,13 @@ class PlanProgress {
     const scripts = listWholePlan(input, cast)
       .filter(({ aims }) => !simulated || aims?.includes("far-behind"))
       .filter((trial) => !trial.obstacle && !trial.measuresFailover && trial.repeatedIn !== WALK);
+
+    // Snapshots and crashes between two calls need load too, which walks cannot replace.
+    const loaded = scripts.filter((trial) => trial !== CALM && hasLoad(trial, "max"));
+    if (isFullSpeed && loaded.length > 0 && this.#elapsedMs < timeLimitMs) {
+      const script = pickOne(loaded, createDraw(seed, 0, "random trial")("loaded"));
+      yield* this.#runTrial(addMargins(input, script, 0));
+    }
 
     let walkedMs = 0;
     let turn = 0;
