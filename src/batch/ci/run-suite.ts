@@ -58,7 +58,7 @@ export interface TestResult {
 interface SuiteObserver {
   begin(test: SuiteTest, index: number, attempt: number): void;
   end(result: TestResult): void;
-  /** Called after `end`, while and when a walk of that test is shrunk. */
+  /** These two follow `end` if a walk of that test has failed and there is time to shrink it. */
   shrinking(progress: RerunProgress): void;
   shrunk(shrunk: NonNullable<Attempt["shrunk"]>): void;
 }

@@ -101,7 +101,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
 
   const kept: Rerun[] = [];
   const result = await withRunner({ label: dir, signal, observer }, async (runner) => {
-    const adapted = before && (await adaptWalks(before, rerunnable, { runner, out }));
+    const adapted = before && (await adaptWalks(before, rerunnable, { runner, out, command }));
     const repeat = createRerunLoop(rerunnable, {
       runner,
       violation,
@@ -122,12 +122,22 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
       planned,
       shrunk: shrunk.ok && shrunk.value.length > 0 ? shrunk.value : undefined,
       lastFaults: violation.lastFaults,
-      before: adapted ?? before,
+      before: adapted?.rate ?? before,
       repeat,
       failFast,
       onProgress: options.onProgress,
     });
-    const lacksFailover = made.status === "valid" && adapted === null;
+    // A violation counts wherever it shows.
+    if (made.status !== "invalid" && adapted?.violated) {
+      kept.push(adapted.violated);
+      return {
+        ...made,
+        status: "invalid" as const,
+        tally: { ...made.tally, other: 1 },
+        lacksFailover: false,
+      };
+    }
+    const lacksFailover = made.status === "valid" && adapted?.rate === null;
     return { ...made, lacksFailover, status: lacksFailover ? ("unknown" as const) : made.status };
   });
   updateIndex(out, observer);
@@ -162,13 +172,14 @@ function formatShortest({ series, tally, hit }: Shortest, planned: PlannedTest):
 
 /**
  * A step of a walk ends after a time, so a slower election would look like a fix. This measures the
- * failover again, and stretches the walks that it would outlast. Returns null if that measurement fails.
+ * failover again, and stretches the walks that it would outlast.
+ * In the result, `rate` is null if that measurement fails, and `violated` is its run if that is invalid.
  */
 async function adaptWalks(
   rate: MeasuredRate,
   planned: PlannedTest,
-  { runner, out }: { readonly runner: Runner; readonly out: string },
-): Promise<MeasuredRate | null> {
+  { runner, ...kept }: Pick<RepetitionOptions, "out" | "command"> & { readonly runner: Runner },
+): Promise<{ readonly rate: MeasuredRate | null; readonly violated?: Rerun }> {
   const holdsMs = rate.trials.flatMap((trial) => readWalk(trial, planned)?.holdMs ?? []);
   const cast = createCast(planned, { leader: null });
   const trial = measureFailover(
@@ -176,20 +187,27 @@ async function adaptWalks(
     listFaultNames(rate.trials),
     planned.test.recoveryTimeoutMs,
   );
-  if (holdsMs.length === 0 || cast.failover?.ms === null || trial === null) return rate;
+  if (holdsMs.length === 0 || cast.failover?.ms === null || trial === null) return { rate };
 
   let failover = undefined as Failover | undefined;
   const test = planRerun({ ...planned, written: [createNumbering()(trial)] }, planned.test.seed);
   const ended = await runner.evaluate(
-    { test, kept: { out }, isOneOfMany: true, onLearned: (facts) => (failover ??= facts.failover) },
+    { test, kept, isOneOfMany: true, onLearned: (facts) => (failover ??= facts.failover) },
     "outcome",
   );
-  if (ended !== null) removeFolders([ended]);
-  if (failover === undefined || failover.ms === null) return null;
-  if (failover.ms <= Math.min(...holdsMs)) return rate;
+  const text = ended?.result?.violations[0]?.title;
+  const violated =
+    text === undefined
+      ? undefined
+      : ({ result: "other", text, seed: test.test.seed, dir: ended!.dir } as const);
+  if (ended !== null && violated === undefined) removeFolders([ended]);
+
+  if (failover === undefined || failover.ms === null) return { rate: null, violated };
+  if (failover.ms <= Math.min(...holdsMs)) return { rate, violated };
 
   const { holdMs } = createCast(planned, { leader: null, failover });
-  return { ...rate, trials: changeWalks(rate.trials, planned, () => ({ holdMs })) };
+  const trials = changeWalks(rate.trials, planned, () => ({ holdMs }));
+  return { rate: { ...rate, trials }, violated };
 }
 
 /**

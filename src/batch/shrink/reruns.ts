@@ -155,11 +155,11 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
   await count(smallest, searched, (tally) => isDecided(tally) || isRare(tally));
 
   let series = smallest;
-  let sample = reruns.of(smallest).slice(searched);
+  let sample: readonly Rerun[] = reruns.of(smallest).slice(searched);
   if (isRare(countResults(sample))) {
     series = giveEachNodeTurn(trials.slice(-smallest.length), input.planned);
     await count(series, 0);
-    sample = [...reruns.of(series)];
+    sample = reruns.of(series);
   }
 
   const tally = countResults(sample);
@@ -308,9 +308,7 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
       group.map(complete).filter((one) => isSmaller(one, series)),
     );
   };
-  let groups = [...propose([...prelude, ...trials], input.lastFaults), [whole]].filter(
-    ({ length }) => length > 0,
-  );
+  let groups = [...propose([...prelude, ...trials], input.lastFaults), [whole]];
   let found: Series | null = null;
   const isObsolete = (series: Series): boolean => found !== null && !isSmaller(series, found);
   const onHit = (series: Series, hit: Rerun): void => {
