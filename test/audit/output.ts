@@ -7,7 +7,6 @@ import { measurePerformance } from "../../checker/run/performance.js";
 import { summarizeAvailability } from "../../checker/run/performance-text.js";
 import { countSituations } from "../../checker/run/situations.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
-import type { RunConfig } from "../../src/core/test-spec.js";
 import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import type { Truth } from "./truth.js";
@@ -34,8 +33,7 @@ export type Output = ReturnType<typeof produceOutput>;
 export function produceOutput({ events, test }: Pick<Truth, "events" | "test">) {
   const history = pairEvents(events);
   const verdict = judgeHistory(history, createJudgeOptions(test, { allowUntested: false }));
-  // A diagnosis reads none of the fields that a run directory adds to the test.
-  const { table, violations } = diagnose({ history, verdict, config: test as RunConfig });
+  const { table, violations } = diagnose({ history, verdict, config: test });
   return {
     status: verdict.status,
     because: verdict.because,
