@@ -71,7 +71,7 @@ test("each cell has the status of its answer", () => {
   const { rows } = tabulate([fresh("invalid", [1, 9], [0, 9], [0, 0])], { trials: "abc" })!;
 
   expect(rows.flatMap(({ cells }) => cells)).toEqual([
-    { text: "1", status: "invalid" },
+    { text: "1", status: "invalid", count: 1 },
     { text: "none", status: "valid" },
     { text: "?", status: "unknown" },
   ]);
