@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { runTest } from "../../src/config/run-test.js";
-import { listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
+import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
 import { findReached } from "../../src/diagnosis/outline.js";
 import { buildWalk } from "../../src/plan/walk.js";
 import { parseWalk } from "../../src/plan/walk-text.js";
