@@ -287,8 +287,9 @@ export class Runner {
 
   async #addSeat(test: PlannedTest, { sharesWorker }: Job): Promise<Seat> {
     const number = this.#seats++;
-    if (sharesWorker !== true)
+    if (sharesWorker !== true) {
       return { number, worker: await this.#start(test), shared: null, runs: 0 };
+    }
 
     const programs = identifyPrograms(test);
     const running = [...this.#shared].filter((one) => one.programs === programs);
