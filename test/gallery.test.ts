@@ -54,16 +54,21 @@ test.each(names)("%s is found again, and its counterexample stays small", async 
   }
 });
 
-/** kvtest no longer knows the database of this run. */
-const UNREPEATABLE = "zookeeper-reads-an-old-value";
+/** kvtest does not know the databases of these runs. */
+const UNREPEATABLE = [
+  "antietcd-reads-from-a-deposed-leader",
+  "dqlite-reads-from-a-deposed-leader",
+  "pysyncobj-forgets-its-term",
+  "zookeeper-reads-an-old-value",
+];
 
-test("the README has the picture of the run that cannot be repeated, and no command for it", () => {
+test.each(UNREPEATABLE)("the README has the picture of %s, and no command for it", (name) => {
   const readme = readFileSync(join(gallery, "README.md"), "utf8");
-  expect(readme).toContain(`(${UNREPEATABLE}/counterexample.png)`);
-  expect(readme).not.toContain("--db zookeeper");
+  expect(readme).toContain(`(${name}/counterexample.png)`);
+  expect(readme).not.toContain(`(${name}/counterexample.png)\n\n\`\`\`sh`);
 });
 
-test.each(names.filter((name) => name !== UNREPEATABLE))(
+test.each(names.filter((name) => !UNREPEATABLE.includes(name)))(
   "the README has the picture of %s, and a command that describes a test",
   async (name) => {
     const readme = readFileSync(join(gallery, "README.md"), "utf8");
