@@ -38,7 +38,7 @@ interface Situation {
 }
 
 const needsPeers: Obstacle = ({ record }) =>
-  record.nodes.length < 2 && "there is only one node; raise --nodes";
+  record.nodes.length < 2 && "a run had only one node; raise --nodes";
 
 const needsFailover: Obstacle = ({ record: { baseline, failover }, outages }) => {
   if (!baseline?.canProbeKeys) {

@@ -43,7 +43,7 @@ const PATTERNS = new Map<string, Words>(
     crash: ["a node crashed", "its process ends although nobody stopped it"],
     "no restart": [
       "a node did not start again",
-      "it was stopped, and cannot resume from its own files",
+      "it was stopped, and its next start did not succeed",
     ],
     "logged failure": ["a node logged a failure", "a line of its log matches failOnLog"],
     "no service": [
