@@ -237,7 +237,10 @@ class PlanProgress {
       const beganMs = this.#elapsedMs;
       const isWalkDue = turn === 0 ? pick("walk") < 0.5 : 2 * walkedMs <= beganMs;
       if (isWalkDue && listWalkKinds(input).length > 0) {
-        yield* this.#runTrial(drawWalk(input, cast, seed + turn));
+        // With a slow failover, a whole walk could outlast the campaign, and would then not count.
+        const walk = drawWalk(input, cast, seed + turn);
+        const limitMs = Math.max(timeLimitMs, cast.limitMs);
+        yield* this.#runTrial(simulated ? walk : { ...walk, limitMs });
         walkedMs += this.#elapsedMs - beganMs;
       } else if (scripts.length > 0 && pick("script") < (simulated ? 0.1 : 0.5)) {
         yield* this.#runTrial(addMargins(input, pickOne(scripts, pick("which")), turn));

@@ -283,3 +283,15 @@ test("a campaign without a run does not pass", () => {
   const part = partOf([{ expected: "valid", invalid: 0 }]);
   expect(judgeCampaign(reportCampaign([{ ...part, blocks: [] }]))).toBe("unknown");
 });
+
+test("a campaign does not pass if only its runs without outages have ended in time", () => {
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
+  const judgeWith = (outages: number) => {
+    const reached = { situations: [], totals: { outages, restarts: 0, holds: 0 } };
+    const exercised = { ...sumExercised([]), reached };
+    const blocks = [{ ...part.blocks[0]!, unfinished: [3], exercised }];
+    return judgeCampaign(reportCampaign([{ ...part, blocks }]));
+  };
+
+  expect([judgeWith(0), judgeWith(1)]).toEqual(["unknown", "valid"]);
+});

@@ -54,6 +54,8 @@ export interface TestReport extends RunCounts {
   readonly thrown: readonly string[];
   /** The reason of the first run without a result. */
   readonly error: string | null;
+  /** At least so many runs began and never ended. They are not among `runs`. */
+  readonly unfinished: number;
   /** Runs that refuted an expectation or confirmed all of them. */
   readonly judged: number;
   /**
@@ -288,6 +290,9 @@ function reportTest(
     failed: sumOf(blocks, "failed"),
     costMs,
     error: blocks.find(({ error }) => error !== null)?.error ?? null,
+    unfinished: [...latest.byPart.values()].flatMap(
+      (file) => file.blocks.findLast((block) => block.test === index)?.unfinished ?? [],
+    ).length,
     judged,
     interval: judged === 0 ? null : wilsonInterval(invalid, judged),
     exercised: sumExercised(blocks.map(({ exercised }) => exercised)),

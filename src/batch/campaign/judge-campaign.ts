@@ -53,10 +53,22 @@ export function listOpenQuestions(report: CampaignReport): readonly string[] {
     )
     .map(({ name }) => `${name}: no partition had an effect`);
 
+  // Runs with outages are the slowest, so the end of the time may have stopped all of them.
+  const hasUsedItsTime = report.problems.length === 0 && !hasViolation(report);
+  const withoutOutages = tests
+    .filter(
+      ({ unfinished, exercised }) =>
+        hasUsedItsTime && unfinished > 0 && !exercised.reached?.totals?.outages,
+    )
+    .map(
+      ({ name, unfinished }) =>
+        `${name}: at least ${formatCount(unfinished, "run")} did not end in time, and the others took no node away; raise --for`,
+    );
+
   const unchecked = listRepeated(report, "unknown").map(
     ({ test, seed }) => `${test}: the known failure with seed ${seed} ended without a verdict`,
   );
-  return [...undecided, ...stalled, ...neverPartitioned, ...unchecked];
+  return [...undecided, ...stalled, ...neverPartitioned, ...withoutOutages, ...unchecked];
 }
 
 /**
