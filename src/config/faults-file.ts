@@ -33,7 +33,7 @@ export function readWrittenTrials(
   const { test } = input;
   const { nodes, timeLimitMs, seed } = test;
   const parse = (text: string, locate: (line: number) => string): ParseResult<readonly Trial[]> => {
-    if (isWalk(text)) return readWalk(text, input);
+    if (isWalk(text)) return planWalk(text, input);
 
     const script = readScript(text, { nodes, seed, durationMs: timeLimitMs });
     if (script.ok) return { ok: true, value: [wrapSchedule(script.faults, timeLimitMs)] };
@@ -60,7 +60,7 @@ export function readWrittenTrials(
     : { ok: false, problems: saved.problems.map((problem) => `${path}: ${problem}`) };
 }
 
-function readWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]> {
+function planWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]> {
   const walk = parseWalk(text.split(/[;\n]/), input.test.nodes);
   return walk.ok
     ? { ok: true, value: [createNumbering()(buildWalk(input, walk.value))] }

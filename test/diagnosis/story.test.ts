@@ -18,7 +18,7 @@ import {
 const print = (run: ReportInput): string => formatFindings(diagnose(run).violations, 90).join("\n");
 const printSteps = (run: ReportInput) => print(run).split("\n\n")[1]!.split("\n");
 
-test("a walk of ten outages is told step by step", async () => {
+test("a walk of ten outages is shown step by step", async () => {
   const text = print(failedWalk());
   await expect(text).toMatchFileSnapshot("snapshots/story.txt");
 });

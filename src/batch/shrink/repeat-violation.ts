@@ -117,6 +117,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
         options.onRerun?.(rerun, series);
       },
     });
+
     const made = await makeReruns({
       ...circumstances,
       planned,
@@ -127,6 +128,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
       failFast,
       onProgress: options.onProgress,
     });
+
     // A violation counts wherever it shows.
     if (made.status !== "invalid" && adapted?.violated) {
       kept.push(adapted.violated);
