@@ -220,7 +220,10 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
 
   const budget = time === undefined ? "" : ` for ${time}`;
   let runsDone = 0;
-  showStatus(`searching${budget}`);
+  let running = 0;
+  const showCounts = (): void =>
+    showStatus(`searching${budget}: ${formatCount(runsDone, "run")} recorded, ${running} running`);
+  showCounts();
 
   const shutdown = handleShutdown((name) => log(`\n${name}: stopping the runs in progress`));
   try {
@@ -246,7 +249,11 @@ async function run(source: TestSource, flags: Flags, runFlags: readonly string[]
       onProgress: (step, spentMs) => {
         log(formatProgress(tests[step.test]?.name ?? "", step, spentMs));
         runsDone += step.runs;
-        showStatus(`searching${budget}, ${formatCount(runsDone, "run")} recorded`);
+        showCounts();
+      },
+      onRunning: (count) => {
+        running = count;
+        showCounts();
       },
     });
     if ("problem" in outcome) {

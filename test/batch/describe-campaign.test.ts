@@ -284,6 +284,12 @@ test("a campaign without a run does not pass", () => {
   expect(judgeCampaign(reportCampaign([{ ...part, blocks: [] }]))).toBe("unknown");
 });
 
+test("the result counts the runs that did not finish", () => {
+  const part = partOf([{ expected: "valid", invalid: 0 }]);
+  const blocks = [{ ...part.blocks[0]!, unfinished: [3, 4] }];
+  expect(formatCampaign(reportCampaign([{ ...part, blocks }]))).toContain("2 not finished");
+});
+
 test("a campaign does not pass if only its runs without outages have ended in time", () => {
   const part = partOf([{ expected: "valid", invalid: 0 }]);
   const judgeWith = (outages: number) => {

@@ -77,6 +77,8 @@ export interface RunPartOptions {
   readonly signal: AbortSignal;
   /** Called for each line of results. `spentMs` is the time of the part so far. */
   readonly onProgress: (done: CampaignBlock | RepeatedFailure, spentMs: number) => void;
+  /** Gets the number of runs that are in progress, whenever one of the search begins or ends. */
+  readonly onRunning?: (count: number) => void;
 }
 
 /**
@@ -218,6 +220,8 @@ class PartRun {
   readonly #scheduler: Scheduler;
   /** The runs of the search, each with how late its timers are, or null while it starts. */
   readonly #running = new Map<SeedJob, number | null>();
+  /** Their number, with those that have left their place while they wait. */
+  #inProgress = 0;
   /** Aborted when the overtime is used up. */
   readonly #overdue: AbortSignal;
   /** When the last line was written. The time since then belongs to the next one. */
@@ -402,6 +406,7 @@ class PartRun {
     // What an unpromised fault has broken must not be held against the database in a later run.
     const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
     const running = this.#running.set(job, null);
+    this.#options.onRunning?.(++this.#inProgress);
     const ended = await this.#runOnce(test, {
       ...run,
       mayShareCluster,
@@ -414,6 +419,7 @@ class PartRun {
       },
     });
     running.delete(job);
+    this.#options.onRunning?.(--this.#inProgress);
     // If the place of this run is gone, no other run takes over its cluster.
     if (running.size >= this.#scheduler.places) await this.#runner.closeIdle();
     if (ended === null) return;
@@ -498,7 +504,9 @@ class PartRun {
   #writeBlock(progress: TestProgress): void {
     const { begun, unfinished, unwritten } = progress;
     const ended = unwritten.splice(0).toSorted((a, b) => a.seed - b.seed);
-    if (ended.length === 0) return;
+    // The file must also show the runs that the end of the time has stopped.
+    const hasStoppedRuns = this.#overdue.aborted && unfinished.size > 0;
+    if (ended.length === 0 && !hasStoppedRuns) return;
 
     const tookMs = this.#takeTime();
     progress.written += ended.length;
@@ -514,7 +522,7 @@ class PartRun {
       ...this.#summarize(progress, ended),
     } as const;
     this.#append(block);
-    this.#options.onProgress(block, this.#spentMs);
+    if (ended.length > 0) this.#options.onProgress(block, this.#spentMs);
   }
 
   /** Returns the content of a block, and records its failures in `progress`. */

@@ -1,7 +1,7 @@
 /** Puts the results of a campaign into words, for the terminal and for the page of a search. Pure. */
 
 import { formatCount } from "../../../checker/base/text.js";
-import { sumReached, listSituationLines } from "../../../checker/run/situations.js";
+import { describeReached, listUnreached, sumReached } from "../../../checker/run/situations.js";
 import { toValidity } from "../../../checker/verdict.js";
 import {
   formatDuration,
@@ -142,8 +142,16 @@ const listCounts = (counts: Exercised["faults"]): string =>
     .map(([name, count]) => `${formatNumber(count)} ${name}`)
     .join(", ");
 
-const sumSituations = (tests: readonly TestReport[]) =>
-  sumReached(tests.map(({ exercised }) => exercised.reached));
+/** Counts the outages for the terminal. The page lists the situations that they brought about. */
+function describeOutages(tests: readonly TestReport[]): readonly Labelled[] {
+  const reached = sumReached(tests.map(({ exercised }) => exercised.reached));
+  if (reached === null) return [];
+
+  const untested = listUnreached(reached).map(
+    ({ what, why }): Labelled => ["not tested", `${what.join()} (${escapeInvisible(why)})`],
+  );
+  return [["in all", describeReached(reached)], ...untested];
+}
 
 /** Describes what the runs did to the database, as labels and texts. */
 function describeRuns(tests: readonly TestReport[]): readonly Labelled[] {
@@ -273,6 +281,7 @@ function countRuns(test: TestReport): string {
   if (test.inconclusive > 0) counts.push(`${formatNumber(test.inconclusive)} inconclusive`);
   if (test.unknown > 0) counts.push(`${formatNumber(test.unknown)} unknown`);
   if (test.failed > 0) counts.push(`${formatNumber(test.failed)} failed: ${test.error ?? ""}`);
+  if (test.unfinished > 0) counts.push(`${formatNumber(test.unfinished)} not finished`);
   return counts.join(", ");
 }
 
@@ -384,6 +393,7 @@ export function formatCampaign(report: CampaignReport): string {
   const { tests } = report;
   const status = judgeCampaign(report);
   const width = Math.max(...tests.map(({ name }) => name.length));
+  const rows = [...describeRuns(tests), ...describeOutages(tests)];
 
   return [
     `${status.toUpperCase()}  ${describeCampaign(report)}`,
@@ -391,8 +401,7 @@ export function formatCampaign(report: CampaignReport): string {
     "",
     ...tests.flatMap((test) => formatTest(report, test, width)),
     "",
-    ...describeRuns(tests).map(([label, text]) => `  ${label.padEnd(10)}  ${text}`),
-    ...listSituationLines(sumSituations(tests)).map((line) => `  ${escapeInvisible(line)}`),
+    ...rows.map(([label, text]) => `  ${label.padEnd(10)}  ${text}`),
   ]
     .join("\n")
     .replaceAll("\u00a0", " ");

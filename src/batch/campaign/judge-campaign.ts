@@ -62,7 +62,7 @@ export function listOpenQuestions(report: CampaignReport): readonly string[] {
     )
     .map(
       ({ name, unfinished }) =>
-        `${name}: at least ${formatCount(unfinished, "run")} did not end in time, and the others took no node away; raise --for`,
+        `${name}: ${formatCount(unfinished, "run")} did not end in time, and no run with an outage did; raise --for`,
     );
 
   const unchecked = listRepeated(report, "unknown").map(
