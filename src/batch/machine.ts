@@ -1,6 +1,7 @@
 /** Measures whether this machine has room for another cluster, or has too many. */
 
 import { statfsSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import type { Scheduler } from "./scheduler.js";
 
 /** What is left of a resource, in bytes. */
@@ -85,6 +86,9 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
   const lacking = new Set<string>();
   let slowdown = 1;
   let overloads = 0;
+  if (availableParallelism() === 1) {
+    onWarning?.("this machine has one core, on which races between threads rarely show");
+  }
 
   const timer = setInterval(() => {
     slowdown += SMOOTHING * (measureSlowdown() - slowdown);
