@@ -99,6 +99,8 @@ interface Cluster {
   state: "starting" | "working" | "waiting" | "ending" | "ended";
   /** The trials that it has got. */
   readonly trials: Trial[];
+  /** Whether the latest trial that it has begun is a walk. It gets the next one before a read-back. */
+  isWalking: boolean;
   readonly stop: AbortController;
   /** How late the timers of its process of kvtest have lately been. */
   lateMs: number;
@@ -269,6 +271,7 @@ class SharedTest {
       startedMs: performance.now(),
       state: "starting",
       trials: [],
+      isWalking: false,
       lateMs: 0,
       stop: new AbortController(),
       wasStopped: false,
@@ -297,6 +300,10 @@ class SharedTest {
         observer: {
           ...completeObserver(observer),
           waiting,
+          phase: (name, detail) => {
+            if (name === "run") cluster.isWalking = cluster.trials.at(-1)?.isWalk === true;
+            observer?.phase?.(name, detail);
+          },
           lateness: (ms) => (cluster.lateMs = ms),
           violation: (text) => this.#announce(cluster, text),
           learned: (facts) => {
@@ -325,9 +332,8 @@ class SharedTest {
 
     this.#hasAnnounced = true;
     this.#options.observer?.violation?.(text);
-    // A cluster asks for its next trial before it reads the last one back.
     const { onFailedWalk } = this.#options;
-    if (onFailedWalk && finder.trials.slice(-2).some(({ isWalk }) => isWalk)) {
+    if (onFailedWalk && finder.isWalking) {
       onFailedWalk(this.#walkingMs);
       this.#hasFailedWalk = true;
     }
