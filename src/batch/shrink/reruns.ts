@@ -83,8 +83,9 @@ export interface RerunProgress {
 /** The smallest series that has shown the violation. */
 export interface Shortest {
   readonly series: Series;
-  /** The results of all its reruns, and the first that showed the violation. */
+  /** The reruns of the search are among these only if no later one has shown the violation. */
   readonly tally: Tally;
+  /** The first rerun that showed the violation. */
   readonly hit: Rerun;
 }
 
@@ -164,9 +165,14 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
 
   const tally = countResults(sample);
   const ofSmallest = reruns.of(smallest);
+  const isMeasured = series === smallest && tally.same > 0;
   const shortest = before
     ? null
-    : { series: smallest, tally: countResults(ofSmallest), hit: findHit(ofSmallest)! };
+    : {
+        series: smallest,
+        tally: isMeasured ? tally : countResults(ofSmallest),
+        hit: findHit(ofSmallest)!,
+      };
   if (shortest !== null && tally.same === 0) {
     return { status: "invalid", series: smallest, tally: shortest.tally, measured: null, shortest };
   }
