@@ -118,7 +118,7 @@ export const NEMESIS_OPTIONS = {
     default: "none",
     group: "Faults:",
   }),
-  faults: option("faults from a file or an earlier run", text(), {
+  faults: option("a schedule, a walk, or their file or run", text(), {
     placeholder: "<schedule>",
     group: "Faults:",
   }),

@@ -102,4 +102,10 @@ test("an election that outlasts the steps of a walk is no fix", async () => {
 
   const slower = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ELECT_MS: "4500" });
   expect(slower.exitCode, slower.output).toBe(1);
+
+  const regression = await runInProject(dir, ["ci", "--quiet", "--fail-fast", "--runs", "5"], {
+    ...broken,
+    ELECT_MS: "4500",
+  });
+  expect(regression.exitCode, regression.output).toBe(1);
 });

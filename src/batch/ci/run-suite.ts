@@ -4,6 +4,7 @@ import { mkdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDetails } from "../../../checker/details.js";
+import { readRunRecord } from "../../../checker/run/run-record.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
@@ -27,6 +28,7 @@ import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import type { RunResult } from "../../run/result.js";
+import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
 import {
   type Attempt,
@@ -37,6 +39,7 @@ import {
   type TestOutcome,
 } from "./policy.js";
 import { repeatViolation } from "../shrink/repeat-violation.js";
+import { planMeasurement, stretchWalks } from "../shrink/stretch-walks.js";
 import type { RerunProgress } from "../shrink/reruns.js";
 import { type Sharing, shareTrials } from "./share-trials.js";
 import { describeRunError } from "../../config/worker.js";
@@ -126,6 +129,7 @@ export const runSuite = (options: RunSuiteOptions): Promise<readonly TestResult[
 
 async function runTests(runner: Runner, options: RunSuiteOptions): Promise<readonly TestResult[]> {
   const results: TestResult[] = [];
+  const failoversMs = new Map<number, number>();
   for (const { index, test, isWanted } of options.tests) {
     const attempts: Attempt[] = [];
     let leftMs = 0;
@@ -135,7 +139,7 @@ async function runTests(runner: Runner, options: RunSuiteOptions): Promise<reado
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
       const attempt = await runAttempt(
-        { runner, test, isWanted, onFailedWalk, earlier: attempts.length },
+        { runner, index, test, isWanted, onFailedWalk, failoversMs, earlier: attempts.length },
         options,
       );
       attempts.push(attempt);
@@ -169,7 +173,7 @@ async function shrinkWalk(
   { dir, command, leftMs }: Attempt & { readonly leftMs: number },
   options: RunSuiteOptions,
 ): Promise<NonNullable<Attempt["shrunk"]> | null> {
-  const { warning } = completeObserver(options.runObserver);
+  const { warning, note } = completeObserver(options.runObserver);
   const overdue = new AbortController();
   const timer = setTimeout(() => overdue.abort(), leftMs);
   try {
@@ -185,7 +189,12 @@ async function shrinkWalk(
       onProgress: (progress) => options.observer.shrinking(progress),
       observer: { warning },
     });
-    return story.length === 0 ? null : { story, dir: shortest!.hit.dir };
+    if (story.length > 0) return { story, dir: shortest!.hit.dir };
+
+    note(
+      "No shorter walk failed in the time that was left. The line to reproduce it tries for longer.",
+    );
+    return null;
   } catch (error) {
     warning(`the walk was not shrunk: ${describeRunError(error)}`);
     return null;
@@ -197,16 +206,16 @@ async function shrinkWalk(
 /** The width of the counterexamples in the details of an attempt. */
 const DETAIL_COLUMNS = 90;
 
-interface AttemptInput extends Omit<SelectedTest, "index">, Pick<Sharing, "onFailedWalk"> {
+interface AttemptInput extends SelectedTest, Pick<Sharing, "onFailedWalk"> {
   readonly runner: Runner;
   /** The number of previous attempts. */
   readonly earlier: number;
+  /** The failovers that tests with a written walk have measured, by the index of the test. */
+  readonly failoversMs: Map<number, number>;
 }
 
-async function runAttempt(
-  { runner, test, isWanted, earlier, onFailedWalk }: AttemptInput,
-  options: RunSuiteOptions,
-): Promise<Attempt> {
+async function runAttempt(input: AttemptInput, options: RunSuiteOptions): Promise<Attempt> {
+  const { runner, test, isWanted, earlier, onFailedWalk } = input;
   const began = performance.now();
   // A retry uses another seed unless the suite sets one, since the same operations would likely be
   // inconclusive again.
@@ -237,15 +246,15 @@ async function runAttempt(
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
     // What the nodes have logged counts even if the trials of their cluster are repeated later.
     const logged = new Set<string>();
-    const run = async (own?: RunTestOptions): Promise<RunResult> => {
-      const result = await runner.run(planned, { ...common, ...own });
+    const run = async (variant: PlannedTest, own?: RunTestOptions): Promise<RunResult> => {
+      const result = await runner.run(variant, { ...common, ...own });
       const sentence = describeLogged(result.verdict);
       if (sentence) logged.add(sentence);
       return result;
     };
     if (canShareTrials(planned)) mkdirSync(clustersDir, { recursive: true });
     const runs = canShareTrials(planned)
-      ? await shareTrials((own) => run({ ...own, out: clustersDir }), {
+      ? await shareTrials((own) => run(planned, { ...own, out: clustersDir }), {
           ...common,
           arrange: createPlan(planned).arrange!,
           forMs,
@@ -255,7 +264,7 @@ async function runAttempt(
           onProgress,
           onFailedWalk,
         })
-      : [await run()];
+      : await runUndivided(planned, run, input);
 
     const joined = joinRuns(test, runs);
     updateLatestLink(out, relative(out, joined.dir));
@@ -275,6 +284,37 @@ async function runAttempt(
     const because = `the run failed: ${describeRunError(error)}`;
     return { ...describeFailure(because).attempts[0]!, seed, command, tookMs: took() };
   }
+}
+
+/**
+ * Runs a test on one cluster. A written walk passes only with steps that outlast the failover, which
+ * is measured once for all runs of the test.
+ *
+ * @throws Error if such a walk passes, and no failover can be measured
+ */
+async function runUndivided(
+  planned: PlannedTest,
+  run: (variant: PlannedTest) => Promise<RunResult>,
+  { index, failoversMs }: AttemptInput,
+): Promise<readonly RunResult[]> {
+  const trials = planned.written ?? [];
+  const measurement = planMeasurement(trials, planned);
+  if (measurement === null) return [await run(planned)];
+
+  const stretch = () => stretchWalks(trials, planned, failoversMs.get(index) ?? 0);
+  const walked = await run({ ...planned, written: stretch() });
+  if (walked.verdict.status !== "valid" || failoversMs.has(index)) return [walked];
+
+  const measured = await run(measurement);
+  if (measured.verdict.status !== "valid") return [walked, measured];
+
+  const failoverMs = readRunRecord((await readRun(measured.dir)).history)?.failover?.ms ?? null;
+  if (failoverMs === null) {
+    throw new Error("no failover could be measured, so the steps of the walk may be too short");
+  }
+  failoversMs.set(index, failoverMs);
+  const written = stretch();
+  return [written === trials ? walked : await run({ ...planned, written }), measured];
 }
 
 /** The worst verdict decides. A defect that several clusters have found is described once. */

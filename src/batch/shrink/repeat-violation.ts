@@ -21,15 +21,13 @@ import { type FoundViolation, formatFound, summarizeOutcome } from "../campaign/
 import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
 import { type RerunsInput, type RerunsResult, type Shortest, makeReruns } from "./reruns.js";
-import { type Rerun, createRerunLoop, isAlike, planRerun, removeFolders } from "./repeat-test.js";
-import { createCast, USUAL_LOAD } from "../../plan/cast.js";
+import { type Rerun, createRerunLoop, isAlike, removeFolders } from "./repeat-test.js";
+import { USUAL_LOAD } from "../../plan/cast.js";
 import { createJudgeOptions } from "../../check/judge-options.js";
 import { judgeHistory } from "../../../checker/judge.js";
-import { changeWalks, measureSeries } from "./fewer-trials.js";
+import { measureSeries } from "./fewer-trials.js";
 import { readWalk } from "../../plan/walk.js";
-import { listFaultNames } from "../../config/choose-plan.js";
-import { measureFailover } from "../../plan/scripts.js";
-import { createNumbering } from "../../plan/written-plan.js";
+import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 import { arrangeCircumstances } from "./circumstances.js";
 
 export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
@@ -173,8 +171,7 @@ function formatShortest({ series, tally, hit }: Shortest, planned: PlannedTest):
 }
 
 /**
- * A step of a walk ends after a time, so a slower election would look like a fix. This measures the
- * failover again, and stretches the walks that it would outlast.
+ * Measures the failover again, and stretches the walks that it would outlast.
  * In the result, `rate` is null if that measurement fails, and `violated` is its run if that is invalid.
  */
 async function adaptWalks(
@@ -182,17 +179,10 @@ async function adaptWalks(
   planned: PlannedTest,
   { runner, ...kept }: Pick<RepetitionOptions, "out" | "command"> & { readonly runner: Runner },
 ): Promise<{ readonly rate: MeasuredRate | null; readonly violated?: Rerun }> {
-  const holdsMs = rate.trials.flatMap((trial) => readWalk(trial, planned)?.holdMs ?? []);
-  const cast = createCast(planned, { leader: null });
-  const trial = measureFailover(
-    { ...cast, failover: undefined },
-    listFaultNames(rate.trials),
-    planned.test.recoveryTimeoutMs,
-  );
-  if (holdsMs.length === 0 || cast.failover?.ms === null || trial === null) return { rate };
+  const test = planMeasurement(rate.trials, planned);
+  if (test === null) return { rate };
 
   let failover = undefined as Failover | undefined;
-  const test = planRerun({ ...planned, written: [createNumbering()(trial)] }, planned.test.seed);
   const ended = await runner.evaluate(
     { test, kept, isOneOfMany: true, onLearned: (facts) => (failover ??= facts.failover) },
     "outcome",
@@ -205,10 +195,8 @@ async function adaptWalks(
   if (ended !== null && violated === undefined) removeFolders([ended]);
 
   if (failover === undefined || failover.ms === null) return { rate: null, violated };
-  if (failover.ms <= Math.min(...holdsMs)) return { rate, violated };
 
-  const { holdMs } = createCast(planned, { leader: null, failover });
-  const trials = changeWalks(rate.trials, planned, () => ({ holdMs }));
+  const trials = stretchWalks(rate.trials, planned, failover.ms);
   return { rate: { ...rate, trials }, violated };
 }
 
