@@ -50,7 +50,7 @@ import {
   SCRIPTS,
 } from "./scripts.js";
 import { saveRequests } from "./gate.js";
-import { drawWalk, listWalkKinds } from "./walk.js";
+import { drawWalk, listWalkKinds, WALKS } from "./walk.js";
 import { createNumbering } from "./written-plan.js";
 import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
 import { majorityOf } from "../../checker/base/quorum.js";
@@ -71,8 +71,6 @@ const CALM: Trial = {
  * take two snapshots.
  */
 const MANY_WRITES = 2500;
-/** The walks that a pass needs. A gate draws more for as long as it has time. */
-const WALKS = 4;
 /** A run with random trials tries a kind of fault this often before it counts as without effect. */
 const TRIES_MAX = 2;
 

@@ -72,6 +72,8 @@ const WAYS: Record<Step["way"], Way> = {
 /** What ends a step. */
 interface End {
   readonly weight: number;
+  /** Its weight in a quick walk. */
+  readonly quickWeight: number;
   /** `limitMs` is the time in which the present nodes should serve. */
   readonly actions: (step: Step, times: { holdMs: number; limitMs: number }) => Action[];
   readonly countsMessages?: true;
@@ -90,17 +92,24 @@ const ARRIVAL = 0.01;
 const ENDS: Record<Step["until"], End> = {
   write: {
     weight: 3,
+    quickWeight: 1,
     actions: ({ present }, { limitMs }) => [{ repeat: "write", to: present, limitMs }],
   },
   read: {
     weight: 3,
+    quickWeight: 1,
     actions: ({ present }, { limitMs }) => [{ repeat: "read", to: present, limitMs }],
   },
   // In a sharded store, one write says nothing about the keys of the absent nodes.
-  "every key": { weight: 1, actions: (_, { limitMs }) => [{ until: "takeover", limitMs }] },
+  "every key": {
+    weight: 1,
+    quickWeight: 0,
+    actions: (_, { limitMs }) => [{ until: "takeover", limitMs }],
+  },
   // The first messages after a silence are those of a timeout, such as a request for a vote.
   "messages after a silence": {
     weight: 3,
+    quickWeight: 1,
     actions: ({ messages }, { holdMs }) => [
       { pass: messages, silenceMs: Math.ceil(SILENCE * holdMs), limitMs: holdMs },
     ],
@@ -108,6 +117,7 @@ const ENDS: Record<Step["until"], End> = {
   },
   "messages after a write": {
     weight: 3,
+    quickWeight: 3,
     actions: ({ messages, present }, { holdMs }) => [
       { send: "write", to: present, count: 1 },
       { pass: messages, limitMs: holdMs },
@@ -117,6 +127,8 @@ const ENDS: Record<Step["until"], End> = {
 };
 
 const STEPS = 10;
+/** The walks that a pass needs. A gate draws more for as long as it has time. */
+export const WALKS = 4;
 
 /** The kinds of faults that the walks of this test use. Empty if it cannot have walks. */
 export function listWalkKinds(input: PlanInput): readonly string[] {
@@ -135,17 +147,19 @@ export function listWalkKinds(input: PlanInput): readonly string[] {
 }
 
 /**
- * Draws the walk with this number. The same test, seed and number give the same steps. Any four
- * walks in a row have all kinds of `listWalkKinds`, which must not be empty.
+ * Draws the walk with this number. The same test, seed and number give the same steps. The first
+ * four walks have all kinds of `listWalkKinds`, which must not be empty.
  */
 export function drawWalk(input: PlanInput, cast: Cast, number: number): Trial {
   const kinds = listWalkKinds(input);
-  const dueKind = kinds[number % kinds.length];
+  const dueKind = kinds[number];
   const hasDueKind = (steps: readonly Step[]): boolean =>
+    dueKind === undefined ||
     listActions(steps, { ...cast, nodes: input.test.nodes }).some(
       (one) => "inject" in one && one.inject.f === dueKind,
     );
-  const walks = describeSteps(input, cast).filter(hasDueKind);
+  const isQuick = number >= WALKS && number % 3 !== 0;
+  const walks = describeSteps(input, cast, isQuick).filter(hasDueKind);
   const seed = deriveSeed(input.test.seed, number, WALK);
   const [steps] = fc.sample(walks, { seed, numRuns: 1, unbiased: true });
   return buildWalk(input, { holdMs: cast.holdMs, steps: steps! }, cast);
@@ -204,38 +218,54 @@ const someOf = <T>(values: readonly T[]): fc.Arbitrary<fc.Arbitrary<T>> =>
     )
     .map((some) => fc.constantFrom(...some));
 
-/** Lists the name of each possible entry as often as its weight says. */
-const listByWeight = <Name extends string, Entry extends { readonly weight: number }>(
+/** Lists the name of each entry as often as its weight says. */
+const listByWeight = <Name extends string, Entry>(
   table: Readonly<Record<Name, Entry>>,
-  isPossible: (entry: Entry) => boolean,
+  weigh: (entry: Entry) => number,
 ): readonly Name[] =>
   // The tables above have no other keys.
-  (Object.keys(table) as Name[])
-    .filter((name) => isPossible(table[name]))
-    .flatMap((name) => Array.from({ length: table[name].weight }, () => name));
+  (Object.keys(table) as Name[]).flatMap((name) =>
+    Array.from({ length: weigh(table[name]) }, () => name),
+  );
 
-/** The steps of all walks that this test allows. */
-function describeSteps(input: PlanInput, { failover }: Cast): fc.Arbitrary<readonly Step[]> {
+/**
+ * The steps of all walks that this test allows.
+ *
+ * A quick walk only cuts nodes off, mostly between two messages. It waits for no start and for few
+ * elections to end, so it tries more orders of outages in the same time. Each absent
+ * node gets writes, so that the logs differ. Without elections, the other walks are quick anyway.
+ */
+function describeSteps(
+  input: PlanInput,
+  { failover }: Cast,
+  prefersQuick: boolean,
+): fc.Arbitrary<readonly Step[]> {
   const { nodes } = input.test;
   const kinds = listWalkKinds(input);
   const minority = Math.max(1, nodes.length - majorityOf(nodes.length));
 
-  const ways = listByWeight(WAYS, ({ faults }) =>
-    faults({ away: [], present: [] }).every(({ f }) => kinds.includes(f)),
-  );
   // To hold messages is to cut their links.
-  const canCount = kinds.includes("partition") && input.database.support.faults.countsMessages;
-  const ends = listByWeight(ENDS, (end) =>
-    end === ENDS["every key"] ? failover?.ms !== null : !end.countsMessages || canCount === true,
+  const canCount =
+    kinds.includes("partition") && input.database.support.faults.countsMessages === true;
+  const hasFailover = failover?.ms !== null;
+  const isQuick = prefersQuick && canCount && hasFailover;
+
+  const ways = listByWeight(WAYS, ({ faults, weight }) =>
+    faults({ away: [], present: [] }).every(({ f }) => kinds.includes(f)) ? weight : 0,
   );
+  const ends = listByWeight(ENDS, (end) => {
+    if (isQuick) return end.quickWeight;
+    const isPossible = end === ENDS["every key"] ? hasFailover : !end.countsMessages || canCount;
+    return isPossible ? end.weight : 0;
+  });
 
   const mixes = fc.record({
-    way: someOf(ways),
+    way: someOf(isQuick ? ["cut off" as const] : ways),
     absent: someOf([1, minority]),
     // A start costs as much processor time as several steps without one.
-    hasRestart: someOf([false, false, false, false, false, kinds.includes("kill")]),
+    hasRestart: someOf([false, false, false, false, false, kinds.includes("kill") && !isQuick]),
     latency: someOf(kinds.includes("delay") ? [0, 0, ...Object.values(LATENCIES)] : [0]),
-    absentWrites: someOf([0, 1, 1, 3, 8]),
+    absentWrites: someOf([isQuick ? 1 : 0, 1, 1, 3, 8]),
     until: someOf(ends),
     reads: someOf([0, 6, 6]),
   });
@@ -243,7 +273,8 @@ function describeSteps(input: PlanInput, { failover }: Cast): fc.Arbitrary<reado
     .chain(({ hasRestart, ...mix }) => {
       const restarts = fc.constantFrom(
         nodes,
-        ...[...nodes, ...nodes, ...nodes].map((one) => [one]),
+        ...[...nodes, ...nodes].map((one) => [one]),
+        ...nodes.map((spared) => nodes.filter((one) => one !== spared)),
       );
       const step = fc.record({
         ...mix,

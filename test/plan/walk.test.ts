@@ -56,6 +56,14 @@ test.each([
   expect(listKinds(drawWalks(await planStore({ withoutFaults: [excluded] })))).toBe(kinds);
 });
 
+test("most further walks are quick ones, which stop no process", async () => {
+  const further = drawWalks(await planStore({})).slice(4);
+  const stopping = further.filter((walk) => /kill|pause/.test(listKinds([walk])));
+
+  expect(stopping.length).toBeGreaterThan(0);
+  expect(stopping.length).toBeLessThanOrEqual(further.length / 3);
+});
+
 test("of five nodes, a step takes one or two away", async () => {
   const walks = drawWalks(await planStore({}, { nodes: 5, nemesis: "pause", trials: "all" }));
   const sizes = listFaults(walks).map(({ fault }) => ("who" in fault ? fault.who.length : 0));
