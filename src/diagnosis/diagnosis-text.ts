@@ -2,7 +2,7 @@
  * A diagnosis as plain text, for the terminal, CI, test frameworks, campaigns and the list of runs.
  */
 
-import { formatTable } from "../../checker/base/text.js";
+import { formatCount, formatTable } from "../../checker/base/text.js";
 import { drawOperations } from "../../checker/counterexample/picture.js";
 import { listOrderLines } from "../../checker/counterexample/steps.js";
 import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
@@ -18,6 +18,7 @@ import type { IllustratedViolation, Picture, Violation } from "./violations.js";
 const PICTURE_LINES_MAX = 6;
 const TEXT_LINES_MAX = 6;
 const LOG_LINES_MAX = 3;
+const PROOF_LINES_MAX = 10;
 
 const STACK_FRAME = /^\s*at /;
 
@@ -123,12 +124,24 @@ export function drawFinding(
   return steps.length > 0 && drawn.length > 0 ? [...steps, "", ...drawn] : [...steps, ...drawn];
 }
 
-/** Formats a paragraph for each step. An operation of the proof gets a marked line of its own. */
+/**
+ * Formats a paragraph for each step. An operation of the proof gets a marked line of its own, but
+ * those in the middle of a long proof are only counted.
+ */
 function formatStory(steps: readonly StoryStep[], columns: number): readonly string[] {
   const margin = 4;
+  const proof = steps.flatMap(({ events }) => events).filter(({ kind }) => kind === "proof");
+  const middle = new Set(proof.slice(PROOF_LINES_MAX / 2, -PROOF_LINES_MAX / 2));
+
   return steps.flatMap(({ faults, summary, events }, i) => {
     const parts = [{ mark: `${i + 1}. `, text: `${sentenceText(faults)} ${summary}`.trim() }];
-    for (const { kind, text } of events) {
+    const omitted = events.filter((event) => middle.has(event));
+    const gap = `… ${formatCount(omitted.length, "more operation")} of the proof: see the HTML report`;
+    for (const event of events) {
+      if (event === omitted[0]) parts.push({ mark: "> ", text: gap }, { mark: "", text: "" });
+      if (middle.has(event)) continue;
+
+      const { kind, text } = event;
       if (kind === "proof") parts.push({ mark: "> ", text }, { mark: "", text: "" });
       else if (kind === "note") parts.at(-1)!.text += ` ${text}`;
     }

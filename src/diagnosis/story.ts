@@ -33,6 +33,8 @@ export interface StoryStep {
   /** Counts the writes that are no part of the proof. It may be empty. */
   readonly summary: string;
   readonly events: readonly StoryEvent[];
+  /** The number of requests that `events` lacks, because the walk has too many to list. */
+  readonly omitted: number;
 }
 
 export interface StoryEvent {
@@ -52,8 +54,7 @@ export interface StoryEvent {
   readonly operation?: number;
 }
 
-/** A longer proof would not fit on a screen, and more requests would not fit on a page. */
-const PROOF_MAX = 10;
+/** More requests would not fit on a page. Those outside of the proof are then only counted. */
 const REQUESTS_MAX = 2000;
 
 /** Lists the steps that led to an occurrence. Returns null unless its proof lies within a walk. */
@@ -63,7 +64,7 @@ export function listStorySteps(
   keyPrefix?: string,
 ): readonly StoryStep[] | null {
   const { trial, key, operations: proof, picture } = occurrence;
-  if (trial?.isWalk !== true || proof.length > PROOF_MAX) return null;
+  if (trial?.isWalk !== true) return null;
   if ([occurrence.from, ...proof].some((index) => index < trial.from)) return null;
 
   // A read-back of all keys at once is not among the operations of the history.
@@ -75,7 +76,6 @@ export function listStorySteps(
     .filter((op) => op.invoked < trial.stopped || op.key === key || proof.includes(op.invoked))
     .map(toShownOperation)
     .concat(drawn.filter(({ isReadBack }) => isReadBack));
-  if (requests.length > REQUESTS_MAX) return null;
 
   const { nodes, edgeCases } = readRunRecord(history)!;
   const faults = collectFaults(history)
@@ -126,6 +126,9 @@ export function listStorySteps(
   const hasRegisters = requests.every(({ f }) => ["read", "write", "cas"].includes(f));
   return starts.map(({ index, time, last }, step) => {
     const own = events.filter((event) => findStep(event.index) === step);
+    const shown = own.filter(
+      ({ kind }) => requests.length <= REQUESTS_MAX || kind === "proof" || kind === "note",
+    );
     const phrases = faults
       .filter(({ begin }) => begin.index <= last)
       .filter((fault) => fault.begin.index >= index || findRevert(fault).index > last)
@@ -139,7 +142,8 @@ export function listStorySteps(
       time,
       faults: listed.length > 0 ? listed : [none],
       summary: countWrites(own, hasRegisters ? "write" : "request"),
-      events: own,
+      events: shown,
+      omitted: own.length - shown.length,
     };
   });
 }

@@ -33,8 +33,9 @@ export function renderStoryLanes(payload: Payload, chosen: number): Html {
   const { nodes, lanes, violations, traces, messages } = payload;
   const trace = traces[chosen];
   const rows: readonly Row[] = [
-    ...violations[chosen]!.story!.steps.flatMap(({ time, faults, events }, i) => [
+    ...violations[chosen]!.story!.steps.flatMap(({ time, faults, events, omitted }, i) => [
       { time, kind: "step", content: html`<b>${i + 1}.</b> ${renderSentence(faults)}` },
+      ...(omitted > 0 ? [{ time, kind: "note", content: describeOmitted(omitted) }] : []),
       ...events.map((event) => ({ ...event, content: renderEvent(event) })),
     ]),
     ...messages[chosen]!.filter(({ from, to }) => nodes.includes(from) && nodes.includes(to)).map(
@@ -70,6 +71,9 @@ ${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(f
 <thead><tr>${["time", ...nodes].map((name) => html`<th scope="col">${name}</th>`)}</tr></thead>
 <tbody>${rows.toSorted((a, b) => a.time - b.time).map(renderRow)}</tbody></table></div></div>`;
 }
+
+const describeOmitted = (requests: number): string =>
+  `This step has ${formatCount(requests, "more request")}: see history.jsonl.`;
 
 const renderEvent = ({ operation, text }: StoryEvent): Content =>
   operation === undefined

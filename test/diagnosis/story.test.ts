@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { findEdgeCase } from "../../checker/edge-cases.js";
+import { judgeHistory } from "../../checker/judge.js";
 import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import type { ReportInput } from "../../src/report/report.js";
@@ -62,4 +63,27 @@ test("a write from before the walk gets no story, which would leave out the faul
 
 test("the trace of a walk has early lines of a node that took no part in the proof", () => {
   expect(failedWalk().traces![0]!.lines[0]).toMatchObject({ node: "n1", text: "leads" });
+});
+
+test("a walk of very many requests keeps its story, which counts those that it does not list", () => {
+  const others = Array.from({ length: 2001 }, (_, i) => write("n1", "y", i));
+  const run = recordRun([WALK, write("n1", "x", 1), others, read("n2", "x", null)]);
+  expect(diagnose(run).violations[0]!.story?.steps).toMatchObject([
+    { events: [{ kind: "proof" }, { kind: "proof" }], omitted: 2001 },
+  ]);
+});
+
+test("a long proof is whole in the story, and the terminal says what it leaves out", () => {
+  const adds = Array.from({ length: 12 }, (_, i) =>
+    write("n1", "x", i + 1).map((event) => ({ ...event, f: "add" })),
+  );
+  const recorded = recordRun([WALK, adds, read("n2", "x", 77)]);
+  const verdict = judgeHistory(recorded.history, {
+    workload: { name: "eventual-counter" },
+    expectedChecks: ["eventual-counter"],
+  });
+  const run = { ...recorded, verdict };
+
+  expect(diagnose(run).violations[0]!.story?.steps[0]!.events).toHaveLength(13);
+  expect(printSteps(run)).toMatchInlineSnapshot();
 });
