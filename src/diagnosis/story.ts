@@ -132,6 +132,7 @@ export function listStorySteps(
     const phrases = faults
       .filter(({ begin }) => begin.index <= last)
       .filter((fault) => fault.begin.index >= index || findRevert(fault).index > last)
+      .filter((fault) => fault.begin.index >= index || !isSuperseded(fault, faults, last))
       .map((fault) => {
         const text = describeState(fault, nodes, findRevert(fault).index <= last);
         return { kind: "fault", id: fault.id, text } as const;
@@ -171,6 +172,21 @@ function findRevert({ outage, end }: RecordedFault): { index: number; time: numb
 }
 
 /**
+ * Whether a later partition cuts all links of this one at the event `at`. A walk reverts a partition
+ * only after the next has begun, and requests may be sent in between.
+ */
+function isSuperseded(fault: RecordedFault, faults: readonly RecordedFault[], at: number): boolean {
+  const links = readCutLinks(fault.done);
+  if (links.length === 0) return false;
+
+  const cutLater = faults
+    .filter(({ begin }) => fault.begin.index < begin.index && begin.index <= at)
+    .filter((later) => findRevert(later).index > at)
+    .flatMap(({ done }) => readCutLinks(done));
+  return links.every(({ from, to }) => cutLater.some((cut) => cut.from === from && cut.to === to));
+}
+
+/**
  * A step begins when the faults change. Changes without one of the events `bounds` between them
  * belong to one step, and `last` is the last of them. The end of a pause is an event within a step.
  */
@@ -181,7 +197,10 @@ function findStepStarts(
 ) {
   const changes = [
     ...faults.map(({ begin }) => begin),
-    ...faults.filter(({ kind }) => kind !== "pause").map(findRevert),
+    ...faults
+      .filter((fault) => fault.kind !== "pause")
+      .filter((fault) => !isSuperseded(fault, faults, findRevert(fault).index))
+      .map(findRevert),
     { index: trial.reverted, time: trial.toMs * 1e6 },
   ].filter(({ index }) => index <= trial.to);
 

@@ -87,3 +87,17 @@ test("a long proof is whole in the story, and the terminal says what it leaves o
   expect(diagnose(run).violations[0]!.story?.steps[0]!.events).toHaveLength(13);
   expect(printSteps(run)).toMatchInlineSnapshot();
 });
+
+test.each([
+  ["n1", [["partition 1"], ["partition 2"]]],
+  ["n3", [["partition 1"], ["partition 1", "partition 2"], ["partition 2"]]],
+])("when %s is isolated, an earlier cut is named only if it still matters", (node, expected) => {
+  const run = recordRun([
+    [WALK, begin("partition 1", { grudge: { n1: ["n2"], n2: ["n1"] } }), write("n3", "x", 1)],
+    [isolate("partition 2", node), write("n3", "y", 2), end("partition 1"), read("n1", "x", null)],
+  ]);
+  const named = diagnose(run).violations[0]!.story!.steps.map(({ faults }) =>
+    faults.filter((phrase) => typeof phrase !== "string").map(({ id }) => id),
+  );
+  expect(named).toEqual(expected);
+});
