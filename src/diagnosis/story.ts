@@ -262,11 +262,27 @@ const TEXT_LENGTH_MAX = 70;
 const quote = (json: Json): string =>
   truncate(shortenFiller(JSON.stringify(json)), TEXT_LENGTH_MAX);
 
+const formatSentKey = (key: string, encoding: Encoding): string =>
+  quote(encoding.encodeKey(key)).replace(/^"([\w…]+)"$/, "$1");
+
+/** Names the keys of a sentence as they were sent, which is how the steps of a story name them. */
+export function useSentKeys(sentence: Sentence, history: History, keyPrefix?: string): Sentence {
+  const encoding = new Encoding(keyPrefix, readRunRecord(history)!.edgeCases);
+  return sentence.map((phrase) => {
+    if (typeof phrase === "string" || phrase.kind !== "key") return phrase;
+
+    const words = phrase.text.split(" ");
+    const at = words.indexOf(phrase.id);
+    if (at < 0) return phrase;
+    return { ...phrase, text: words.with(at, formatSentKey(phrase.id, encoding)).join(" ") };
+  });
+}
+
 /** Says what a node made of a request, with the key and the values as the database knows them. */
 function describeAnswer(op: ShownOperation, encoding: Encoding): string {
   const { f, type, key, value } = op;
   const node = findAnsweringNode(op) ?? "A node";
-  const name = quote(encoding.encodeKey(key ?? "")).replace(/^"([\w…]+)"$/, "$1");
+  const name = formatSentKey(key ?? "", encoding);
   const show = (recorded: Json = null): string => {
     if (recorded === null) return "nil";
     // All other output has the value of the history, so the reader must be able to match the two.

@@ -35,7 +35,7 @@ import {
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
 import { collectFaults } from "./spans.js";
-import { listStorySteps, type StoryStep } from "./story.js";
+import { listStorySteps, type StoryStep, useSentKeys } from "./story.js";
 import type { Proof } from "./messages.js";
 import { explainPattern, rankHarm } from "./patterns.js";
 import {
@@ -313,6 +313,8 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const example = chooseExample(isSplit ? ofSplits : simplest, context);
   const { key, miss, causes, delivery, at } = example;
   const { what, why = [], operations, time, picture, span } = example.show();
+  const keyPrefix = config?.database.keyPrefix;
+  const steps = listStorySteps({ ...example, operations, picture }, history, keyPrefix);
 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;
@@ -331,7 +333,8 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     nodes,
     describeSharedEdgeCase(symptom, history),
     describeEffects(defect),
-    describeAlias(key, picture, history, config?.database.keyPrefix),
+    // A story has the key as it was sent, except within a transaction.
+    steps !== null && key !== null ? "" : describeAlias(key, picture, history, keyPrefix),
   ];
 
   // A late message explains the example, unless a fault that did not hold it explains it better.
@@ -347,11 +350,6 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const faults = isAllSaid ? [] : describeCauses(scene, context);
 
   const reasons = joinSentences(why, miss ? describeRefusal(miss, history) : [], message);
-  const steps = listStorySteps(
-    { ...example, operations, picture },
-    history,
-    config?.database.keyPrefix,
-  );
 
   const violation: Violation = {
     checker: symptom.checker,
@@ -363,7 +361,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     key,
     operations,
     time,
-    what,
+    what: steps === null ? what : useSentKeys(what, history, keyPrefix),
     why: joinSentences(reasons, faults),
     observed: miss === undefined ? null : toAccess(miss.read, valueRead(miss.read)),
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),

@@ -101,3 +101,7 @@ test.each([
   );
   expect(named).toEqual(expected);
 });
+
+test("the finding of a walk has one name for its key", () => {
+  expect(new Set(print(failedWalk()).match(/\w*v4/g))).toEqual(new Set(["runv4"]));
+});
