@@ -329,7 +329,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     isSplit
       ? "Split brain: both sides of a partition in that time acknowledged writes of some key."
       : "",
-    at === null ? "" : describeTakeover(at, history),
+    describeTakeover(example, history),
     nodes,
     describeSharedEdgeCase(symptom, history),
     describeEffects(defect),
@@ -450,10 +450,17 @@ function describeCount(symptom: Symptom): string {
   return `It ${verb} at least ${amount}.`;
 }
 
-/** Names the latest takeover, or reported change of the leader, that came before this event. */
-function describeTakeover(at: number, history: History): string {
-  const outage = listOutages(history).findLast((one) => findTakeover(one) < at);
-  const change = listLeaderChanges(history).findLast(({ from }) => from < at);
+/**
+ * Names the latest takeover, or reported change of the leader, that came before an occurrence. One
+ * in an earlier trial is named only if the proof reaches back to it.
+ */
+function describeTakeover({ at, from, trial }: Placed, history: History): string {
+  if (at === null) return "";
+
+  const since = Math.min(from, trial?.from ?? 0);
+  const isRecent = (event: number): boolean => since <= event && event < at;
+  const outage = listOutages(history).findLast((one) => isRecent(findTakeover(one)));
+  const change = listLeaderChanges(history).findLast((one) => isRecent(one.from));
   if (change !== undefined && change.from > (outage?.to ?? -1)) {
     return `The example follows a change of the leader (${change.node}, reported at ${formatDuration(change.fromTime / 1e6)}).`;
   }

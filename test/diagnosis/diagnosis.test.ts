@@ -140,6 +140,22 @@ test("an outage whose keys were taken over is named, although its node answered 
   expect(tell("atOnce")).not.toContain("takeover");
 });
 
+test("a takeover in an earlier trial does not change a finding", () => {
+  const explainAfter = (served: string): string => {
+    const outage = hit(
+      "pause",
+      "f1",
+      "n3",
+      mark("away", { fault: "f1", nodes: ["n3"], how: "paused" }),
+      mark("keys", { [served]: [{ key: "p", node: "n2", ms: 1, index: 3 }] }),
+      mark("back", { fault: "f1" }),
+    );
+    return explain(mark("start", {}), trial("a"), outage, trial("b"), lagging("x")).found[0]!
+      .circumstances;
+  };
+  expect(explainAfter("takenOver")).toBe(explainAfter("atOnce"));
+});
+
 const lagging = (key: string): Events =>
   [write("n1", key, 1), read("n2", key, null), read("n1", key, 1), read("n2", key, 1)].flat();
 
