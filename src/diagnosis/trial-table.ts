@@ -180,10 +180,7 @@ export function joinTables(ofRuns: readonly (TrialTable | null)[]): TrialTable |
   const rows = tables.flatMap((table) =>
     table.rows.map((row) => ({
       ...row,
-      cells: columns.map(
-        ({ name }) =>
-          row.cells[table.columns.findIndex((column) => column.name === name)] ?? UNDECIDED,
-      ),
+      cells: columns.map(({ name }) => findCell(table, row.cells, name)),
     })),
   );
 
@@ -197,6 +194,16 @@ export function joinTables(ofRuns: readonly (TrialTable | null)[]): TrialTable |
     };
   });
   return tables.length === 0 ? null : { columns, rows: joined };
+}
+
+/** The cell of a row in a column that its own table may lack. */
+function findCell(table: TrialTable, cells: readonly Cell[], name: string): Cell {
+  const cell = cells[table.columns.findIndex((column) => column.name === name)];
+  if (cell !== undefined) return cell;
+
+  // In most tables, the column of stale reads stands for linearizability.
+  const isRefuted = name === "linearizable" && findCell(table, cells, STALE).status === "invalid";
+  return isRefuted ? toCell("invalid") : UNDECIDED;
 }
 
 function joinCells(cells: readonly Cell[]): Cell {

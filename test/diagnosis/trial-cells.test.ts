@@ -244,6 +244,15 @@ test("in a joined table, a column that a run lacks is open for its trials", () =
   ]);
 });
 
+test("in a joined table, a trial with stale reads is not linearizable", () => {
+  const expectedChecks = ["linearizable"];
+  const first = tabulate([check("linearizable", "valid")], { trials: "a", expectedChecks });
+  const second = tabulate([fresh("invalid", [2, 9], [0, 9])], { trials: "bc" });
+
+  const { rows } = joinTables([first, second])!;
+  expect(rows.map(({ cells }) => cells[0]!.status)).toEqual(["valid", "invalid", "unknown"]);
+});
+
 test("a trial is available for the kinds of operations that it had itself", () => {
   const { rows } = tabulate([check("statistics", "valid")], { more: call("n1", "read", 1) })!;
 
