@@ -31,6 +31,8 @@ export interface Result {
   readonly witness: readonly number[];
   /** The invocations that `because` is about, if the witness has more. */
   readonly example?: readonly number[];
+  /** Set if the proof is too long to be listed: its size, and its first and last event. */
+  readonly wholeProof?: { readonly operations: number; readonly from: number; readonly to: number };
   /** What the result is about, such as `serializable`. Default: the name of the checker. */
   readonly properties?: readonly string[];
   /** Its row of the scorecard. Default: yes, no or "?", followed by `because`. */

@@ -74,23 +74,20 @@ export const checkSession = (
 
 /**
  * Adds to the witness of a violated model the operations that connect its parts. That takes many
- * checks, so it is done only for a violation that is shown.
+ * checks, so it is done only for a violation that is shown. Returns null if it takes too many.
  */
 export function completeWitness(
   history: History,
   model: string,
   witness: readonly Operation[],
-): readonly Operation[] {
+): readonly Operation[] | null {
   const sessions = groupBySession(history);
   const check = new Map(Object.entries(CHECKS)).get(model);
   // The witnesses of other models are complete, and so is a read of a value that nobody wrote.
   const isPhantom = witness.every(({ invoked }) => invoked === sessions.unwritten[0]?.invoked);
   if (check === undefined || isPhantom) return witness;
 
-  return (
-    completeProof(sessions, witness, (part) => check(part, { steps: 0, stepsMax: STEPS_MAX })) ??
-    witness
-  );
+  return completeProof(sessions, witness, (part) => check(part, { steps: 0, stepsMax: STEPS_MAX }));
 }
 
 const CHECKS: {

@@ -16,6 +16,8 @@ import {
   SAMPLES_MAX,
   unknownVerdict,
   collectWitness,
+  listInvocations,
+  locateLongProof,
 } from "./evidence.js";
 import { formatCount } from "../base/text.js";
 import { countBelow } from "../base/lists.js";
@@ -94,14 +96,15 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
     return { status: "valid", checker, because, witness: [], details };
   }
 
-  const earlier = reads.find(({ invoked }) => invoked === worst.after);
+  const isTooHigh = Number(worst.value) > worst.high;
+  const earlier = isTooHigh ? undefined : reads.find(({ invoked }) => invoked === worst.after);
   const decrease =
     earlier === undefined
       ? ""
       : `: the counter went down after client ${clientOf(earlier)} had read ${worst.low} (#${earlier.invoked})`;
-  const client = clientOf(reads.find(({ invoked }) => invoked === worst.invoked)!);
-  const hint = Number(worst.value) > worst.high ? `; ${RETRY_HINT}` : "";
-  const because = `${errors.length} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${client} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}${hint}`;
+  const read = reads.find(({ invoked }) => invoked === worst.invoked)!;
+  const hint = isTooHigh ? `; ${RETRY_HINT}` : "";
+  const because = `${errors.length} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${clientOf(read)} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}${hint}`;
 
   // The additions before the worst read are part of the proof.
   const earlierReads = earlier === undefined ? [] : [earlier];
@@ -111,12 +114,18 @@ const check = (history: History, checker: Name): Verdict<CounterDetails> => {
     ...collectWitness(earlierAdds),
     ...collectWitness(earlierReads),
   ]);
+
+  // Two reads prove a decrease. Any other bound is a sum, which rests on all of its additions.
+  const summed = adds.filter((op) => op.type !== "fail" && op.invoked < worst.completed);
+  const proof = earlier === undefined ? [...summed, read] : [earlier, read];
+  const wholeProof = locateLongProof(proof);
   return {
     status: "invalid",
     checker,
     because,
     witness: [...witness].sort((a, b) => a - b),
-    example: [...earlierReads.map(({ invoked }) => invoked), worst.invoked],
+    example: listInvocations(wholeProof === undefined ? proof : [read]),
+    wholeProof,
     details,
   };
 };

@@ -13,6 +13,7 @@ import {
   SAMPLES_MAX,
   unknownVerdict,
   unsupportedHistory,
+  locateLongProof,
 } from "./evidence.js";
 import { prefixSums, findExcessiveAddition } from "./counter.js";
 import { findFinalReads } from "./eventual-set.js";
@@ -59,6 +60,18 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
   const excess = findExcessiveAddition(adds);
   if (excess !== null) return unsupportedHistory(checker, excess.op, excess.why, details);
 
+  const refute = (
+    because: string,
+    proof: readonly Operation[],
+  ): Verdict<EventualCounterDetails> => ({
+    status: "invalid",
+    checker,
+    because,
+    witness: collectWitness(proof),
+    wholeProof: locateLongProof(proof),
+    details,
+  });
+
   const wrong = finalReads.filter(({ result }) => !sums.has(Number(result)));
   if (wrong.length > 0) {
     const expected =
@@ -68,15 +81,13 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
       .slice(0, 5)
       .map(([node, result]) => `${node} returned ${JSON.stringify(result)}`);
     const because = `after all additions ${found.join(", ")}, expected ${expected}`;
-    const witness = collectWitness([...wrong, ...adds]);
-    return { status: "invalid", checker, because, witness, details };
+    return refute(because, [...wrong, ...adds]);
   }
 
   const [first] = impossible;
   if (first !== undefined) {
     const because = `${first.node ?? "a node"} returned ${JSON.stringify(first.result)}, more than had been added`;
-    const witness = collectWitness([...impossible, ...adds]);
-    return { status: "invalid", checker, because, witness, details };
+    return refute(because, [...impossible, ...adds]);
   }
 
   if (finalReads.length === 0) {

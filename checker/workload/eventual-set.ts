@@ -9,7 +9,13 @@ import { clientOf, type History, type Operation } from "../history/operation.js"
 import { columnsOf } from "../history/operation-columns.js";
 import { isCutShort } from "../run/run-record.js";
 import type { Verdict } from "../verdict.js";
-import { collectWitness, formatSample, SAMPLES_MAX, unknownVerdict } from "./evidence.js";
+import {
+  collectWitness,
+  formatSample,
+  SAMPLES_MAX,
+  unknownVerdict,
+  locateLongProof,
+} from "./evidence.js";
 import { checkSetFull, type SetFullDetails } from "./set-full.js";
 import { formatCount } from "../base/text.js";
 import { membersOf } from "../model/set.js";
@@ -80,6 +86,7 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
     checker,
     because: `${describeMissing(byNode)}${otherErrors}`,
     witness: collectWitness(proof),
+    wholeProof: locateLongProof(proof),
     details,
   };
 };

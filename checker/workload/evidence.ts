@@ -16,6 +16,17 @@ export const collectWitness = (operations: readonly Operation[]): readonly numbe
 export const listInvocations = (operations: readonly Operation[]): readonly number[] =>
   operations.slice(0, WITNESS_OPERATIONS_MAX).map(({ invoked }) => invoked);
 
+/** Says where a proof is if a witness has room for only a part of it. */
+export function locateLongProof(proof: readonly Operation[]): Verdict["wholeProof"] {
+  if (proof.length <= WITNESS_OPERATIONS_MAX) return undefined;
+
+  return {
+    operations: proof.length,
+    from: proof.reduce((first, { invoked }) => Math.min(first, invoked), Infinity),
+    to: proof.reduce((last, op) => Math.max(last, completionOf(op)), 0),
+  };
+}
+
 /** The kind of finding for a request that was refused although its condition held. */
 export const WRONGLY_REFUSED = "wrongly refused";
 
@@ -66,6 +77,7 @@ export function reportFindings<Details>(
     checker,
     because: sorted.length === 1 ? because : `${because} (in all: ${formatCounts(found)})`,
     witness: collectWitness(proof),
+    wholeProof: locateLongProof(proof),
     pattern: WRONGLY_REFUSED in found.counts ? "wrong refusal" : undefined,
     details: { ...details, ...found },
   };

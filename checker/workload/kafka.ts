@@ -19,6 +19,7 @@ import {
   summarizeFindings,
   unknownVerdict,
   unsupportedHistory,
+  locateLongProof,
 } from "./evidence.js";
 import { formatCount } from "../base/text.js";
 import { isArray } from "../base/json.js";
@@ -100,6 +101,7 @@ export const checkKafka = (history: History): Verdict<KafkaDetails> => {
       checker,
       because,
       witness: collectWitness(first.proof),
+      wholeProof: locateLongProof(first.proof),
       details,
       lostWrites,
     };

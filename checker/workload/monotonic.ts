@@ -11,7 +11,13 @@ import { EdgeList, topological } from "../graph/digraph.js";
 import { shortCycle } from "../graph/short-cycle.js";
 import { addGivenOrder } from "../isolation/given-order.js";
 import type { Verdict } from "../verdict.js";
-import { completionOf, unsupportedHistory, unknownVerdict, collectWitness } from "./evidence.js";
+import {
+  completionOf,
+  unsupportedHistory,
+  unknownVerdict,
+  collectWitness,
+  locateLongProof,
+} from "./evidence.js";
 import { type MicroOp, parseMicroOps } from "./written-once.js";
 import { formatCount } from "../base/text.js";
 import { isObject } from "../base/json.js";
@@ -91,6 +97,7 @@ export const checkMonotonic = (
       checker,
       because,
       witness: collectWitness(cycle.map(({ op }) => op)),
+      wholeProof: locateLongProof(cycle.map(({ op }) => op)),
       details: { ...details, cycle: shown },
     };
   }

@@ -23,6 +23,7 @@ import {
   collectWitness,
   listInvocations,
   listAdditions,
+  locateLongProof,
 } from "./evidence.js";
 import { formatCount } from "../base/text.js";
 
@@ -116,6 +117,7 @@ export const checkSetFull = (
       because: describeErrors(first, details, linearizable),
       witness: collectWitness([first, ...wrong].flatMap(collectProof)),
       example: listInvocations(collectProof(first)),
+      wholeProof: locateLongProof(collectProof(first)),
       details,
     };
   }

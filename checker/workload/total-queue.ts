@@ -11,6 +11,7 @@ import {
   collectWitness,
   listInvocations,
   listAdditions,
+  locateLongProof,
 } from "./evidence.js";
 import { type QueueHistory, parseQueueHistory, type Removal } from "./queue-history.js";
 import { formatCount, formatNumber } from "../base/text.js";
@@ -110,6 +111,7 @@ export const checkTotalQueue = (
     because: [...errors, ...(hasForbiddenCopies ? [RETRY_HINT] : [])].join("; "),
     witness: collectWitness(collectProof(queue, found)),
     example: listInvocations(collectProof(queue, firstErrors)),
+    wholeProof: locateLongProof(collectProof(queue, firstErrors)),
     details,
   };
 };

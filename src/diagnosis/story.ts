@@ -59,18 +59,18 @@ const REQUESTS_MAX = 2000;
 
 /** Lists the steps that led to an occurrence. Returns null unless its proof lies within a walk. */
 export function listStorySteps(
-  occurrence: Placed & Pick<Example, "operations" | "picture">,
+  occurrence: Placed & Pick<Example, "operations" | "picture" | "span">,
   history: History,
   keyPrefix?: string,
 ): readonly StoryStep[] | null {
-  const { trial, key, operations: proof, picture } = occurrence;
+  const { trial, key, operations: proof, picture, span = occurrence } = occurrence;
   if (trial?.isWalk !== true) return null;
-  if ([occurrence.from, ...proof].some((index) => index < trial.from)) return null;
+  if ([occurrence.from, span.from, ...proof].some((index) => index < trial.from)) return null;
 
   // A read-back of all keys at once is not among the operations of the history.
   const drawn = picture.kind === "intervals" ? picture.operations : [];
   const ends = proof.map((invoked) => findOperation(history, invoked)?.completed ?? invoked);
-  const to = Math.max(occurrence.to, ...ends);
+  const to = Math.max(occurrence.to, span.to, ...ends);
   const requests = history.operations
     .filter(({ invoked }) => trial.from < invoked && invoked <= to)
     .filter((op) => op.invoked < trial.stopped || op.key === key || proof.includes(op.invoked))

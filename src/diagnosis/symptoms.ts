@@ -9,6 +9,7 @@
 
 import { sameJson } from "../../checker/base/json.js";
 import { addTo, countEach } from "../../checker/base/lists.js";
+import { formatCount } from "../../checker/base/text.js";
 import { completeWitness } from "../../checker/consistency/session.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
 import {
@@ -711,7 +712,7 @@ function showExitInRecovery(history: Evidence["history"]): Pick<Example, "why" |
 
 /** The symptom of a refuted expectation, in the words of its checker. */
 function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
-  const { checker, witness, example = witness } = verdict;
+  const { checker, witness, example = witness, wholeProof } = verdict;
 
   // Any failed operation is a witness that there was no service, so it explains nothing.
   const events = new Set(isEvidence(verdict) ? [] : example);
@@ -727,9 +728,12 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
   const because = (model ?? verdict).because;
   const show = (): Example => {
     const proof = model === undefined ? shown : completeWitness(history, model.model, shown);
+    const drawn = proof ?? shown;
+    const isExcerpt = proof === null || wholeProof !== undefined;
     return {
-      ...drawOperations(finishSentence([because]), proof.map(toShownOperation)),
-      span: hasProof(checker) && proof.length > 0 ? locate(proof) : undefined,
+      ...drawOperations(finishSentence([because]), drawn.map(toShownOperation)),
+      why: isExcerpt ? [describeExcerpt(wholeProof)] : [],
+      span: hasProof(checker) && drawn.length > 0 ? (wholeProof ?? locate(drawn)) : undefined,
       ...(checker === "recovered" && showExitInRecovery(history)),
     };
   };
@@ -742,6 +746,15 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
     isComplete: false,
     occurrences: [{ ...scene, key, show }],
   };
+}
+
+/** Says that only a part of a proof is shown, and where the rest is, as far as that is known. */
+function describeExcerpt(whole: Result["wholeProof"]): string {
+  const rest =
+    whole === undefined
+      ? "The operations that connect its parts are in the history; picking them out took too long."
+      : `Its ${formatCount(whole.operations, "operation")} are among the events ${whole.from} to ${whole.to} of the history.`;
+  return `Only an excerpt of the proof is shown. ${rest}`;
 }
 
 /** Names the kind of defect that a refuted expectation stands for. */

@@ -314,7 +314,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const { key, miss, causes, delivery, at } = example;
   const { what, why = [], operations, time, picture, span } = example.show();
   const keyPrefix = config?.database.keyPrefix;
-  const steps = listStorySteps({ ...example, operations, picture }, history, keyPrefix);
+  const steps = listStorySteps({ ...example, operations, picture, span }, history, keyPrefix);
 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;

@@ -9,7 +9,7 @@ import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { createModel } from "../../checker/model/models.js";
 import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose, proofOf } from "../../src/diagnosis/violations.js";
-import { inTurn } from "../checker/history/in-turn.js";
+import { events as formatEvents, inTurn } from "../checker/history/in-turn.js";
 import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/linearizability/objects.js";
 import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../drawn.js";
@@ -133,5 +133,47 @@ test("a write in the causal past of a read is shown with the chain between them"
   const steps = proof!.operations.map(({ process, f, key }) => `${process} ${f} ${key}`);
   expect(steps.sort().join(", ")).toBe(
     "0 write x, 0 write y, 1 read y, 1 write z, 2 read x, 2 read z",
+  );
+});
+
+const explainFirst = (judged: Judged) => diagnose(judged).violations[0]!.violation;
+
+test("a causal chain that is too long to pick out is called an excerpt", () => {
+  // Each client reads what the one before it wrote, so no link can be left out.
+  const length = 1200;
+  const call = (process: number, f: string, key: string, value: Json) =>
+    ["invoke", "ok"].map((type) => ({ process, type, f, key, value }));
+  const lines = [
+    call(0, "write", "k0", 1),
+    ...Array.from({ length }, (_, i) => [
+      ...call(i + 1, "read", `k${i}`, 1),
+      ...call(i + 1, "write", `k${i + 1}`, 1),
+    ]),
+    call(length, "read", "k0", null),
+  ].flat();
+  const history = pairEvents(
+    lines.map((event, index) => ({ ...event, index, time: index }) as OpEvent),
+  );
+  const { why } = explainFirst(
+    judge(history, { expectedChecks: ["consistency"], consistency: ["causal"] }),
+  );
+  expect(why).toMatchInlineSnapshot();
+});
+
+test("a sum of many additions is called an excerpt, with the place of the whole", () => {
+  const history = inTurn(...Array<string>(60).fill("add 1"), "read nil -> 59");
+  const [counter, eventual] = (["counter", "eventual-counter"] as const).map(
+    (name) => explainFirst(checkHistory(history, { workload: { name } })).why,
+  );
+  expect(eventual).toEqual(counter);
+  expect(counter).toMatchInlineSnapshot();
+});
+
+test("a counter that is too high is shown with its additions, and not as a decrease", () => {
+  const history = [formatEvents("1 invoke add 1"), inTurn("read nil -> 1", "read nil -> 5")].join(
+    "\n",
+  );
+  expect(explainFirst(checkHistory(history, { workload: { name: "counter" } })).operations).toEqual(
+    [0, 3],
   );
 });
