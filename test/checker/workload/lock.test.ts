@@ -153,9 +153,19 @@ test("a history is invalid exactly if the holders cannot follow each other", () 
     return { fencing, holders };
   });
   forAll(cases, rounds(10_000), ({ fencing, holders }) => {
-    const { status } = checkLock(pairEvents(eventsOf(holders, { fencing })));
+    const history = pairEvents(eventsOf(holders, { fencing }));
+    const { status, witness } = checkLock(history);
     expect(status).toBe(isPossible(holders, fencing) ? "valid" : "invalid");
     counts.add(status);
+    if (status !== "invalid") return;
+
+    // A finding shows the witness, so the holders whose grants it has must conflict by themselves.
+    const shown = history.operations
+      .filter(
+        ({ f, type, invoked }) => f === "acquire" && type === "ok" && witness.includes(invoked),
+      )
+      .map(({ process }) => holders[process]!);
+    expect(isPossible(shown, fencing)).toBe(false);
   });
   expect(counts.least("valid", "invalid")).toBeGreaterThan(rounds(2_000));
 });
