@@ -37,6 +37,15 @@ export function findDetails<Name extends keyof DetailsByChecker>(
   return (result as Verdict<DetailsByChecker[Name]> | undefined)?.details ?? null;
 }
 
+/**
+ * Whether the nodes were compared by their dumps. A node may pass a read on, so a comparison of
+ * reads says nothing about replicas.
+ */
+export function hasComparedDumps(results: readonly Result[]): boolean {
+  const details = findDetails(results, "converges");
+  return details !== null && details.source !== "reads";
+}
+
 /** Whether this is the result of `checkSurvival`, and names exits that were no failure. */
 export const hasAllowedExits = (result: Result): boolean =>
   result.status === "valid" && Boolean(findDetails([result], "survived")?.allowedCount);

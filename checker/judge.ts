@@ -51,7 +51,7 @@ import { nameFaults } from "./run/fault-names.js";
 import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
 import { isReadAtRest, readRunRecord } from "./run/run-record.js";
 import { checkRobustness, checkSurvival } from "./run/survival.js";
-import { findDetails, hasAllowedExits } from "./details.js";
+import { findDetails, hasAllowedExits, hasComparedDumps } from "./details.js";
 
 export { checkerForWorkload };
 
@@ -681,7 +681,7 @@ const SUMMARIES: {
   intact: { invalid: "changed data" },
   robust: { invalid: "a key or value broke a node" },
   fresh: { invalid: "stale reads", unknown: "undecided whether reads are fresh" },
-  converges: { invalid: "replicas diverged", unknown: "undecided whether the replicas converge" },
+  converges: { invalid: "replicas diverged", unknown: "undecided whether the nodes converge" },
   durable: { invalid: "lost writes", unknown: "undecided whether writes were lost" },
 };
 
@@ -702,6 +702,10 @@ export function describeVerdict(verdict: Result): string {
   const { checker, status, role } = verdict;
   if (checker === "recovered" && status === "invalid") return "did not recover";
   if (role === "evidence") return status === "invalid" ? "a node failed" : "inconclusive";
+
+  if (checker === "converges" && status === "invalid" && !hasComparedDumps([verdict])) {
+    return "reads diverged";
+  }
 
   const summary = SUMMARIES[checker];
   if (status === "invalid") return summary?.invalid ?? checker;

@@ -493,7 +493,7 @@ const describeUnknown = (comparison: Comparison): string => {
   if (final.missing.length > 0) {
     return `The final state of ${final.missing.join(", ")} is unknown; the other ${noun}s agree.`;
   }
-  if (wait === null) return "The run ended while kvtest waited for the replicas.";
+  if (wait === null) return "The run ended while kvtest waited for the nodes to agree.";
   return `The state of ${wait.skipped.join(", ")} was not read, because the definition has no dump request and does not let clients read at every node.`;
 };
 
@@ -512,8 +512,10 @@ const describeViolation = ({ final, waitedMs, settled, wait, phantoms }: Compari
   const phantom = phantoms[0];
   if (phantom !== undefined) {
     const more = phantoms.length > 1 ? ` (and ${phantoms.length - 1} more)` : "";
+    const seen =
+      wait?.source === "reads" ? `${phantom.node} returned` : `The state of ${phantom.node} held`;
     sentences.push(
-      `The state of ${phantom.node} held ${formatValue(phantom.key)} = ${formatValue(phantom.value)} (#${phantom.dump.invoked}), which ${describePhantom(phantom)}${more}.`,
+      `${seen} ${formatValue(phantom.key)} = ${formatValue(phantom.value)} (#${phantom.dump.invoked}), which ${describePhantom(phantom)}${more}.`,
     );
   }
   return sentences.join(" ");

@@ -30,7 +30,7 @@ const PATTERNS = new Map<string, Words>(
     ],
     "diverged replicas": [
       "the nodes did not agree in time",
-      "nodes still have different values when the wait for them ends",
+      "nodes still return different values when the wait for them ends",
     ],
     "value never written": [
       "values appeared that nobody wrote",

@@ -53,7 +53,7 @@ import type { Recording, Scene } from "./causes.js";
 import { toShownOperation, truncate } from "./format.js";
 import { endOfHistory, type RecordedFault } from "./spans.js";
 import { findPattern } from "./patterns.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, hasComparedDumps } from "../../checker/details.js";
 import type { Disagreement } from "../../checker/run/convergence-details.js";
 import { completionOf } from "../../checker/workload/evidence.js";
 
@@ -560,6 +560,7 @@ function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
   const trial = listTrials(history).findLast(({ from }) => from < (wait?.index ?? Infinity));
   const isLast = trial === undefined || trial.to === Infinity;
   const end = wait?.index ?? history.events;
+  const hasDumps = hasComparedDumps(verdict.verdicts);
 
   // If only some nodes hold each key, a node without it is not at fault, and is not shown.
   const copies = wait?.replicas ?? null;
@@ -597,7 +598,7 @@ function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
       (replicas) => [
         ...finding,
         isLast ? " at the end of the run: " : ` after the trial "${trial.name}": `,
-        ...describeValues(replicas),
+        ...describeValues(replicas, hasDumps),
         ".",
       ],
       wait?.outcome === "stalled" ? [describeStall(wait)] : [],
@@ -607,7 +608,7 @@ function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
     const { key, value, node, wasRefused } = phantom;
     const what = [
       nodePhrase(node),
-      " holds ",
+      hasDumps ? " holds " : " returns ",
       keyPhrase(key, ` = ${formatShort(value)}`),
       `, which ${describePhantom(phantom)}.`,
     ];
@@ -665,7 +666,8 @@ function listReplicas(values: Disagreement["values"]): Replicas {
 }
 
 /** Says which node has what, the rarest value first: `n2 has 392; n1 and n3 have 394`. */
-function describeValues(replicas: Replicas): Sentence {
+function describeValues(replicas: Replicas, hasDumps: boolean): Sentence {
+  const [singular, plural] = hasDumps ? ["has", "have"] : ["returns", "return"];
   const byValue = new Map<string, string[]>();
   for (const { node, value } of replicas) addTo(byValue, value, node);
 
@@ -677,7 +679,7 @@ function describeValues(replicas: Replicas): Sentence {
         const separator = j === names.length - 1 ? " and " : ", ";
         return [j === 0 ? "" : separator, nodePhrase(name)];
       }),
-      ` ${names.length === 1 ? "has" : "have"} ${value}`,
+      ` ${names.length === 1 ? singular : plural} ${value}`,
     ]);
 }
 

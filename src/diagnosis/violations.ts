@@ -49,7 +49,7 @@ import {
 } from "./symptoms.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
 import { listOutages, findTakeover } from "../../checker/run/outages.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, hasComparedDumps } from "../../checker/details.js";
 import { listSplits } from "../../checker/run/situations.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
 import { sameJson } from "../../checker/base/json.js";
@@ -319,6 +319,8 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;
   const { title, definition } = explainPattern(symptom.pattern);
+  const isOfReads = symptom.pattern === "diverged replicas" && !hasComparedDumps(verdict.verdicts);
+  const term = isOfReads ? "diverged reads" : symptom.pattern;
   const property = describeViolatedLevel(defect, verdict);
 
   // Say how often and where it happened.
@@ -355,7 +357,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     checker: symptom.checker,
     pattern,
     title: isSplit ? `${pattern}: ${title}` : title,
-    meaning: definition === null ? "" : `${capitalize(symptom.pattern)}${property}: ${definition}.`,
+    meaning: definition === null ? "" : `${capitalize(term)}${property}: ${definition}.`,
     circumstances: circumstances.filter((text) => text !== "").join(" "),
     holds,
     key,

@@ -12,6 +12,7 @@ import { diagnose, proofOf } from "../../src/diagnosis/violations.js";
 import { events as formatEvents, inTurn } from "../checker/history/in-turn.js";
 import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/linearizability/objects.js";
 import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
+import { call, note, toHistory } from "../checker/run/complete-run.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../drawn.js";
 import { rounds } from "../rounds.js";
 import { BRUTE } from "../checker/consistency/brute.js";
@@ -141,15 +142,15 @@ const explainFirst = (judged: Judged) => diagnose(judged).violations[0]!.violati
 test("a causal chain that is too long to pick out is called an excerpt", () => {
   // Each client reads what the one before it wrote, so no link can be left out.
   const length = 1200;
-  const call = (process: number, f: string, key: string, value: Json) =>
+  const request = (process: number, f: string, key: string, value: Json) =>
     ["invoke", "ok"].map((type) => ({ process, type, f, key, value }));
   const lines = [
-    call(0, "write", "k0", 1),
+    request(0, "write", "k0", 1),
     ...Array.from({ length }, (_, i) => [
-      ...call(i + 1, "read", `k${i}`, 1),
-      ...call(i + 1, "write", `k${i + 1}`, 1),
+      ...request(i + 1, "read", `k${i}`, 1),
+      ...request(i + 1, "write", `k${i + 1}`, 1),
     ]),
-    call(length, "read", "k0", null),
+    request(length, "read", "k0", null),
   ].flat();
   const history = pairEvents(
     lines.map((event, index) => ({ ...event, index, time: index }) as OpEvent),
@@ -176,4 +177,19 @@ test("a counter that is too high is shown with its additions, and not as a decre
   expect(explainFirst(checkHistory(history, { workload: { name: "counter" } })).operations).toEqual(
     [0, 3],
   );
+});
+
+test.each(["dump", "reads"])("only a dump supports words about replicas: %s", (source) => {
+  const history = toHistory(
+    note("start", { nodes: ["n1", "n2"], hasRegisters: true }),
+    call("n1", "write", 1),
+    call("n1", "dump", { k: [1] }),
+    call("n2", "dump", { k: [9] }),
+    note("replicas", { nodes: ["n1", "n2"], source, expectsConvergence: true, outcome: "stalled" }),
+  );
+  const judged = judge(history, { expectedChecks: ["converges"] });
+  const texts = [judged.verdict.because, ...listProofs(judged).map(({ text }) => text)];
+
+  const claims = texts.map((text) => /replica|n\d\s(has|holds|held)/.test(text));
+  expect(claims, texts.join("\n")).toEqual(Array(3).fill(source === "dump"));
 });
