@@ -72,11 +72,8 @@ export function renderExample(payload: Payload, chosen: number, width: number): 
 export function describeExample(picture: Picture): readonly [title: string, note: string] {
   if (picture.kind === "log") return [`Output of ${picture.node}`, ""];
   if (picture.kind === "replicas") return ["Nodes at the end", ""];
-  const isOrder = picture.kind === "intervals" && picture.order !== undefined;
-  return [
-    isOrder ? "Counterexample" : "Minimal counterexample",
-    "Time runs to the right, not to scale",
-  ];
+  // It is not called minimal: it may be an excerpt, or the budget for shrinking it may have ended.
+  return ["Counterexample", "Time runs to the right, not to scale"];
 }
 
 /** At most this many cuts are drawn. A ring of many nodes has more cuts than anyone would read. */

@@ -9,6 +9,7 @@ import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { createModel } from "../../checker/model/models.js";
 import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose, proofOf } from "../../src/diagnosis/violations.js";
+import { describeExample } from "../../src/report/sections.js";
 import { events as formatEvents, inTurn } from "../checker/history/in-turn.js";
 import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/linearizability/objects.js";
 import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
@@ -192,4 +193,9 @@ test.each(["dump", "reads"])("only a dump supports words about replicas: %s", (s
 
   const claims = texts.map((text) => /replica|n\d\s(has|holds|held)/.test(text));
   expect(claims, texts.join("\n")).toEqual(Array(3).fill(source === "dump"));
+});
+
+test("the page does not call a proof minimal, since it may be an excerpt", () => {
+  const [heading] = describeExample({ kind: "intervals", operations: [] });
+  expect(heading).toMatchInlineSnapshot(`"Counterexample"`);
 });
