@@ -28,7 +28,7 @@ const INDENT = " ".repeat(9);
 /** Formats the last attempt of a test. A plain pass gets only its headline and a few facts. */
 export function formatTestResult(result: TestResult, style: Style, isVerbose = false): string {
   const { name, outcome, because, flaky, attempts } = result;
-  const { details, verdict, outline, dir } = attempts.at(-1)!;
+  const { details, verdict, outline, dir, otherDirs } = attempts.at(-1)!;
   const mark = paint(style, MARKS[outcome], (flaky ? "FLAKY" : WORDS[outcome]).padEnd(8));
   const headline =
     outline === undefined
@@ -64,6 +64,11 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   );
 
   const lines = [...details];
+  if (verdict === "invalid" && otherDirs.length > 0) {
+    lines.push(
+      ...wrapText("Each finding has the counts of one run. The table has those of all runs."),
+    );
+  }
   // The details of a violation already give the reason.
   const isViolation = outcome === "fail" && verdict === "invalid";
   if (!isViolation) lines.push(...wrapText(outline?.reason || because));
