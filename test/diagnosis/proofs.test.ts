@@ -15,6 +15,7 @@ import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/lineariz
 import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
 import { call, note, toHistory } from "../checker/run/complete-run.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../drawn.js";
+import { longTest } from "../long-tests.js";
 import { rounds } from "../rounds.js";
 import { BRUTE } from "../checker/consistency/brute.js";
 import { bruteSequential, programs, randomPrograms } from "../checker/consistency/programs.js";
@@ -140,7 +141,7 @@ test("a write in the causal past of a read is shown with the chain between them"
 
 const explainFirst = (judged: Judged) => diagnose(judged).violations[0]!.violation;
 
-test("a causal chain that is too long to pick out is called an excerpt", () => {
+longTest("a causal chain that is too long to pick out is called an excerpt", () => {
   // Each client reads what the one before it wrote, so no link can be left out.
   const length = 1200;
   const request = (process: number, f: string, key: string, value: Json) =>
@@ -159,7 +160,11 @@ test("a causal chain that is too long to pick out is called an excerpt", () => {
   const { why } = explainFirst(
     judge(history, { expectedChecks: ["consistency"], consistency: ["causal"] }),
   );
-  expect(why).toMatchInlineSnapshot();
+  expect(why).toMatchInlineSnapshot(`
+    [
+      "Only an excerpt of the proof is shown. The operations that connect its parts are in the history; picking them out took too long.",
+    ]
+  `);
 });
 
 test("a sum of many additions is called an excerpt, with the place of the whole", () => {
@@ -168,7 +173,11 @@ test("a sum of many additions is called an excerpt, with the place of the whole"
     (name) => explainFirst(checkHistory(history, { workload: { name } })).why,
   );
   expect(eventual).toEqual(counter);
-  expect(counter).toMatchInlineSnapshot();
+  expect(counter).toMatchInlineSnapshot(`
+    [
+      "Only an excerpt of the proof is shown. Its 61 operations are among the events 0 to 121 of the history.",
+    ]
+  `);
 });
 
 test("a counter that is too high is shown with its additions, and not as a decrease", () => {

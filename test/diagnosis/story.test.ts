@@ -79,8 +79,8 @@ test("a long proof is whole in the story, and the terminal says what it leaves o
   );
   const recorded = recordRun([WALK, adds, read("n2", "x", 77)]);
   const verdict = judgeHistory(recorded.history, {
-    workload: { name: "eventual-counter" },
-    expectedChecks: ["eventual-counter"],
+    workload: { name: "counter" },
+    expectedChecks: ["counter"],
   });
   const run = { ...recorded, verdict };
 

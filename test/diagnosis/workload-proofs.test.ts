@@ -5,6 +5,7 @@
  * shown stay in the history with an unknown outcome: a complete proof holds whatever became of them.
  */
 
+import fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
@@ -141,17 +142,15 @@ test.each(["list-append", "rw-register"] as const)(
   "the axioms of a level reject the transactions that are shown against it in %s",
   (name) => {
     const levels = LEVELS.filter(({ rule }) => rule !== "uncommitted");
-    const count = 20 + rounds(200);
+    const count = 40 + rounds(400);
     let proofs = 0;
-    forAll(smallEvents(name), count, (events) => {
+    forAll(fc.tuple(smallEvents(name), fc.constantFrom(...levels)), count, ([events, level]) => {
       const lines = events.map((event) => JSON.stringify(event)).join("\n");
-      for (const level of levels) {
-        const judged = checkHistory(lines, { workload: { name }, expect: level.name });
-        for (const found of diagnose(judged).violations) {
-          const shown = fromEvents(hideOthers(events, found.violation.operations), name);
-          expect(holdsByAxioms(shown, level), formatFindings([found], 100).join("\n")).toBe(false);
-          proofs++;
-        }
+      const judged = checkHistory(lines, { workload: { name }, expect: level.name });
+      for (const found of diagnose(judged).violations) {
+        const shown = fromEvents(hideOthers(events, found.violation.operations), name);
+        expect(holdsByAxioms(shown, level), formatFindings([found], 100).join("\n")).toBe(false);
+        proofs++;
       }
     });
     expect(proofs).toBeGreaterThan(count / 20);
