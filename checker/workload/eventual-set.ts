@@ -77,8 +77,14 @@ export const checkEventualSet = (history: History): Verdict<EventualSetDetails> 
   // One missing element per node is proof enough.
   const shown = incomplete.slice(0, NODES_MAX);
   const lost = new Set(shown.map(({ missing }) => canonical(missing[0]!)));
+
+  // An element that was never acknowledged is due only because some read has returned it.
+  const sightings = [...lost]
+    .filter((name) => !adds.some(({ type, value }) => type === "ok" && canonical(value) === name))
+    .map((name) => reads.find(({ result }) => membersOf(result).map(canonical).includes(name))!);
   const proof = [
     ...shown.map(({ op }) => op),
+    ...sightings,
     ...adds.filter(({ value }) => lost.has(canonical(value))),
   ];
   return {

@@ -29,6 +29,8 @@ type State = readonly number[];
 interface Definition {
   readonly request: (draw: Draw, n: number) => Request;
   readonly apply: (state: State, request: Request) => readonly [after: State, result: Json];
+  /** A further condition on the operations that are shown. */
+  readonly allows?: (shown: readonly Operation[]) => boolean;
 }
 
 const READ = { f: "read", value: null };
@@ -44,6 +46,18 @@ const SET: Definition = {
   request: (draw, n) => (draw() < 0.5 ? READ : { f: "add", value: n }),
   apply: (state, { f, value }) =>
     f === "add" ? [[...state, Number(value)].sort((a, b) => a - b), value] : [state, state],
+};
+
+/** A read that follows all additions must also have each element that any other read has. */
+const EVENTUAL_SET: Definition = {
+  ...SET,
+  allows: (shown) => {
+    const reads = shown.filter(({ f }) => f === "read");
+    const seen = reads.flatMap(({ result }) => result as State);
+    return reads
+      .filter(({ invoked }) => shown.every((op) => op.f === "read" || op.completed! < invoked))
+      .every(({ result }) => seen.every((element) => (result as State).includes(element)));
+  },
 };
 
 const QUEUE: Definition = {
@@ -78,8 +92,14 @@ const drawFaulty = ({ request, apply }: Definition) =>
     });
   });
 
-function isAllowed(history: History, shown: readonly number[], { apply }: Definition): boolean {
+function isAllowed(
+  history: History,
+  shown: readonly number[],
+  { apply, allows }: Definition,
+): boolean {
   const isShown = ({ invoked }: Operation): boolean => shown.includes(invoked);
+  if (allows?.(history.operations.filter(isShown)) === false) return false;
+
   const optional = history.operations
     .filter((op) => !isShown(op) && op.type !== "fail" && op.value !== null)
     .map((op): Operation => ({ ...op, type: "info" }));
@@ -101,7 +121,7 @@ test.each([
   [{ name: "eventual-counter" }, defineCounter(-3)],
   [{ name: "set" }, SET],
   [{ name: "set-full" }, SET],
-  [{ name: "eventual-set" }, SET],
+  [{ name: "eventual-set" }, EVENTUAL_SET],
   [{ name: "queue" }, QUEUE],
   [{ name: "total-queue" }, QUEUE],
   [{ name: "bank", accounts: ["a", "b"], total: 0, negative: true }, BANK],
