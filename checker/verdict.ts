@@ -1,5 +1,6 @@
 /** The result of a checker: valid, unknown or invalid, with the events that prove it. */
 
+import type { ProofExtent } from "./history/proof-extent.js";
 import type { Json } from "./history/event.js";
 import { formatNumber } from "./base/text.js";
 import type { Row } from "./row.js";
@@ -31,8 +32,8 @@ export interface Result {
   readonly witness: readonly number[];
   /** The invocations that `because` is about, if the witness has more. */
   readonly example?: readonly number[];
-  /** Set if the proof is too long to be listed: its size, and its first and last event. */
-  readonly wholeProof?: { readonly operations: number; readonly from: number; readonly to: number };
+  /** Set if the proof is too long to be listed. */
+  readonly wholeProof?: ProofExtent;
   /** What the result is about, such as `serializable`. Default: the name of the checker. */
   readonly properties?: readonly string[];
   /** Its row of the scorecard. Default: yes, no or "?", followed by `because`. */

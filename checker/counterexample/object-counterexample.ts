@@ -10,6 +10,7 @@ import { findBounds } from "../model/counter.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
 import { findScanPattern } from "../model/scan.js";
+import { locateProof } from "../history/proof-extent.js";
 import { shownOperation } from "./counterexample.js";
 import { describeDeadEnds } from "./dead-ends.js";
 import type { Context, Counterexample } from "../linearizability/details.js";
@@ -30,6 +31,8 @@ import { findLatestSources } from "./text-shrink.js";
 const UNCUT_MAX = 4;
 /** The limit for strings is higher, because a string needs the writes of all its pieces. */
 const UNCUT_TEXT_MAX = 8;
+/** A longer proof about the elements of a collection is shown as an excerpt. */
+const WHOLE_MAX = 8;
 /** Longer examples without a cut are shown only around the operation that no order can pass. */
 const LISTED_MAX = 40;
 /** Limit for the operations among which `findCauses` chooses the fewest. */
@@ -74,6 +77,8 @@ export function explainObject(finding: KeyViolation): Counterexample {
   const reason = knownReason ?? (chosen === null ? tooMany(shown) : explainCut(model, chosen));
   const isWhole = !beginsLater && shown.length === operations.length;
   const causes = isWhole ? [] : findCauses(finding, shown);
+  const isExcerpt =
+    model.elements !== undefined && causes.length + shown.length < operations.length;
 
   // The sentence need not mention operations that were removed as a whole. It must mention reduced
   // operations and states, because they show only some of the elements.
@@ -87,6 +92,7 @@ export function explainObject(finding: KeyViolation): Counterexample {
     because: `${prefix}${restriction}${reason.because}`,
     operations: inOrder([...causes, ...shown]).map(shownOperation),
     pattern: namePattern(finding, shown) ?? reason.pattern,
+    ...(isExcerpt && { wholeProof: locateProof(operations) }),
     ...(hasEnd && { until: chosen.until }),
     ...(beginsLater && { context: contextOf(model, chosen) }),
     ...(causes.length > 0 && { causes: causes.map((op) => op.invoked) }),
@@ -157,6 +163,12 @@ function explainStuck(
 function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonly Operation[] {
   const { model, history, shrunk, isIllegal, budget } = finding;
   const named = new Set(shown.map((op) => op.invoked));
+
+  // Without its enqueue, any dequeue is illegal by itself, so the search below would stop too soon.
+  if (model.elements !== undefined && shrunk.operations.length <= WHOLE_MAX) {
+    return shrunk.operations.filter((op) => !named.has(op.invoked));
+  }
+
   const others = shrunk.withReads.filter((op) => !named.has(op.invoked));
 
   const first = Math.min(...named);

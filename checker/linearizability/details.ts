@@ -1,5 +1,6 @@
 /** Details of the linearizability verdict, for reports and verdict.json. */
 
+import type { ProofExtent } from "../history/proof-extent.js";
 import type { Json } from "../history/event.js";
 
 /**
@@ -46,6 +47,8 @@ export interface Counterexample {
    * about the others.
    */
   readonly causes?: readonly number[];
+  /** Set if `operations` are only an excerpt of the proof. */
+  readonly wholeProof?: ProofExtent;
   /** Name of the pattern, if it has one: "stale read", "lost update", "new-old inversion", ... */
   readonly pattern: string;
   /**

@@ -3,6 +3,7 @@
 import { countEach } from "../base/lists.js";
 import { formatNumber } from "../base/text.js";
 import { eventsOf, type Operation } from "../history/operation.js";
+import { locateProof, type ProofExtent } from "../history/proof-extent.js";
 import type { Verdict } from "../verdict.js";
 
 /** Maximum number of samples per kind; the rest is only counted. */
@@ -17,15 +18,8 @@ export const listInvocations = (operations: readonly Operation[]): readonly numb
   operations.slice(0, WITNESS_OPERATIONS_MAX).map(({ invoked }) => invoked);
 
 /** Says where a proof is if a witness has room for only a part of it. */
-export function locateLongProof(proof: readonly Operation[]): Verdict["wholeProof"] {
-  if (proof.length <= WITNESS_OPERATIONS_MAX) return undefined;
-
-  return {
-    operations: proof.length,
-    from: proof.reduce((first, { invoked }) => Math.min(first, invoked), Infinity),
-    to: proof.reduce((last, op) => Math.max(last, completionOf(op)), 0),
-  };
-}
+export const locateLongProof = (proof: readonly Operation[]): ProofExtent | undefined =>
+  proof.length > WITNESS_OPERATIONS_MAX ? locateProof(proof) : undefined;
 
 /** The kind of finding for a request that was refused although its condition held. */
 export const WRONGLY_REFUSED = "wrongly refused";

@@ -14,7 +14,8 @@ import type { Verdict } from "../verdict.js";
 export function checkFifoQueue(history: History): Verdict<LinearizabilityDetails> {
   const verdict = { ...checkLinearizable(history, { model: "queue" }), checker: "queue" };
   if (verdict.status === "invalid") {
-    return { ...verdict, because: `not a FIFO queue: ${verdict.because}` };
+    const wholeProof = verdict.details.counterexamples[0]?.wholeProof;
+    return { ...verdict, wholeProof, because: `not a FIFO queue: ${verdict.because}` };
   }
 
   const hasDequeued = history.operations.some(

@@ -45,7 +45,13 @@ import {
 import { parseDump } from "../../checker/run/rounds.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
-import { finishSentence, keyPhrase, nodePhrase, type Sentence } from "../../checker/sentence.js";
+import {
+  finishSentence,
+  joinSentences,
+  keyPhrase,
+  nodePhrase,
+  type Sentence,
+} from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { Result } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
@@ -391,14 +397,18 @@ function listCounterexamples(
   const isUncounted = (pattern: string) => pattern.startsWith("stale") && REGISTER.test(model);
   return groupByPattern(
     "linearizable",
-    examples.map(({ pattern, key, because, operations, longestOrder }) => [
+    examples.map(({ pattern, key, because, operations, longestOrder, wholeProof }) => [
       isUncounted(pattern) ? "no order" : pattern,
       {
         ...locate(operations),
         key,
         show: () => ({
           ...drawOperations(finishSentence([because]), operations, longestOrder),
-          why: pattern === "wrong refusal" ? quoteRefusal(operations, history) : undefined,
+          why: joinSentences(
+            pattern === "wrong refusal" ? quoteRefusal(operations, history) : [],
+            wholeProof === undefined ? [] : [describeExcerpt(wholeProof)],
+          ),
+          span: wholeProof,
         }),
       },
     ]),

@@ -208,3 +208,11 @@ test("the page does not call a proof minimal, since it may be an excerpt", () =>
   const [heading] = describeExample({ kind: "intervals", operations: [] });
   expect(heading).toMatchInlineSnapshot(`"Counterexample"`);
 });
+
+test("the end of a long proof about a queue is called an excerpt", () => {
+  const earlier = Array.from({ length: 6 }, () => ["enqueue 1", "dequeue nil -> 1"]).flat();
+  const history = inTurn(...earlier, "dequeue nil -> 1");
+  const { why } = explainFirst(checkHistory(history, { model: "queue" }));
+  expect(explainFirst(checkHistory(history, { workload: { name: "queue" } })).why).toEqual(why);
+  expect(why).toMatchInlineSnapshot();
+});

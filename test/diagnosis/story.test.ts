@@ -85,7 +85,22 @@ test("a long proof is whole in the story, and the terminal says what it leaves o
   const run = { ...recorded, verdict };
 
   expect(diagnose(run).violations[0]!.story?.steps[0]!.events).toHaveLength(13);
-  expect(printSteps(run)).toMatchInlineSnapshot();
+  expect(printSteps(run)).toMatchInlineSnapshot(`
+    [
+      " 1. No fault.",
+      "  > n1 acknowledges add 1 on runx.",
+      "  > n1 acknowledges add 2 on runx.",
+      "  > n1 acknowledges add 3 on runx.",
+      "  > n1 acknowledges add 4 on runx.",
+      "  > n1 acknowledges add 5 on runx.",
+      "  > … 3 more operations of the proof: see the HTML report",
+      "  > n1 acknowledges add 9 on runx.",
+      "  > n1 acknowledges add 10 on runx.",
+      "  > n1 acknowledges add 11 on runx.",
+      "  > n1 acknowledges add 12 on runx.",
+      "  > n2 returns runx = 77.",
+    ]
+  `);
 });
 
 test.each([

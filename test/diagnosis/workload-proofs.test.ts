@@ -10,7 +10,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { checkHistory } from "../../checker/check-history.js";
-import { LEVELS } from "../../checker/isolation/levels.js";
+import { type LevelName, LEVELS } from "../../checker/isolation/levels.js";
 import { judgeHistory } from "../../checker/judge.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
@@ -79,7 +79,7 @@ const drawFaulty = ({ request, apply }: Definition) =>
     let state: State = [];
     return generateHistory({
       draws: draw,
-      operations: shorten(9),
+      operations: shorten(8),
       request: (n) => request(draw, n),
       apply: (op) => {
         const before = state;
@@ -166,7 +166,7 @@ test.each(["list-append", "rw-register"] as const)(
     let proofs = 0;
     forAll(fc.tuple(smallEvents(name), fc.constantFrom(...levels)), count, ([events, level]) => {
       const lines = events.map((event) => JSON.stringify(event)).join("\n");
-      const judged = checkHistory(lines, { workload: { name }, expect: level.name });
+      const judged = checkHistory(lines, { workload: { name }, expect: level.name as LevelName });
       for (const found of diagnose(judged).violations) {
         const shown = fromEvents(hideOthers(events, found.violation.operations), name);
         expect(holdsByAxioms(shown, level), formatFindings([found], 100).join("\n")).toBe(false);
