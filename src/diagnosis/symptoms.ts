@@ -51,6 +51,7 @@ import {
   keyPhrase,
   nodePhrase,
   type Sentence,
+  sentenceText,
 } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { Result } from "../../checker/verdict.js";
@@ -403,7 +404,7 @@ function listCounterexamples(
         ...locate(operations),
         key,
         show: () => ({
-          ...drawOperations(finishSentence([because]), operations, longestOrder),
+          ...drawOperations(linkKey(finishSentence([because]), key), operations, longestOrder),
           why: joinSentences(
             pattern === "wrong refusal" ? quoteRefusal(operations, history) : [],
             wholeProof === undefined ? [] : [describeExcerpt(wholeProof)],
@@ -413,6 +414,14 @@ function listCounterexamples(
       },
     ]),
   );
+}
+
+/** Turns the key with which the sentence of a counterexample begins into a phrase of its own. */
+function linkKey(sentence: Sentence, key: string | null): Sentence {
+  const text = sentenceText(sentence);
+  const opening = `Key ${key}`;
+  if (key === null || !text.startsWith(`${opening}:`)) return sentence;
+  return [{ kind: "key", id: key, text: opening }, text.slice(opening.length)];
 }
 
 /**

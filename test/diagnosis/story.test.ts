@@ -118,5 +118,13 @@ test.each([
 });
 
 test("the finding of a walk has one name for its key", () => {
-  expect(new Set(print(failedWalk()).match(/\w*v4/g))).toEqual(new Set(["runv4"]));
+  const inversion = recordRun([
+    WALK,
+    write("n1", "v4", 1, "info"),
+    read("n1", "v4", 1),
+    read("n2", "v4", null),
+  ]);
+  for (const run of [failedWalk(), inversion]) {
+    expect(new Set(print(run).match(/\w*v4/g))).toEqual(new Set(["runv4"]));
+  }
 });
