@@ -214,5 +214,9 @@ test("the end of a long proof about a queue is called an excerpt", () => {
   const history = inTurn(...earlier, "dequeue nil -> 1");
   const { why } = explainFirst(checkHistory(history, { model: "queue" }));
   expect(explainFirst(checkHistory(history, { workload: { name: "queue" } })).why).toEqual(why);
-  expect(why).toMatchInlineSnapshot();
+  expect(why).toMatchInlineSnapshot(`
+    [
+      "Only an excerpt of the proof is shown. Its 13 operations are among the events 0 to 25 of the history.",
+    ]
+  `);
 });

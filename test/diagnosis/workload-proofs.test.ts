@@ -5,7 +5,7 @@
  * shown stay in the history with an unknown outcome: a complete proof holds whatever became of them.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
