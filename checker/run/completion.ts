@@ -458,7 +458,7 @@ function describeReadBack(history: History, { finalFrom, operations }: RunRecord
   }
 
   const all = formatCount(writes, "acknowledged write");
-  if (reads === 0) return `none of ${all}, because the workload has no final reads`;
+  if (reads === 0) return `none of ${all} at the end of the run`;
   return hasRegisters
     ? `the last write to each of ${formatCount(read.size, "key")}, of ${all} in all`
     : `the result of ${all}, in ${formatCount(reads, "final operation")}`;

@@ -131,7 +131,7 @@ export function checkConvergence(
     lost: [...lost.values()].slice(0, FINDINGS_MAX),
     lostAt: [...lostAt].slice(0, LOST_LISTED_MAX),
     lostCount: isMeasured ? lostCount : null,
-    ...(waits.length > 0 && { comparisons }),
+    ...(lastWait && { comparisons, source: shown.details.source ?? lastWait.source }),
   };
   const { keptCount } = last.details;
   const lostWrites = {

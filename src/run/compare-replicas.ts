@@ -145,9 +145,9 @@ export async function compareReplicas(
     return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
   };
 
-  const stopAnnouncing = announceWait(run, () => "the replicas do not agree yet", choosePatience);
+  const stopAnnouncing = announceWait(run, () => "the nodes do not agree yet", choosePatience);
   const { isDone, waitedMs } = await waitFor(run, {
-    what: "the replicas to agree",
+    what: "the nodes to agree",
     describe: () => comparison.describe(),
     patienceMs: choosePatience,
     look,

@@ -60,7 +60,7 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   "left-out": "the trials are over",
   final: null,
   "final-reads": "every final read succeeded",
-  replicas: "compared the replicas",
+  replicas: "compared the nodes",
   end: "the history ends",
   files: "the nodes used files besides their own",
 };
