@@ -177,6 +177,9 @@ export interface MessageLimit {
   readonly silenceMs?: number;
 }
 
+/** The sender and the receiver of each message that was counted, in their order. */
+export type PassedMessages = readonly { readonly from: NodeName; readonly to: NodeName }[];
+
 /** Controls directed links. Null removes an effect. All methods are idempotent. */
 export interface Network {
   /** Supported cut modes besides drop. */
@@ -198,10 +201,10 @@ export interface Network {
   packet?(from: NodeName, to: NodeName, effects: PacketEffects | null): Promise<void>;
   /**
    * Releases the messages that an earlier call holds, lets those of `limit` pass, and holds all
-   * further ones between nodes. Resolves with true when the holding begins, or with false at the
-   * next call. With null it only releases.
+   * further ones between nodes. Resolves with those that passed when the holding begins, or with
+   * null at the next call. With null it only releases.
    */
-  holdAfter?(limit: MessageLimit | null): Promise<boolean>;
+  holdAfter?(limit: MessageLimit | null): Promise<PassedMessages | null>;
   /** Counters that are not `wanted` may be zero, if that is quicker. Default: all are wanted. */
   counters(wanted?: readonly (keyof LinkCounters)[]): Promise<readonly LinkCounters[]>;
 }

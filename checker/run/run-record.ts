@@ -35,7 +35,10 @@ export type RunEventValues = {
   /** What the trials have found out about the failover. */
   readonly measured: Failover;
   /** So many messages have passed between the nodes. All others are held until the next step. */
-  readonly held: { readonly messages: number };
+  readonly held: {
+    readonly messages: number;
+    readonly passed: readonly { readonly from: string; readonly to: string }[];
+  };
   /** On purpose, the clients send nothing, or only single requests, for a while. */
   readonly quiet: null;
   /**

@@ -38,7 +38,7 @@ async function handleRequest(
     if (request.call === "messages") {
       reply({ kind: "messages", id: request.id, messages: await relay.messages(request.sinceMs) });
     } else if (request.call === "holdAfter") {
-      reply({ kind: "counted", id: request.id, isHolding: await relay.holdAfter(request.limit) });
+      reply({ kind: "counted", id: request.id, passed: await relay.holdAfter(request.limit) });
     } else {
       reply({ kind: "done", id: request.id, counters: await applyRequest(relay, request) });
     }

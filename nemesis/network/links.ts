@@ -5,7 +5,7 @@
  */
 
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
-import type { LinkCounters, MessageLimit, NodeName } from "../system.js";
+import type { LinkCounters, MessageLimit, NodeName, PassedMessages } from "../system.js";
 import type { WorkerReply, WorkerCall, LinkAddress } from "./worker-protocol.js";
 import type { Address } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
@@ -102,9 +102,9 @@ class WorkerLinks extends LinkEffects implements Links {
     await this.#request({ call: "set", from, to, change });
   }
 
-  async holdAfter(limit: MessageLimit | null): Promise<boolean> {
+  async holdAfter(limit: MessageLimit | null): Promise<PassedMessages | null> {
     const reply = await this.#request({ call: "holdAfter", limit });
-    return reply.kind === "counted" && reply.isHolding;
+    return reply.kind === "counted" ? reply.passed : null;
   }
 
   async counters(): Promise<readonly LinkCounters[]> {

@@ -6,15 +6,16 @@
  * one read from a socket returns.
  */
 
-import type { MessageLimit, NodeName } from "../system.js";
+import type { MessageLimit, NodeName, PassedMessages } from "../system.js";
 
 interface Countdown {
-  left: number;
+  readonly count: number;
+  readonly passed: PassedMessages[number][];
   /** The silence that must precede the next message for it to count. */
   silenceMs: number;
   /** Messages before this time do not count. */
   readonly fromMs: number;
-  readonly resolve: (isHolding: boolean) => void;
+  readonly resolve: (passed: PassedMessages | null) => void;
 }
 
 /**
@@ -37,16 +38,16 @@ export class MessageCounter {
   }
 
   /** Implements `Network.holdAfter`. */
-  holdAfter(limit: MessageLimit | null): Promise<boolean> {
-    this.#countdown?.resolve(false);
+  holdAfter(limit: MessageLimit | null): Promise<PassedMessages | null> {
+    this.#countdown?.resolve(null);
     this.#countdown = null;
     this.#setHolding(false);
-    if (limit === null) return Promise.resolve(false);
+    if (limit === null) return Promise.resolve(null);
 
     const { count, silenceMs = 0 } = limit;
     const fromMs = this.#nowMs() + BACKLOG_SHARE * silenceMs;
     return new Promise((resolve) => {
-      this.#countdown = { left: count, silenceMs, fromMs, resolve };
+      this.#countdown = { count, passed: [], silenceMs, fromMs, resolve };
     });
   }
 
@@ -61,10 +62,11 @@ export class MessageCounter {
     if (countdown === null || nowMs < countdown.fromMs || silentMs < countdown.silenceMs) return;
 
     countdown.silenceMs = 0;
-    if (--countdown.left > 0) return;
+    countdown.passed.push({ from, to });
+    if (countdown.passed.length < countdown.count) return;
 
     this.#countdown = null;
     this.#setHolding(true);
-    countdown.resolve(true);
+    countdown.resolve(countdown.passed);
   }
 }

@@ -13,6 +13,7 @@ import {
   CLIENTS,
   type LinkCounters,
   type MessageLimit,
+  type PassedMessages,
   type Network,
   type NodeName,
 } from "../system.js";
@@ -173,7 +174,7 @@ export class Relay extends LinkEffects implements Links {
     else this.#upstreams.set(node, upstream);
   }
 
-  holdAfter(limit: MessageLimit | null): Promise<boolean> {
+  holdAfter(limit: MessageLimit | null): Promise<PassedMessages | null> {
     return this.#counter.holdAfter(limit);
   }
 

@@ -1,6 +1,6 @@
 /** Messages between `openLinks` and its worker. */
 
-import type { LinkCounters, MessageLimit, NodeName } from "../system.js";
+import type { LinkCounters, MessageLimit, NodeName, PassedMessages } from "../system.js";
 import type { Address } from "./endpoint.js";
 import type { LinkState } from "./link.js";
 import type { LinkMessage } from "./message-log.js";
@@ -32,5 +32,5 @@ export type WorkerReply =
   | { readonly kind: "failed"; readonly why: string }
   | { readonly kind: "done"; readonly id: number; readonly counters: readonly LinkCounters[] }
   | { readonly kind: "messages"; readonly id: number; readonly messages: readonly LinkMessage[] }
-  | { readonly kind: "counted"; readonly id: number; readonly isHolding: boolean }
+  | { readonly kind: "counted"; readonly id: number; readonly passed: PassedMessages | null }
   | { readonly kind: "wrong"; readonly id: number; readonly why: string };

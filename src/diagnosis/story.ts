@@ -238,8 +238,13 @@ function listNotes(history: History, faults: readonly RecordedFault[]): readonly
   const holds = history
     .run!.filter(({ f }) => f === "held")
     .map(({ index, time, value }) => {
-      const count = formatCount(Number(fieldsOf(value)["messages"]), "message");
-      return { index, time, node: null, text: `Links stop after ${count}.` };
+      const { messages, passed } = fieldsOf(value);
+      const count = formatCount(Number(messages), "message");
+      const links = (Array.isArray(passed) ? passed : [])
+        .map(fieldsOf)
+        .map(({ from, to }) => [from, to].filter((node) => typeof node === "string").join("→"));
+      const which = links.length === 0 ? "" : ` (${links.join(", ")})`;
+      return { index, time, node: null, text: `Links stop after ${count}${which}.` };
     });
   const resumes = faults
     .filter(({ kind }) => kind === "pause")

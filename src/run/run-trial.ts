@@ -328,7 +328,8 @@ class ActionInterpreter {
     }
 
     this.#isHolding = true;
-    if (await this.#within(limitMs, counted)) history.record("held", { messages: count });
+    const passed = await this.#within(limitMs, counted);
+    if (passed !== null) history.record("held", { messages: count, passed });
     else await this.#releaseMessages();
   }
 

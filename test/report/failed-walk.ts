@@ -75,7 +75,16 @@ export function failedWalk(): ReportInput {
     [isolate("partition 2", "n2"), begin("kill 1", { nodes: ["n3"] })],
     mark("away", { fault: "kill 1", nodes: ["n3"], how: "down" }),
     [end("partition 1"), mark("back", { fault: "kill 1" }), write("n3", "v5", 5, "fail")],
-    [end("kill 1"), mark("held", { messages: 2 })],
+    [
+      end("kill 1"),
+      mark("held", {
+        messages: 2,
+        passed: [
+          { from: "n1", to: "n3" },
+          { from: "n3", to: "n1" },
+        ],
+      }),
+    ],
     [begin("delay 1", { latencyMs: 20 }), begin("pause 1", { nodes: ["n1"] }), end("partition 2")],
     [write("n2", "v6", 6), lateRequest, end("pause 1"), read("n2", "v6", 6)],
     [begin("partition 3", { grudge: { n2: ["n1", "n3"] } }), write("n1", "v8", 8), lateAnswer],

@@ -105,7 +105,7 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     let above = 0;
     for (const [lane, text] of [
       ["n2", "n2 acknowledges runv4 = 7."],
-      ["n1", "Links stop after 2 messages."],
+      ["n1", "Links stop after 2 messages (n1→n3, n3→n1)."],
       ["n1", "<img> truncates runv4"],
       ["n3", "n3 returns runv4 = nil."],
     ] as const) {

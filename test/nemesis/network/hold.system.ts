@@ -46,7 +46,7 @@ test.each([
     peer.send("b");
     await peer.waitFor("ab");
     peer.send("c");
-    expect(await held).toBe(true);
+    expect((await held)?.map(({ from }) => from)).toEqual(["n1", "n2", "n1"]);
     await waitUntil(
       "the echo is held",
       async () => (await readCounters(relay, "n2", "n1")).heldBytes > 0,

@@ -20,7 +20,8 @@ test("the links are held with the last message of the count, until they are rele
   const { counter, send, state } = createCounter();
   const held = counter.holdAfter({ count: 3 });
 
-  expect([send(1), send(2, "n3", "n1"), send(3), await held]).toEqual([false, false, true, true]);
+  expect([send(1), send(2, "n3", "n1"), send(3)]).toEqual([false, false, true]);
+  expect((await held)?.map(({ from, to }) => `${from} ${to}`)).toEqual(["n1 n2", "n3 n1", "n1 n2"]);
   await counter.holdAfter(null);
   expect(state.isHolding).toBe(false);
 });
@@ -30,7 +31,7 @@ test("a count that is called off holds nothing", async () => {
   const held = counter.holdAfter({ count: 1 });
   await counter.holdAfter(null);
 
-  expect([send(1), await held]).toEqual([false, false]);
+  expect([send(1), await held]).toEqual([false, null]);
 });
 
 test("a count after a silence begins with neither a backlog nor a heartbeat", () => {
