@@ -83,6 +83,16 @@ test("the steps around the counterexample are tried first", () => {
   ]);
 });
 
+test("a rare failure is looked for around its counterexample, until it has shown again", async () => {
+  const tried: string[] = [];
+  const rerun = async (series: Series): Promise<RerunResult> =>
+    tried.push(listSteps(series).join()) === 15 ? "same" : "passed";
+  await play("", { ...WALK, clusters: 1, lastFaults: ["f2"], rerun });
+
+  const likely = [STEPS.slice(0, 2), STEPS.slice(0, 4), STEPS].map((steps) => steps.join());
+  expect(new Set(tried.slice(0, 15))).toEqual(new Set(likely));
+});
+
 test("the choice of the luckiest walk does not make an unchanged store look fixed", async () => {
   let count = 0;
   const rerun = async (): Promise<RerunResult> =>

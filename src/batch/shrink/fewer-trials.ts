@@ -93,7 +93,8 @@ export function measureSeries(series: Series, input: PlanInput) {
 
 /**
  * The parts of a series that are the likeliest to be enough: the steps around the counterexample,
- * or else the last episode. `lastFaults` are those of a `FoundViolation`.
+ * or else the last episode and the halves of the last walk. That walk alone is among them too.
+ * `lastFaults` are those of a `FoundViolation`.
  */
 export function proposeLikely(
   series: Series,
@@ -109,14 +110,18 @@ export function proposeLikely(
     });
     return index < 0 ? [] : index;
   });
-  if (inProof.length === 0) return [joinEpisodes(episodes.slice(-1), input)];
+  const lastWalk = episodes.filter(({ trial }) => trial === series.at(-1) && trial.isWalk);
+  const half = Math.ceil(lastWalk.length / 2);
+  const guesses = [episodes.slice(-1), lastWalk.slice(0, half), lastWalk.slice(half)];
 
   // A write is mostly lost soon after it was made, and a read mostly goes wrong for a recent cause.
   const windows = [...new Set([Math.min(...inProof), Math.max(...inProof)])].flatMap((index) => [
     episodes.slice(Math.max(0, index - 1), index + 3),
     episodes.slice(Math.max(0, index - 2), index + 1),
   ]);
-  return windows.map((window) => joinEpisodes(window, input));
+  return [...(inProof.length > 0 ? windows : guesses), lastWalk]
+    .filter(({ length }) => length > 0 && length < episodes.length)
+    .map((part) => joinEpisodes(part, input));
 }
 
 /** What fast-check shrinks a series to: one group with fewer steps, and one with simpler steps. */

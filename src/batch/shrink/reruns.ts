@@ -290,16 +290,18 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
     return known.get(text)!;
   };
   const whole = complete(trials);
+  let found: Series | null = null;
 
   // Each series has about the same budget of time, so a long one gets few reruns. That of all
   // trials gets the larger budget of a measurement, because nothing is left to try after it.
-  const countTries = memoize((series: Series): number => {
+  const countTries = (series: Series): number => {
     const own = series.slice(prelude.length);
-    if (hasWalks(own)) return series === whole ? 2 * RERUNS_MIN : WALK_TRIES;
+    if (hasWalks(own) && found !== null) return WALK_TRIES;
+    if (hasWalks(own)) return series === whole ? 2 * RERUNS_MIN : RERUNS_MIN;
 
     const budget = series === whole ? MEASUREMENTS_MAX : RERUNS_MIN;
     return Math.max(2, budget / listEpisodes(own, planned).length);
-  });
+  };
   const isOpen = (series: Series): boolean => {
     const { counted, all } = reruns.expect(series);
     return (
@@ -314,8 +316,16 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
       group.map(complete).filter((one) => isSmaller(one, series)),
     );
   };
-  let groups = [...propose([...prelude, ...trials], input.lastFaults), [whole]];
-  let found: Series | null = null;
+
+  // A walk may fail rarely. Until it has failed again, all reruns go to its likeliest parts and to
+  // itself.
+  const [likely = [], ...others] = propose([...prelude, ...trials], input.lastFaults);
+  let groups = hasWalks(trials) ? [[...likely, whole]] : [likely, ...others, [whole]];
+  const countEffort = (series: Series): number =>
+    hasWalks(series)
+      ? (reruns.expect(series).all + 1) * measure(series).steps
+      : reruns.expect(series).all;
+
   const isObsolete = (series: Series): boolean => found !== null && !isSmaller(series, found);
   const onHit = (series: Series, hit: Rerun): void => {
     if (isObsolete(series)) return;
@@ -331,7 +341,7 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
         isOpen(one) && (!isMisled || reruns.expect(one).other > 0);
       const open = groups.map((group) => group.filter(isWanted));
       const group = open.find(({ length }) => length > 0) ?? [];
-      return group.toSorted((a, b) => reruns.expect(a).all - reruns.expect(b).all);
+      return group.toSorted((a, b) => countEffort(a) - countEffort(b));
     },
     (tally) => ({ phase: "shrinking", tally }),
     // Other reruns of the smallest series go on, because they count for its rate.
