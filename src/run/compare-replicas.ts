@@ -56,7 +56,7 @@ const EXAMPLE_KEYS = 10;
 
 /**
  * Waits until the replicas agree on `keys`, and records the outcome. `repair` is called once if the
- * replicas rest without agreeing.
+ * replicas rest without agreeing, with the keys in which they were seen to differ.
  *
  * Resolves with whether the replicas came to rest, equal or not. The result is also false if kvtest
  * gave up early, which it does when the verdict does not depend on their agreement.
@@ -65,7 +65,7 @@ export async function compareReplicas(
   run: Run,
   replicas: Replicas,
   keys: readonly string[],
-  repair: () => Promise<void>,
+  repair: (differing: readonly string[]) => Promise<void>,
 ): Promise<boolean> {
   const { time, history, tracker, signal, workload } = run;
   const comparison = new Comparison(run, replicas, keys);
@@ -132,7 +132,7 @@ export async function compareReplicas(
       return false;
     }
     isRepaired = true;
-    await repair();
+    await repair(comparison.isRead ? comparison.differing : []);
     // If the repair has changed nothing, the next look writes probes at once.
     actedMs = time.nowMs() - REST_MS;
     return "progress";
@@ -189,6 +189,8 @@ export async function compareReplicas(
 class Comparison {
   /** The keys on which the replicas differ. All keys do while a replica cannot be read. */
   differing: readonly string[] = [];
+  /** Whether every replica has answered in the latest attempt. */
+  isRead = false;
   /** Whether the probes of some attempt have reached every replica. */
   isReplicating = false;
   /** The error of the latest probe that failed. */
@@ -200,7 +202,6 @@ class Comparison {
   readonly #holders: number;
   /** The keys of the acknowledged probes of each attempt. */
   readonly #probes: (readonly string[])[] = [];
-  #isRead = false;
 
   constructor(run: Run, replicas: Replicas, keys: readonly string[]) {
     this.#run = run;
@@ -237,12 +238,12 @@ class Comparison {
     const replicasAtOnce = Math.max(1, this.#run.requestsAtOnce / CLIENTS_PER_NODE);
     await Promise.all(readers.slice(0, replicasAtOnce).map(work));
 
-    this.#isRead = readers.every(({ state }) => state !== null);
+    this.isRead = readers.every(({ state }) => state !== null);
     const held = new Set(readers.flatMap(({ state }) => [...(state?.keys() ?? [])]));
-    this.differing = this.#isRead
+    this.differing = this.isRead
       ? [...held].filter((key) => this.#differs(key))
       : [...this.#keys, ...held, ""];
-    if (this.#isRead) {
+    if (this.isRead) {
       for (const reader of readers) reader.forget([...this.differing, ...this.#listIncomplete()]);
     }
 
@@ -262,7 +263,7 @@ class Comparison {
   /** Counts the keys that are settled. */
   describe(): WaitState {
     const of = this.#keys.length;
-    if (!this.#isRead) {
+    if (!this.isRead) {
       const unread = this.#replicas.readers.filter(({ state }) => state === null);
       const missing = unread.map(({ node, error }) => `${node}: ${error ?? "not read yet"}`);
       return { done: 0, of, missing };
@@ -282,7 +283,7 @@ class Comparison {
 
   /** Whether every replica was read, and some acknowledged write is missing from all of them. */
   lacksWrites(): boolean {
-    return this.#isRead && this.#listIncomplete().length > 0;
+    return this.isRead && this.#listIncomplete().length > 0;
   }
 
   /** Writes a new key through the node of each client, unless earlier probes have arrived. */
@@ -319,7 +320,7 @@ class Comparison {
     const { ledger } = this.#run.tracker;
     const isAtRest =
       outcome === "stalled" || (outcome !== "changing" && this.differing.length === 0);
-    if (!this.#isRead || !isAtRest) return null;
+    if (!this.isRead || !isAtRest) return null;
 
     const shortfalls = this.#listIncomplete().map((key) => ({
       key,

@@ -131,8 +131,21 @@ async function readKeys(
 
   const readsKeys = keys.some((key) => prober?.isKeyRead({ f: "read", key }));
   let isRead = readsKeys && replicas.source === "reads" ? await readEach() : null;
-  const isSettled = await compareReplicas(run, replicas, compared, async () => {
-    if (readsKeys) isRead ??= await readEach();
+  const isSettled = await compareReplicas(run, replicas, compared, async (differing) => {
+    if (!readsKeys) return;
+    isRead ??= await readEach();
+
+    // One round of reads allows that an open write took effect between them. If the nodes answer
+    // differently once more, that refutes linearizability, and nobody need wait for them to agree.
+    const isDecisive = differing.length > 0 && run.test.expectedChecks.includes("linearizable");
+    const again = workload.readBack?.(
+      dropUnreadable(
+        run,
+        differing.filter((key) => keys.includes(key)),
+      ),
+      parameters,
+    );
+    if (isDecisive && again !== undefined) await runReads(run, again);
   });
   return { isRead: isRead ?? (await readEach()), isSettled };
 }
@@ -311,9 +324,15 @@ async function runWhileProgressing(
     onCompletion(event);
   };
 
-  const working = interpret({ threads, history, time, generator, signal, openMax }).finally(
-    () => (hasEnded = true),
-  );
+  const working = interpret({
+    threads,
+    history,
+    time,
+    generator,
+    signal,
+    interruption: run.signal,
+    openMax,
+  }).finally(() => (hasEnded = true));
   working.catch(() => undefined);
 
   const look = () => {
