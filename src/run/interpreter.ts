@@ -16,6 +16,8 @@ export interface InterpretOptions {
   readonly history: HistoryWriter;
   /** When aborted, no further operation is invoked, and open operations are awaited. */
   readonly signal: AbortSignal;
+  /** When aborted after or with `signal`, the open operations end at once as `info`. */
+  readonly interruption?: AbortSignal;
   /** Default: real time. */
   readonly time?: Time;
   /** The time of the history that is 0 for the generator, ns. Default: now. */
@@ -104,7 +106,10 @@ class Interpreter {
   readonly #resolve: () => void;
   readonly #reject: (error: unknown) => void;
   readonly #startNs: number;
-  readonly #busy: boolean[];
+  /** The open operation of each thread. */
+  readonly #open: (Invocation | null)[];
+  /** The node to which each thread has sent its latest operation. */
+  readonly #nodes: string[] = [];
   #generator: Generator;
   #openCount = 0;
   #exhausted = false;
@@ -117,6 +122,13 @@ class Interpreter {
     this.#exhausted = true;
     this.schedule();
   };
+  readonly #onInterruption = (): void => {
+    for (const [thread, op] of this.#open.entries()) {
+      if (op === null) continue;
+      const node = this.#nodes[thread]!;
+      this.#finish(thread, op, { type: "info", value: op.value, node, error: "interrupted" });
+    }
+  };
 
   constructor(options: InterpretOptions, resolve: () => void, reject: (error: unknown) => void) {
     this.#options = options;
@@ -124,10 +136,11 @@ class Interpreter {
     this.#generator = options.generator;
     this.#resolve = resolve;
     this.#reject = reject;
-    this.#busy = options.threads.processes.map(() => false);
+    this.#open = options.threads.processes.map(() => null);
     this.#startNs = options.startNs ?? options.history.now();
     this.#exhausted = options.signal.aborted;
     options.signal.addEventListener("abort", this.#onAbort, { once: true });
+    options.interruption?.addEventListener("abort", this.#onInterruption, { once: true });
   }
 
   /**
@@ -155,7 +168,7 @@ class Interpreter {
     const { threads, hasStandIns, openMax: countRequested } = this.#options;
     const openMax = Math.min(
       countRequested?.() ?? Infinity,
-      hasStandIns === true ? this.#busy.length : threads.count,
+      hasStandIns === true ? this.#open.length : threads.count,
     );
     while (!this.#exhausted && this.#openCount < openMax) {
       const context = this.#context();
@@ -187,7 +200,7 @@ class Interpreter {
     const free: number[] = [];
     for (let thread = 0; thread < processes.length; thread++) {
       const process = processes[thread];
-      if (process !== undefined && this.#busy[thread] === false) free.push(process);
+      if (process !== undefined && this.#open[thread] === null) free.push(process);
     }
     const { history } = this.#options;
     return { time: history.now() - this.#startNs, free, processes, epoch: history.epoch };
@@ -196,14 +209,16 @@ class Interpreter {
   #start(op: Invocation): void {
     const { threads, history } = this.#options;
     const thread = threads.processes.indexOf(op.process);
-    if (thread < 0 || this.#busy[thread] === true) {
+    if (thread < 0 || this.#open[thread] !== null) {
       throw new Error(`invalid operation from the generator: process ${op.process} is not free`);
     }
 
     const client = threads.client(thread);
-    this.#busy[thread] = true;
+    this.#open[thread] = op;
     this.#openCount++;
-    const event = history.invoke(op, client.nodeFor(op));
+    const node = client.nodeFor(op);
+    this.#nodes[thread] = node;
+    const event = history.invoke(op, node);
     this.#generator = this.#generator.update(event);
 
     const timeoutMs = threads.chooseTimeout?.(thread % threads.count);
@@ -214,7 +229,7 @@ class Interpreter {
   }
 
   #finish(thread: number, op: Invocation, completion: Completion): void {
-    if (this.#settled) return;
+    if (this.#settled || this.#open[thread] !== op) return;
     try {
       const event = this.#options.history.complete(op, completion);
       this.#generator = this.#generator.update(event);
@@ -224,7 +239,7 @@ class Interpreter {
       return;
     }
 
-    this.#busy[thread] = false;
+    this.#open[thread] = null;
     this.#openCount--;
     this.schedule();
   }
@@ -239,6 +254,7 @@ class Interpreter {
     this.#settled = true;
     this.#cancel?.();
     this.#options.signal.removeEventListener("abort", this.#onAbort);
+    this.#options.interruption?.removeEventListener("abort", this.#onInterruption);
     settlePromise();
   }
 }

@@ -330,7 +330,7 @@ async function runWhileProgressing(
     time,
     generator,
     signal,
-    interruption: run.signal,
+    interruption: run.interruption,
     openMax,
   }).finally(() => (hasEnded = true));
   working.catch(() => undefined);

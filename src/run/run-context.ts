@@ -71,6 +71,8 @@ export interface RunInput extends RunnableTest, StartedDatabase {
 
 /** A cluster with its clients, before any of them has sent an operation of the workload. */
 export interface ConnectedRun extends RunInput {
+  /** Unlike `signal`, this ignores a failure of the cluster, whose last replies may be the proof. */
+  readonly interruption: AbortSignal;
   readonly time: Time;
   /** The system of the cluster, with the user's own faults. */
   readonly system: System;
@@ -119,6 +121,7 @@ export function prepareRun(input: RunInput): ConnectedRun {
   return {
     ...input,
     signal: AbortSignal.any(signals),
+    interruption: AbortSignal.any([input.signal]),
     time: cluster.time,
     system: { ...addCustomFaults(cluster, input.faults), clients: clients.targets },
     threads: new ClientThreads(test.concurrency, open, {

@@ -499,7 +499,7 @@ async function assignRoles(
  * generator has no more operations, and `stop` waits for the open ones and throws what went wrong.
  */
 function startClients(
-  { threads, history, time, startNs, signal, pacer }: Run,
+  { threads, history, time, startNs, signal, interruption, pacer }: Run,
   openMax: () => number,
 ) {
   const stopped = new AbortController();
@@ -507,6 +507,7 @@ function startClients(
   const options = { generator: pacer, threads, history, time, startNs, openMax, hasStandIns: true };
   const working = interpret({
     ...options,
+    interruption,
     onStart: (wake) => (pacer.wake = wake),
     signal: AbortSignal.any([signal, stopped.signal]),
   }).finally(() => ended.abort());

@@ -1,6 +1,6 @@
 /**
- * Runs kvtest in virtual time against a service in memory, with one node, whose clients reach it
- * over links that faults can hit.
+ * Runs kvtest in virtual time against a service in memory, by default with one node. Its clients
+ * reach it over links that faults can hit.
  */
 
 import { expect } from "vitest";
@@ -13,6 +13,7 @@ import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import type { StartContext } from "../../src/core/database.js";
 import { completeObserver, type RunObserver } from "../../src/core/observer.js";
+import { nameNodes } from "../../src/core/test-spec.js";
 import type { Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient } from "../../src/database/definition.js";
@@ -21,9 +22,10 @@ import { run } from "../../src/run/run.js";
 import { freshDir } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 
-/** A library's view: its timers, and a call of the only server over the links of its client. */
+/** A library's view: its timers, and a call of its node over the links of its client. */
 export interface Library {
   readonly time: Time;
+  readonly node: string;
   readonly call: <T>(atServer: () => T) => Promise<T>;
 }
 
@@ -38,6 +40,7 @@ interface Circumstances {
   /** Default: the trials that the options ask for. */
   readonly trials?: readonly Trial[];
   readonly failFast?: boolean;
+  readonly signal?: AbortSignal;
   readonly restartNodes?: (signal: AbortSignal, time: Time) => Promise<readonly string[]>;
   readonly observer?: Partial<RunObserver>;
 }
@@ -45,7 +48,7 @@ interface Circumstances {
 export async function runService(
   client: (library: Library) => DatabaseClient,
   options: GivenOptions,
-  { stall = [0, 0], trials, failFast, observer, restartNodes }: Circumstances = {},
+  { stall = [0, 0], trials, failFast, signal, observer, restartNodes }: Circumstances = {},
 ) {
   const virtual = new VirtualTime();
   const time: Time = {
@@ -79,10 +82,11 @@ export async function runService(
     delay: async (from, to, delay) => void (linkOf(from, to).latencyMs = delay?.latencyMs ?? 0),
     counters: async () => [...links.values()].map((link) => ({ ...link })),
   };
+  const nodes = nameNodes(Number(options["nodes"] ?? 1)).map((name) => ({ name }));
   const cluster: ReachableCluster = {
-    nodes: [{ name: "n1" }],
+    nodes,
     time,
-    system: { targets: [{ name: "n1" }], network },
+    system: { targets: nodes, network },
     endpointOf: (name, host = "clients") => ({
       name,
       host,
@@ -95,13 +99,14 @@ export async function runService(
     killNow: () => undefined,
     stop: async () => undefined,
   };
-  const open = ({ host }: { readonly host: string }) =>
+  const open = ({ host, name: node }: { readonly host: string; readonly name: string }) =>
     client({
       time,
+      node,
       async call(atServer) {
-        await travel(linkOf(host, "n1"));
+        await travel(linkOf(host, node));
         const result = atServer();
-        await travel(linkOf("n1", host));
+        await travel(linkOf(node, host));
         return result;
       },
     });
@@ -128,7 +133,7 @@ export async function runService(
       failFast,
       allowUntested: false,
       command: "kvtest run",
-      signal: new AbortController().signal,
+      signal: signal ?? new AbortController().signal,
       observer: completeObserver(observer),
     },
   );
