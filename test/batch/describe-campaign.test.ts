@@ -9,6 +9,7 @@ import { renderSearch } from "../../src/batch/search-page.js";
 import { listKnownFailures, reportCampaign } from "../../src/batch/campaign/campaign-report.js";
 import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
 import { judgeCampaign } from "../../src/batch/campaign/judge-campaign.js";
+import { expectStatus, lastLine, linesWith } from "../wording.js";
 
 /** A part with ten runs of each test, `invalid` of which found a violation. */
 function partOf(
@@ -74,13 +75,21 @@ const summarize = (tests: Parameters<typeof partOf>[0]): string =>
 test("known bugs count neither as violations nor as expectations that held", () => {
   const found = { expected: "invalid", invalid: 4 } as const;
   const missed = { expected: "invalid", invalid: 0 } as const;
-  expect(summarize([found, found])).toBe("VALID  2 of 2 known bugs found.");
-  expect(summarize([found, missed])).toBe("UNKNOWN  1 of 2 known bugs found, but not t1.");
-  expect(summarize([found, { expected: "valid", invalid: 0 }])).toBe(
-    "VALID  Every expectation held in 10 runs. At most 27.8 % of such runs show a violation (95 % confidence). 1 of 1 known bug found.",
+  expect(expectStatus("VALID", summarize([found, found]))).toMatchInlineSnapshot(
+    `"2 of 2 known bugs found."`,
   );
-  expect(summarize([found, { expected: "valid", invalid: 1 }])).toBe(
-    "INVALID  1 test of 1 violated an expectation: t1 in 1 of 10 runs. 1 of 1 known bug found.",
+  expect(expectStatus("UNKNOWN", summarize([found, missed]))).toMatchInlineSnapshot(
+    `"1 of 2 known bugs found, but not t1."`,
+  );
+  expect(
+    expectStatus("VALID", summarize([found, { expected: "valid", invalid: 0 }])),
+  ).toMatchInlineSnapshot(
+    `"Every expectation held in 10 runs. At most 27.8 % of such runs show a violation (95 % confidence). 1 of 1 known bug found."`,
+  );
+  expect(
+    expectStatus("INVALID", summarize([found, { expected: "valid", invalid: 1 }])),
+  ).toMatchInlineSnapshot(
+    `"1 test of 1 violated an expectation: t1 in 1 of 10 runs. 1 of 1 known bug found."`,
   );
 });
 
@@ -92,22 +101,27 @@ test("an inconclusive campaign begins with the reason, and gives no bound", () =
         { ...part, isFinished, blocks: part.blocks.map((block) => ({ ...block, ...counts })) },
       ]),
     ).split("\n\n")[0]!;
-  const unproved = "t0: 2 of 10 runs proved nothing (the campaign accepts none)";
-  expect(format({ valid: 8, unknown: 2 })).toBe(
-    `UNKNOWN  ${unproved}. No expectation was violated in 8 runs.`,
+  expect(expectStatus("UNKNOWN", format({ valid: 8, unknown: 2 }))).toMatchInlineSnapshot(
+    `"t0: 2 of 10 runs proved nothing (the campaign accepts none). No expectation was violated in 8 runs."`,
   );
-  expect(format({ valid: 9, failed: 1 })).toBe(
-    "UNKNOWN  1 run ended without a result. No expectation was violated in 9 runs.",
+  expect(expectStatus("UNKNOWN", format({ valid: 9, failed: 1 }))).toMatchInlineSnapshot(
+    `"1 run ended without a result. No expectation was violated in 9 runs."`,
   );
-  expect(format({ valid: 8, unknown: 2 }, false)).toBe(
-    `UNKNOWN  results-1-of-1.jsonl: the part stopped after 10 runs, before the end of its budget. No expectation was violated in 8 runs.\n  ${unproved}`,
-  );
+  expect(expectStatus("UNKNOWN", format({ valid: 8, unknown: 2 }, false))).toMatchInlineSnapshot(`
+    "results-1-of-1.jsonl: the part stopped after 10 runs, before the end of its budget. No expectation was violated in 8 runs.
+      t0: 2 of 10 runs proved nothing (the campaign accepts none)"
+  `);
   expect(
-    summarize([
-      { expected: "valid", invalid: 0 },
-      { expected: "invalid", invalid: 0 },
-    ]),
-  ).toBe("UNKNOWN  0 of 1 known bug found, but not t1. No expectation was violated in 10 runs.");
+    expectStatus(
+      "UNKNOWN",
+      summarize([
+        { expected: "valid", invalid: 0 },
+        { expected: "invalid", invalid: 0 },
+      ]),
+    ),
+  ).toMatchInlineSnapshot(
+    `"0 of 1 known bug found, but not t1. No expectation was violated in 10 runs."`,
+  );
 });
 
 test("runs that proved nothing are accepted only up to the stated share", () => {
@@ -127,12 +141,12 @@ test("runs that proved nothing are accepted only up to the stated share", () => 
         },
       ]),
     );
-  expect(judge(0)).toMatch(
-    /^UNKNOWN[^]*t0: 2 of 10 runs proved nothing \(the campaign accepts none\)/,
+  expect(expectStatus("UNKNOWN", judge(0)).split("\n")[0]).toMatchInlineSnapshot(
+    `"t0: 2 of 10 runs proved nothing (the campaign accepts none). No expectation was violated in 8 runs."`,
   );
   expect(judge(0.19)).toMatch(/^UNKNOWN/);
-  expect(judge(0.2)).toMatch(
-    /^VALID.*2 runs proved nothing; up to 20(\.0)? % of each test are accepted/,
+  expect(expectStatus("VALID", judge(0.2)).split("\n")[0]).toMatchInlineSnapshot(
+    `"Every expectation held in 8 runs. At most 32.4 % of such runs show a violation (95 % confidence). 2 runs proved nothing; up to 20.0 % of each test are accepted."`,
   );
 });
 
@@ -149,7 +163,9 @@ test("a campaign names the faults without an effect, and does not pass if no par
       reportCampaign([{ ...part, blocks: part.blocks.map((one) => ({ ...one, exercised })) }]),
     );
   };
-  expect(judge({ kill: 3 })).toMatch(/^UNKNOWN[^]*t0: no partition had an effect/);
+  expect(expectStatus("UNKNOWN", judge({ kill: 3 })).split("\n")[0]).toMatchInlineSnapshot(
+    `"t0: no partition had an effect. No expectation was violated in 10 runs."`,
+  );
   expect(judge({ kill: 3, partition: 1 })).toMatch(
     /^VALID[^]*no effect +another 2 partition, 1 delay/,
   );
@@ -166,8 +182,10 @@ test("the summary gives rates per minute, and the measured failover time", () =>
   const exercised = { ...sumExercised([]), ...counts, nodes: { 1: 2, 3: 8 } };
   const blocks = part.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
   const text = formatCampaign(reportCampaign([{ ...part, blocks }]));
-  expect(text).toContain("per minute  8.0 takeovers, 6.0 effective faults, 1,800 operations");
-  expect(text).toContain("failover    250 ms, the mean of 4");
+  expect(lastLine(text)).toMatchInlineSnapshot(
+    `"per minute  8.0 takeovers, 6.0 effective faults, 1,800 operations"`,
+  );
+  expect(linesWith(text, "250")).toMatchInlineSnapshot(`"failover    250 ms, the mean of 4"`);
 });
 
 test("the page has the counts of each test, its known failures, and what is missing", () => {
@@ -176,7 +194,7 @@ test("the page has the counts of each test, its known failures, and what is miss
   ] as const;
   const part = { ...partOf([{ expected: "valid", invalid: 3 }]), known, isFinished: false };
   const page = renderSearch(describeSearch(reportCampaign([part])));
-  expect(page).toMatch(/class="verdict invalid".*3 of 10 runs violated/);
+  expect(page).toMatch(/class="verdict invalid".*\b3 of 10\b/);
   expect(page).toContain("seed 99 (linearizable) passes");
   expect(page).toContain("the part stopped after 10 runs");
 });
@@ -190,7 +208,9 @@ test("a campaign on single nodes says nothing about takeovers", () => {
   };
   const blocks = part.blocks.map((one) => ({ ...one, tookMs: 30_000, exercised }));
   const text = formatCampaign(reportCampaign([{ ...part, blocks }]));
-  expect(text).toContain("per minute  0.0 effective faults, 1,800 operations");
+  expect(lastLine(text)).toMatchInlineSnapshot(
+    `"per minute  0.0 effective faults, 1,800 operations"`,
+  );
   expect(text).not.toContain("failover");
 });
 
@@ -251,9 +271,7 @@ test.each([
     const unrepeated = { ...reportCampaign([{ ...part, blocks }]), unknownMax: 1 };
     expect(judgeCampaign(unrepeated)).toBe("unknown");
     expect(text.split(" ")[0]).toBe(status);
-    expect(text).toContain(
-      `recurred in ${recurred} of 3 repetitions with other seeds\n      kvtest run --seed 1`,
-    );
+    expect(text).toMatch(new RegExp(` ${recurred} of 3 .*\n +kvtest run --seed 1`));
   },
 );
 

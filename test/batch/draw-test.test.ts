@@ -142,23 +142,14 @@ test("a workload is not drawn if the isolation level permits what it finds", asy
 });
 
 test.each([
-  [
-    await defineStore({ promises: { underFaults: false } }),
-    { nemesis: "kill" },
-    "say what to check with --expect",
-  ],
-  [
-    await defineStore({ campaign: { set: { cache: [1] } } }),
-    {},
-    'invalid value for --set: "cache=1"',
-  ],
-  [REFERENCE_SOURCE, { workload: "bank", "set workload.keys": "3" }, "workload.keys=3"],
-  [await defineStore({}), { nemesis: "fire" }, 'invalid value for --nemesis: "fire"'],
-])("options that allow no test are reported: %#", (source, given, problem) => {
-  expect(drawTest(source, given, { seed: 1 })).toEqual({
-    ok: false,
-    problems: [expect.stringContaining(problem)],
-  });
+  [await defineStore({ promises: { underFaults: false } }), { nemesis: "kill" }],
+  [await defineStore({ campaign: { set: { cache: [1] } } }), {}],
+  [REFERENCE_SOURCE, { workload: "bank", "set workload.keys": "3" }],
+  [await defineStore({}), { nemesis: "fire" }],
+])("options that allow no test are reported: %#", (source, given) => {
+  const drawn = drawTest(source, given, { seed: 1 });
+  expect(drawn).toEqual({ ok: false, problems: [expect.any(String)] });
+  expect(drawn).toMatchSnapshot();
 });
 
 test("--nemesis all has every fault that the cluster supports and that keeps the promises", async () => {

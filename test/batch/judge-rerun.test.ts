@@ -34,15 +34,14 @@ test("a violation is the same if the first symptom of either is a symptom of the
 
 test("a run that failed or has no verdict does not pass", () => {
   expect(judge({ status: "unknown" })).toBe("unknown: a reason");
-  expect(judgeRerun({ result: null, error: "no port" }, { violation })).toEqual({
-    result: "unknown",
-    text: "the run failed: no port",
-  });
+  const result = judgeRerun({ result: null, error: "no port" }, { violation });
+  expect(result).toEqual({ result: "unknown", text: expect.any(String) });
+  expect(result.text).toMatchInlineSnapshot(`"the run failed: no port"`);
 });
 
 test("each kind of fault must have had an effect at least once", () => {
-  expect(judge({}, { idle: { pause: 1 }, faults: { kill: 1 } })).toBe(
-    "missed: The fault pause had no effect.",
+  expect(judge({}, { idle: { pause: 1 }, faults: { kill: 1 } })).toMatchInlineSnapshot(
+    `"missed: The fault pause had no effect."`,
   );
   expect(judge({}, { idle: { pause: 1 }, faults: { pause: 1 } })).toBe("passed: ");
 });

@@ -10,6 +10,7 @@ import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
 import { formatSweepTable } from "../../src/batch/sweep/sweep-text.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
+import { linesWith } from "../wording.js";
 
 interface Row {
   readonly setting: Setting;
@@ -147,18 +148,18 @@ test("quorums that do not overlap are not recommended, although no stale read wa
     "guaranteed, guaranteed",
     "guaranteed, guaranteed",
   ]);
-  expect(text).toMatch(/^Use R=2 W=2\. .*reads ask 2 of 3.*writes wait for 2 of 3/);
-  expect(text).toMatch(
-    /guarantees fresh reads and durable writes: .*latest write.* 2 nodes.*clocks/,
+  expect(text).toMatchInlineSnapshot(
+    `"Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads and durable writes: every read asks a replica that has the latest write, and each write is stored on 2 nodes. This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. 2 settings meet the goal equally well. This one is the fastest among those that survive the most failures."`,
   );
-  expect(text).toMatch(/ 2 settings meet the goal equally well\. .*fastest.*most failures\.$/);
-  expect(table.split("\n\n")[0]).toBe(`         stale   lost
-setting  reads   writes  guarantees      write   read    survives
-R=1 W=1  15.8 %  none    nothing         2.0 ms  1.0 ms  one node down, majority lost
-R=2 W=1  none    none    nothing         2.0 ms  1.0 ms  one node down, majority lost
-R=3 W=1  none    none    fresh           2.0 ms  1.0 ms  one node down, majority lost
-R=2 W=2  none    none    fresh, durable  6.0 ms  1.0 ms  one node down
-R=1 W=3  none    none    fresh, durable  5.0 ms  1.0 ms  none: writes stop`);
+  expect(table.split("\n\n")[0]).toMatchInlineSnapshot(`
+    "         stale   lost
+    setting  reads   writes  guarantees      write   read    survives
+    R=1 W=1  15.8 %  none    nothing         2.0 ms  1.0 ms  one node down, majority lost
+    R=2 W=1  none    none    nothing         2.0 ms  1.0 ms  one node down, majority lost
+    R=3 W=1  none    none    fresh           2.0 ms  1.0 ms  one node down, majority lost
+    R=2 W=2  none    none    fresh, durable  6.0 ms  1.0 ms  one node down
+    R=1 W=3  none    none    fresh, durable  5.0 ms  1.0 ms  none: writes stop"
+  `);
 });
 
 test("settings with and without a leader are compared in the trials that both had, whichever node was hit", () => {
@@ -179,8 +180,8 @@ test("settings with and without a leader are compared in the trials that both ha
 
 test("a write that waits for no follower is not recommended, and a quorum says what it counts", () => {
   const rows = [0, 2].map((w) => ({ setting: { writeQuorum: String(w) }, ms: 1 + w }));
-  expect(sweep({ nemesis: "kill" }, rows).text).toMatch(
-    /^Use W=2\. W=2 \(2 followers and the leader\) guarantees/,
+  expect(sweep({ nemesis: "kill" }, rows).text).toMatchInlineSnapshot(
+    `"Use W=2. W=2 (2 followers and the leader) guarantees fresh reads and durable writes: the leader answers all reads, and each write is stored on 3 nodes."`,
   );
 });
 
@@ -225,7 +226,9 @@ test("a setting with a crash or without a successful write is not recommended", 
     { setting: { writeQuorum: "3" }, ms: 9 },
   ]);
   expect(recommendation.title).toBe("Use W=3");
-  expect(recommendation.sentences.at(-1)).toContain("No fault was injected");
+  expect(recommendation.sentences.at(-1)).toMatchInlineSnapshot(
+    `"No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill."`,
+  );
 });
 
 test("what the user expects replaces the default", () => {
@@ -233,7 +236,9 @@ test("what the user expects replaces the default", () => {
     { setting: quorums(1, 1), ms: 2, stale: 100, scores: [expectThat("p99 < 5ms", true)] },
     { setting: quorums(2, 2), ms: 6, scores: [expectThat("p99 < 5ms", false)] },
   ]);
-  expect(text).toMatch(/^Use R=1 W=1\. .* met p99 < 5ms in every run\./);
+  expect(text).toMatchInlineSnapshot(
+    `"Use R=1 W=1. R=1 W=1 (reads ask 1 of 3 replicas, writes wait for 1 of 3 replicas) met p99 < 5ms in every run. You did not ask for fresh reads, and it does not provide that: 10.0 % of the reads were stale."`,
+  );
 });
 
 async function defineStore(promises?: object): Promise<LoadedTest> {
@@ -255,8 +260,8 @@ const OWN = [1, 2, 3].map((w) => ({
 
 test("no setting of a database that promises nothing is called safe", async () => {
   const report = sweep({ nemesis: "kill" }, OWN, await defineStore());
-  expect(report.text).toContain(
-    "Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 operations)",
+  expect(report.text).toMatchInlineSnapshot(
+    `"Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 operations) and lost writes are not ruled out (not seen in 1,000 operations). 2 settings meet the goal equally well. This one is the fastest among those that survive the most failures."`,
   );
   const page = await renderSweep(report);
   expect(page).toContain('<a href="runs/run-0/report.html"><span class="verdict invalid">');
@@ -307,8 +312,8 @@ test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>
 test("the advice mentions a violation of something that was not asked for", () => {
   const scores = [expectThat("linearizable", false, "a read went back in time")];
   const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, scores }]);
-  expect(text).toContain(
-    "You did not ask for linearizable, and it does not provide that: a read went back in time.",
+  expect(text).toMatchInlineSnapshot(
+    `"Use this setting. this setting guarantees fresh reads and durable writes: every read asks a replica that has the latest write, and each write is stored on 2 nodes. This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. You did not ask for linearizable, and it does not provide that: a read went back in time."`,
   );
 });
 
@@ -335,12 +340,14 @@ test("a setting that promises nothing says why its run is unknown, and what to d
     { setting: quorums(1, 1), ms: 2, run: { status: "unknown", advice: "Add --expect." } },
     { setting: quorums(2, 2), ms: 4 },
   ]);
-  expect(settings.map(({ unknown }) => unknown)).toEqual([
-    "the database promises nothing with this setting and these faults. Add --expect.",
-    null,
-  ]);
-  expect(text).toMatch(
-    /neither passed nor failed with R=1 W=1: the database promises nothing.*Add --expect/s,
+  expect(settings.map(({ unknown }) => unknown)).toMatchInlineSnapshot(`
+    [
+      "the database promises nothing with this setting and these faults. Add --expect.",
+      null,
+    ]
+  `);
+  expect(text).toMatchInlineSnapshot(
+    `"Use R=2 W=2. R=2 W=2 (reads ask 2 of 3 replicas, writes wait for 2 of 3 replicas) guarantees fresh reads and durable writes: every read asks a replica that has the latest write, and each write is stored on 2 nodes. This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. A run neither passed nor failed with R=1 W=1: the database promises nothing with this setting and these faults. Add --expect."`,
   );
 });
 
@@ -357,7 +364,9 @@ test("a setting whose run is invalid is not recommended, and neither is one that
     },
   ]);
   expect(recommendation.setting).toBe(2);
-  expect(text).toContain("A run was INVALID with W=1");
+  expect(text).toMatchInlineSnapshot(
+    `"Use W=3. W=3 (3 followers and the leader) guarantees fresh reads and durable writes: the leader answers all reads, and each write is stored on 4 nodes. 2 settings meet the goal equally well. This one is the fastest among those that survive the most failures. A run was INVALID with W=1: a check failed."`,
+  );
 });
 
 test("the advice says if the settings did not get the same load", () => {
@@ -365,8 +374,8 @@ test("the advice says if the settings did not get the same load", () => {
     { setting: { writeQuorum: "1" }, ms: 1 },
     { setting: { writeQuorum: "4" }, ms: 900, run: { write: { ...kindOf(900)!, sent: 0.1 } } },
   ]);
-  expect(text).toMatch(
-    /did not get the same load: even without faults, the clients could send only 10.0 % of it with W=4/,
+  expect(text).toMatchInlineSnapshot(
+    `"Use W=1. W=1 (1 follower and the leader) guarantees fresh reads and durable writes: the leader answers all reads, and each write is stored on 2 nodes. 2 settings meet the goal equally well. This one is the fastest among those that survive the most failures. The settings did not get the same load: even without faults, the clients could send only 10.0 % of it with W=4, but 100 % with W=1. Lower --rate, or raise --concurrency. No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill."`,
   );
 });
 
@@ -377,11 +386,15 @@ test("every setting without a verdict is named with its reason, and equal reason
     { setting: { writeQuorum: "1" }, ms: 1, run: { status: "unknown" } },
     ...[2, 3, 4, 5, 6, 7, 8].map((w) => ({ setting: { writeQuorum: `${w}` }, ms: 1, run: idle })),
   ]);
-  expect(report.recommendation.sentences.filter((text) => text.startsWith("A run"))).toEqual([
-    "A run neither passed nor failed with W=0: it ended with an error: n2 did not start.",
-    "A run neither passed nor failed with W=1: the database promises nothing with this setting and these faults.",
-    "A run neither passed nor failed with W=2, W=3, W=4, W=5, W=6, W=7 and W=8: No effect.",
-  ]);
+  expect(
+    report.recommendation.sentences.filter((text) => text.startsWith("A run")),
+  ).toMatchInlineSnapshot(`
+    [
+      "A run neither passed nor failed with W=0: it ended with an error: n2 did not start.",
+      "A run neither passed nor failed with W=1: the database promises nothing with this setting and these faults.",
+      "A run neither passed nor failed with W=2, W=3, W=4, W=5, W=6, W=7 and W=8: No effect.",
+    ]
+  `);
   const page = await renderSweep(report);
   expect(page.split("<main")[1]!.match(/ended with an error: n2 did not start/g)).toHaveLength(1);
 });
@@ -398,7 +411,9 @@ test("the legend is a list of the words that the table has", async () => {
     "write, read",
     "survives",
   ]);
-  expect(legend[0]).toMatch(/reads ask 3 of 3.*writes wait for 1 of 3/);
+  expect(legend[0]).toMatchInlineSnapshot(
+    `"R=3 W=1: reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas"`,
+  );
   expect(await renderSweep(report)).toContain("<li><b>guarantees:</b> what theory");
 });
 
@@ -408,7 +423,9 @@ test("what the runs left open is ? with its reason, even if theory guarantees it
     { setting: quorums(2, 2), ms: 4, lost: null },
   ]);
   expect(report.table).toMatch(/R=2 W=2 +none +\? +fresh, durable /);
-  expect(report.table).toContain("? with R=2 W=2: lost writes: no key was read back");
+  expect(linesWith(report.table, "? with")).toMatchInlineSnapshot(
+    `"? with R=2 W=2: lost writes: no key was read back"`,
+  );
 
   const page = await renderSweep(report);
   expect(page).toContain("Lost writes. R=1 W=1: none; R=2 W=2: ?");
@@ -424,7 +441,9 @@ test("a setting neither survives nor fails a trial in which kvtest was stalled",
     { setting: quorums(2, 2), ms: 1, run: { write: { ...write, trials } } },
   ]);
   expect(table).toContain("1.0 ms  ?\n");
-  expect(table).toMatch(/^\? with .*: kvtest itself was stalled$/m);
+  expect(linesWith(table, "? with")).toMatchInlineSnapshot(
+    `"? with this setting: one node down: kvtest itself was stalled"`,
+  );
 });
 
 test.each([

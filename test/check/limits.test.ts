@@ -207,7 +207,9 @@ test("a missed limit is no proof, and neither is a violation of what was not exp
 });
 
 test("a check is not accepted as a limit", () => {
-  expect(() => createLimitChecker("linearizable")).toThrow("is a check, not a limit");
+  expect(() => createLimitChecker("linearizable")).toThrowErrorMatchingInlineSnapshot(
+    `[Error: "linearizable" is a check, not a limit]`,
+  );
 });
 
 test("a history without times decides no limit, and neither does a period without operations", () => {
@@ -251,6 +253,8 @@ test.each([
 test("an undecided limit says whether times or faults are missing", () => {
   const write = call("n1", "write", 1);
   const timeless = write.map((line) => ({ ...line, time: 0 }));
-  expect(checkLines("recovery < 1s", timeless).because).toBe("the history has no times");
-  expect(checkLines("recovery < 1s", write).because).toBe("there was no fault");
+  expect(checkLines("recovery < 1s", timeless).because).toMatchInlineSnapshot(
+    `"the history has no times"`,
+  );
+  expect(checkLines("recovery < 1s", write).because).toMatchInlineSnapshot(`"there was no fault"`);
 });

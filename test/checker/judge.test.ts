@@ -34,13 +34,10 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
   });
   const { status, verdicts } = judged;
   expect(status).toBe("unknown");
-  expect(verdicts).toMatchObject([
-    {
-      because:
-        "the checker failed: the model broken failed in step at write (#0): division by zero",
-      thrown: { stack: expect.stringContaining("judge.test.ts") },
-    },
-  ]);
+  expect(verdicts).toMatchObject([{ thrown: { stack: expect.stringContaining("judge.test.ts") } }]);
+  expect(verdicts[0]!.because).toMatchInlineSnapshot(
+    `"the checker failed: the model broken failed in step at write (#0): division by zero"`,
+  );
 
   // A mistake of the model ends the command as invalid input, and limits get no figures from it.
   expect(listModelMistakes(judged)).toEqual([expect.stringContaining("division by zero")]);

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { expectStatus } from "../wording.js";
 import { kvtestHere, repoRoot } from "./kvtest.js";
 
 /** Checks lines of Jepsen's history.txt. */
@@ -28,7 +29,16 @@ test("--initial is suggested if it matters", async () => {
 
 test("a text that was read instead of its number is pointed out", async () => {
   const lines = [call("write", "1"), call("read", "nil", '"1"')];
-  expect(await check(lines)).toMatch(/^UNKNOWN.*has "1", but written values look like 1/s);
+  expect(
+    expectStatus("UNKNOWN", await check(lines))
+      .split("\n")
+      .slice(0, 3)
+      .join("\n"),
+  ).toMatchInlineSnapshot(`
+    "undecided whether linearizable
+    The read of line 3 has "1", but written values look like 1, so they could never match: give both the
+    same form with --map"
+  `);
 });
 
 test("a workload is suggested if the search runs out of its budget", async () => {

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
+import { expectStatus } from "../wording.js";
 import { checkHistory } from "../../checker/check-history.js";
 import { writeHistory } from "../../checker/history/convert.js";
 import { kvtestHere, repoRoot } from "./kvtest.js";
@@ -72,7 +73,10 @@ test("a read without a key does not merge the keys, and a write without one is r
     "\n{:process 2 :type :invoke :f :read :value nil}\n{:process 2 :type :info :f :read :value nil}";
   expect(statusOf(keyed + stray)).toBe("valid");
   expect(statusOf(`${keyed}\n${edn("1 read nil -> [1 6]")}`)).toBe("invalid");
-  expect(() => statusOf(`${keyed}\n${edn("1 write 7")}`)).toThrow("line 7: this write has no key");
+  expect(() => statusOf(`${keyed}\n${edn("1 write 7")}`)).toThrowErrorMatchingInlineSnapshot(`
+    [Error: invalid history:
+    line 7: this write has no key, but line 5 has [key value]]
+  `);
 });
 
 test("an error in history.txt may have several lines, but an operation may not be damaged", () => {
@@ -130,9 +134,11 @@ test("a folder gives the history and the workload, but not the verdict", async (
   expect(await check(join(store(3), "latest"))).toMatch(
     /^VALID {2}eventual-counter.*found .*history.txt/s,
   );
-  expect(await check(store(2))).toMatch(
-    /^INVALID {2}a counter was wrong[^]*judged as eventual-counter/,
+  const wrong = await check(store(2));
+  expect(expectStatus("INVALID", wrong).split("\n")[0]).toMatchInlineSnapshot(
+    `"a counter was wrong"`,
   );
+  expect(wrong).toMatch(/eventual-counter .*--workload/);
   expect(await check(join(createStore("x", { "results.edn": results }), "latest"))).toMatch(
     /cannot be read.*history.edn/,
   );

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { inTurn } from "../checker/history/in-turn.js";
+import { hideFolders, lastLine } from "../wording.js";
 import { freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
 function save(name: string, content: string | Uint8Array): string {
@@ -35,12 +36,9 @@ test.each([
     const draft = await readDraft(file);
     expect(draft).toContain('// record.status: "200" (2 times), "504"');
     expect(draft).toContain('// record["the value"]: "1.1" (2 times), "1.10"');
-    expect(await checkWith(file, draft)).toMatchObject({
-      exitCode: 254,
-      stderr: expect.stringContaining(
-        "line 3: the function of --map failed: FILL_IN is not defined",
-      ),
-    });
+    const refused = await checkWith(file, draft);
+    expect(refused.exitCode).toBe(254);
+    expect(refused.stderr).toMatch(/line 3: .*--map.*FILL_IN is not defined/);
 
     const fill = (outcome: string): string =>
       draft
@@ -84,7 +82,9 @@ test.each([
 
 test("--map takes only a module", async () => {
   const { stderr } = await kvtestHere(["check", save("log.csv", TABLE), "--map", "key=path"]);
-  expect(stderr).toContain('invalid value for --map: "key=path" (expected a file such as map.mjs');
+  expect(lastLine(stderr)).toMatchInlineSnapshot(
+    `"invalid value for --map: "key=path" (expected a file such as map.mjs, with a function as its default export)"`,
+  );
 });
 
 test("a table without a header keeps its first row", async () => {
@@ -98,10 +98,14 @@ test("a table without a header keeps its first row", async () => {
 test("the module must say whether a first line of words is a row, if its words return", async () => {
   const file = save("log.csv", "invoke,put,a\nok,put,a\ninvoke,get,\nok,get,a\n");
   const module = "export default ([type, f, value]) => ({ process: 0, type, f, value });";
-  expect((await checkWith(file, module)).stderr).toContain("may be a header or a row");
+  expect(lastLine((await checkWith(file, module)).stderr)).toMatchInlineSnapshot(
+    `"cannot be read: the first line may be a header or a row, because "put" occurs again in its column (expected "export const header = true" or "export const header = false" in the module of --map)"`,
+  );
   expect((await checkWith(file, `${module} export const header = false;`)).exitCode).toBe(0);
-  expect((await checkWith(file, `${module} export const header = 0;`)).stderr).toContain(
-    '"header" is 0, expected true or false',
+  expect(
+    hideFolders(lastLine((await checkWith(file, `${module} export const header = 0;`)).stderr)),
+  ).toMatchInlineSnapshot(
+    `"invalid value for --map: "<dir>/map.mjs" (its export "header" is 0, expected true or false)"`,
   );
 });
 

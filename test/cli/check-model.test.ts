@@ -40,9 +40,12 @@ test("a violation is explained with the state of the model", async () => {
   const { exitCode, stdout } = await check(UNIQUE, [1, 1]);
   expect(exitCode).toBe(1);
   expect(stdout).toContain("the state is [1]");
-  expect(stdout).toMatch(
-    /at the start +\[\]\n +1 +client 0's generate returned 1 +\[1\]\n +✕ .* the model rejects it/,
-  );
+  expect(stdout.split("\n\n")[2]).toMatchInlineSnapshot(`
+    "  The longest legal order found, and the state after each step:
+         at the start                    []
+      1  client 0's generate returned 1  [1]
+      ✕  client 0's generate returned 1  the model rejects it in that state"
+  `);
 });
 
 oneIn(4).each([

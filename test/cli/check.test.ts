@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
+import { lastLine, linesWith } from "../wording.js";
 import { type CommandResult, freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
 const stale = join(repoRoot, "runs/gallery/stale-read-from-a-follower");
@@ -47,10 +48,10 @@ test("--expect accepts every name of a model, and only that model decides the ve
 
 test("a run that does not record its end does not pass", async () => {
   const { exitCode, stdout } = await kvtestHere(["check", stale, "--expect", "monotonic-reads"]);
-  expect([exitCode, stdout]).toEqual([
-    2,
-    expect.stringMatching(/does not record how\s+the run ended/),
-  ]);
+  expect(exitCode).toBe(2);
+  expect(stdout.split("\n")[1]).toMatchInlineSnapshot(
+    `"The history does not record how the run ended."`,
+  );
 });
 
 test("for register histories, the strongest model that holds is reported", async () => {
@@ -177,12 +178,14 @@ test("an invalid history is rejected with its first three problems, from files a
   ];
   for (const { exitCode, stdout, problems } of await checkAllInputs(lines)) {
     expect([exitCode, stdout]).toEqual([254, ""]);
-    expect(problems).toEqual([
-      '  line 2: "type" is "okay" (expected invoke, ok, fail or info)',
-      "  line 4: expected an event: nonsense",
-      "  line 5: the file ends before this event does",
-      "  and 1 more",
-    ]);
+    expect(problems).toMatchInlineSnapshot(`
+      [
+        "  line 2: "type" is "okay" (expected invoke, ok, fail or info)",
+        "  line 4: expected an event: nonsense",
+        "  line 5: the file ends before this event does",
+        "  and 1 more",
+      ]
+    `);
   }
 });
 
@@ -195,25 +198,26 @@ test("missing lines, unknown micro-operations and values written twice are input
   const gap = numbered.map((event, i) => ({ index: i === 2 ? 3 : i, ...event }));
   const unknown = [...numbered.slice(0, 2), txn(1, "invoke", [["increment", "x", 1]])];
   for (const { exitCode, problems } of await checkAllInputs(gap)) {
-    expect([exitCode, problems[0]]).toEqual([
-      254,
-      '  line 3: "index" skips 1 event: lines are missing',
-    ]);
+    expect(exitCode).toBe(254);
+    expect(problems[0]).toMatchInlineSnapshot(
+      `"  line 3: "index" skips 1 event: lines are missing"`,
+    );
   }
-  expect(await checkLines(unknown)).toMatchObject({
-    exitCode: 254,
-    problems: [
-      '  line 3: [["increment","x",1]] is no transaction (expected a list of [r, w or append, key, value])',
-    ],
-  });
+  const result = await checkLines(unknown);
+  expect(result.exitCode).toBe(254);
+  expect(result.problems).toMatchInlineSnapshot(`
+    [
+      "  line 3: [["increment","x",1]] is no transaction (expected a list of [r, w or append, key, value])",
+    ]
+  `);
   const edn = [0, 1].map(
     (process) => `{:process ${process}, :type :ok, :f :txn, :value [[:append :x 1]]}`,
   );
   const { exitCode, problems } = await checkLines(edn, "--workload", "list-append");
-  expect([exitCode, problems[0]]).toEqual([
-    254,
-    '  line 2: 1 is appended to key "x" a second time: elements must be unique per key, unless the other append failed or timed out',
-  ]);
+  expect(exitCode).toBe(254);
+  expect(problems[0]).toMatchInlineSnapshot(
+    `"  line 2: 1 is appended to key "x" a second time: elements must be unique per key, unless the other append failed or timed out"`,
+  );
 });
 
 test("a stale register read violates strict serializability, but not serializability", async () => {
@@ -258,8 +262,8 @@ test("the workload is detected from the operations, and printed with other assum
   }));
   for (const { exitCode, stdout } of await checkAllInputs(lines)) {
     expect(exitCode).toBe(1);
-    expect(stdout).toContain(
-      "Read as JSON: 1 transaction by 1 client, judged as list-append (override with --workload",
+    expect(linesWith(stdout, "--workload")).toMatchInlineSnapshot(
+      `"Read as JSON: 1 transaction by 1 client, judged as list-append (override with --workload or --model)"`,
     );
     expect(stdout).toContain('"auditor" is client 0');
   }
@@ -273,18 +277,20 @@ test("flags for transactions are rejected for a history without transactions", a
     "workload.negative-balances=on",
   ]);
   expect([exitCode, stderr.includes("    at ")]).toEqual([254, false]);
-  expect(stderr).toContain("--set workload.negative-balances: has no effect");
+  expect(lastLine(stderr)).toMatchInlineSnapshot(
+    `"--set workload.negative-balances: has no effect with --workload unique-register"`,
+  );
 });
 
 test("with --workload unique-register, a value written twice is reported with its line", async () => {
   const lines = [1, 1].flatMap((value) => op("write", value)).concat(op("read", null, 1));
-  expect(await checkLines(lines, "--workload", "unique-register")).toEqual({
-    exitCode: 254,
-    stdout: "",
-    problems: [
-      '  line 3: 1 is written to key "x" although line 1 wrote it before: every value must be written once',
-    ],
-  });
+  const result = await checkLines(lines, "--workload", "unique-register");
+  expect(result).toEqual({ exitCode: 254, stdout: "", problems: expect.any(Array) });
+  expect(result.problems).toMatchInlineSnapshot(`
+    [
+      "  line 3: 1 is written to key "x" although line 1 wrote it before: every value must be written once",
+    ]
+  `);
   expect((await checkLines(lines)).exitCode).toBe(0);
 });
 
@@ -303,14 +309,18 @@ test("all invalid options are reported together", async () => {
     freshDir(),
   );
   expect(exitCode).toBe(254);
-  expect(stderr.split("\n").map((line) => line.replace(/expected.*/, "expected"))).toEqual([
-    "kvtest: cannot check this history:",
-    "  nowhere.jsonl: no such file or directory",
-    "  --steps-max many: expected",
-    '  invalid value for --model: "shelf" (expected',
-    '  --expect "best": expected',
-    '  --expect "most": expected',
-  ]);
+  expect(
+    stderr.split("\n").map((line) => line.replace(/expected.*/, "expected")),
+  ).toMatchInlineSnapshot(`
+    [
+      "kvtest: cannot check this history:",
+      "  nowhere.jsonl: no such file or directory",
+      "  --steps-max many: expected",
+      "  invalid value for --model: "shelf" (expected",
+      "  --expect "best": expected",
+      "  --expect "most": expected",
+    ]
+  `);
   const budgets = await Promise.all(
     ["0", "-1", "1.5", "", "1e99"].map((steps) => refused("--steps-max", steps)),
   );
@@ -320,7 +330,7 @@ test("all invalid options are reported together", async () => {
   expect(await refused("--workload", "set", "--steps-max", "9", "--model", "lock")).toEqual([
     254,
     false,
-    expect.stringMatching(/--model: has no effect.*\n.*--steps-max: has no effect/),
+    expect.stringMatching(/--model: .*--workload set\n.*--steps-max: .*--workload set/),
   ]);
 });
 

@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { listFaults, type Trial } from "../../src/core/trial.js";
+import { hideFolders, linesWith, shortenLists } from "../wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { project } from "./suite-project.js";
 
@@ -68,10 +69,10 @@ tests:
   test("can be spread over machines and repeated", async () => {
     expect(await lastLine("--shard", "3/3", "--runs", "2")).toBe("2 passed (seed 1)");
     const wrong = await kvtestHere(["ci", "--shard", "4/3"], dir);
-    expect([wrong.exitCode, wrong.stderr]).toEqual([
-      254,
-      expect.stringContaining("expected k/n, such as 3/16"),
-    ]);
+    expect(wrong.exitCode).toBe(254);
+    expect(linesWith(wrong.stderr, "--shard")).toMatchInlineSnapshot(
+      `"invalid value for --shard: "4/3" (expected k/n, such as 3/16)"`,
+    );
   });
 });
 
@@ -167,8 +168,12 @@ tests:
 `);
   const { exitCode, stderr } = await kvtestHere(["ci"], dir);
   expect(exitCode).toBe(254);
-  expect(stderr).toMatch(/line 5: tests\[1\].run: --faults .*nowhere.yaml: no such file/);
-  expect(stderr).toContain("line 6: tests[2].run: remove: the system cannot change its members");
+  expect(hideFolders(linesWith(stderr, "line 5"))).toMatchInlineSnapshot(
+    `"line 5: tests[1].run: --faults <dir>/nowhere.yaml: no such file"`,
+  );
+  expect(shortenLists(linesWith(stderr, "line 6"))).toMatchInlineSnapshot(
+    `"line 6: tests[2].run: remove: the system cannot change its members; this cluster supports partition, kill, pause, …, wipe"`,
+  );
   expect(existsSync(join(dir, "runs"))).toBe(false);
 });
 
@@ -202,16 +207,16 @@ test("missing and invalid suites exit with 254", async () => {
   const dir = project("tests:\n  - { name: a, run: { nodes: many } }\n");
   const wrong = await kvtestHere(["ci"], dir);
   expect(wrong.exitCode).toBe(254);
-  expect(wrong.stderr).toContain(
-    'line 2: tests[0].run: invalid value for --nodes: "many" (expected an integer',
+  expect(linesWith(wrong.stderr, "--nodes")).toMatchInlineSnapshot(
+    `"line 2: tests[0].run: invalid value for --nodes: "many" (expected an integer from 1 to 50)"`,
   );
   expect(wrong.stderr).not.toContain("    at ");
   writeFileSync(join(dir, "kvtest.config.yaml"), "tests: [{ name: a }]\n");
   const none = await kvtestHere(["ci", "--only", "b"], dir);
-  expect([none.exitCode, none.stderr]).toEqual([
-    254,
-    expect.stringContaining("expected part of: a"),
-  ]);
+  expect(none.exitCode).toBe(254);
+  expect(linesWith(none.stderr, "--only")).toMatchInlineSnapshot(
+    `"no test contains --only "b" (expected part of: a)"`,
+  );
   const listed = await kvtestHere(["ci", "--list"], dir);
   expect([listed.exitCode, listed.stdout]).toEqual([0, "a"]);
   expect(existsSync(join(dir, "runs"))).toBe(false);

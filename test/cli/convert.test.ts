@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { hideFolders, linesWith } from "../wording.js";
 import { freshDir, kvtest, repoRoot, kvtestHere, dropProgress } from "./kvtest.js";
 
 const run = join(repoRoot, "runs/gallery/stale-read-from-a-follower");
@@ -29,10 +30,10 @@ test("events on standard input are converted to JSON lines on standard output, o
     '{:index 0, :time 0, :process 0, :type :invoke, :f :write, :value 1, :key "x"}',
     '{:index 1, :time 0, :process 0, :type :ok, :f :write, :value 1, :key "x"}',
   ]);
-  expect([exitCode, dropProgress(stderr)]).toEqual([
-    0,
-    "1 operation by 1 client on 1 key, read as JSON",
-  ]);
+  expect(exitCode).toBe(0);
+  expect(dropProgress(stderr)).toMatchInlineSnapshot(
+    `"1 operation by 1 client on 1 key, read as JSON"`,
+  );
 });
 
 test("all problems are reported, and no file is written", async () => {
@@ -45,11 +46,18 @@ test("all problems are reported, and no file is written", async () => {
     "when=t",
   ]);
   expect(exitCode).toBe(254);
-  expect(stderr).toContain("nothing.jsonl: no such file or directory");
-  expect(stderr).toContain("out.txt: unknown format (expected a name that ends in .jsonl or .edn)");
+  expect(linesWith(stderr, "nothing.jsonl")).toMatchInlineSnapshot(
+    `"nothing.jsonl: no such file or directory"`,
+  );
+  expect(hideFolders(linesWith(stderr, "out.txt"))).toMatchInlineSnapshot(
+    `"<dir>/out.txt: unknown format (expected a name that ends in .jsonl or .edn)"`,
+  );
   expect(stderr).toContain("--map");
   writeFileSync(join(dir, "bad.jsonl"), '{"process":0}\n');
   expect(
-    (await kvtestHere(["convert", join(dir, "bad.jsonl"), join(dir, "out.edn")])).stderr,
-  ).toContain('line 1: "type" is missing');
+    linesWith(
+      (await kvtestHere(["convert", join(dir, "bad.jsonl"), join(dir, "out.edn")])).stderr,
+      "line 1",
+    ),
+  ).toMatchInlineSnapshot(`"line 1: "type" is missing (expected invoke, ok, fail or info)"`);
 });

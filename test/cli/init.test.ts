@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { hideFolders, lastLine, shortenLists } from "../wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const COMPOSE = join(freshDir(), "c.yaml");
@@ -9,31 +10,29 @@ writeFileSync(COMPOSE, "services: {}");
 const REQUESTS = ["--write", "curl localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
 
 test.each([
-  [[], "found no Compose file"],
-  [["--start", "x", "--write", "curl localhost"], "--read is missing"],
-  [["--start", "x", COMPOSE], `--start cannot be combined with ${COMPOSE}`],
-  [["--start", "x", "--expect", "strong!", ...REQUESTS], '--expect "strong!"'],
-  [["--start", "x {prot}", ...REQUESTS], "unknown placeholder {prot}"],
-  [["--start", "x", "--set", "failover=11m", ...REQUESTS], "expected a time from 10ms to 10m"],
-  [["--start", "x", "--client", "./client"], "expected {host} and {port}, or {nodes}"],
-  [
-    ["--start", "x", "--client", "c {port}", ...REQUESTS],
-    "--read cannot be combined with --client",
-  ],
-  [["--db", "redis", "--start", "x"], "--start has no effect with --db"],
-])("kvtest init %j is refused before anything starts", async (args, says) => {
+  [[]],
+  [["--start", "x", "--write", "curl localhost"]],
+  [["--start", "x", COMPOSE]],
+  [["--start", "x", "--expect", "strong!", ...REQUESTS]],
+  [["--start", "x {prot}", ...REQUESTS]],
+  [["--start", "x", "--set", "failover=11m", ...REQUESTS]],
+  [["--start", "x", "--client", "./client"]],
+  [["--start", "x", "--client", "c {port}", ...REQUESTS]],
+  [["--db", "redis", "--start", "x"]],
+])("kvtest init refuses wrong options before anything starts: %#", async (args) => {
   const { exitCode, stderr } = await kvtestHere(["init", ...args], freshDir());
-  expect([exitCode, stderr]).toEqual([254, expect.stringContaining(says)]);
+  expect(exitCode).toBe(254);
+  // A draft may follow the problems. It is named after the temporary folder.
+  const problems = stderr.split("\ndatabase:")[0]!;
+  expect(shortenLists(hideFolders(problems))).toMatchSnapshot();
 });
 
 test("kvtest init adds no suite beside one in another format", async () => {
   const dir = freshDir();
   writeFileSync(join(dir, "kvtest.config.ts"), "mine");
   const { exitCode, stderr } = await kvtestHere(["init", "--db", "redis"], dir);
-  expect([exitCode, stderr]).toEqual([
-    254,
-    expect.stringContaining("kvtest.config.ts: already exists"),
-  ]);
+  expect(exitCode).toBe(254);
+  expect(hideFolders(lastLine(stderr))).toMatchInlineSnapshot(`"kvtest.config.ts: already exists"`);
   expect(existsSync(join(dir, "kvtest.config.yaml"))).toBe(false);
 });
 
@@ -92,8 +91,8 @@ test("kvtest init --db writes a suite that needs no changes", async () => {
     /^all trials\n.*  all nodes killed\n.*  long partition of leader\n/s,
   );
   const unknown = await kvtestHere(["init", "--db", "oracle"], freshDir());
-  expect([unknown.exitCode, unknown.stderr]).toEqual([
-    254,
-    expect.stringContaining("expected one of etcd, redis"),
-  ]);
+  expect(unknown.exitCode).toBe(254);
+  expect(lastLine(unknown.stderr)).toMatchInlineSnapshot(
+    `"invalid value for --db: "oracle" (expected one of etcd, redis, valkey, postgres, patroni, mysql, galera, mongodb, nats, rabbitmq)"`,
+  );
 });

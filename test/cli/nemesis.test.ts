@@ -15,9 +15,8 @@ test("heal ignores journals in run directories, which are untrusted", async () =
     { n: 1, begun: undo },
   ];
   writeFileSync(join(run, "undo.jsonl"), lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
-  expect(await kvtestHere(["heal", run])).toMatchObject({
-    exitCode: 0,
-    stdout: "nothing is left to revert",
-  });
+  const result = await kvtestHere(["heal", run]);
+  expect(result.exitCode).toBe(0);
+  expect(result.stdout).toMatchInlineSnapshot(`"nothing is left to revert"`);
   expect(readFileSync(outside, "utf8")).toBe("mine");
 });

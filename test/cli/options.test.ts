@@ -6,6 +6,7 @@ import { freshDir, kvtestHere } from "./kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { oneIn } from "../long-tests.js";
 import { loadSuite } from "../../src/config/suite.js";
+import { hideFolders, lastLine, linesWith, shortenLists } from "../wording.js";
 
 let dir: string;
 beforeEach(() => {
@@ -24,11 +25,11 @@ test("a repeated list is joined", async () => {
     "kill",
     "partition",
   ]);
-  expect((await here("run --like runs/latest --db etcd")).stderr).toContain(
-    "--db etcd defines etcd, but the run tests reference",
+  expect(lastLine((await here("run --like runs/latest --db etcd")).stderr)).toMatchInlineSnapshot(
+    `"--db etcd defines etcd, but the run tests reference"`,
   );
-  expect((await here("run --like runs/latest --nodes 5")).stderr).toContain(
-    "--nodes has no effect with --like",
+  expect(lastLine((await here("run --like runs/latest --nodes 5")).stderr)).toMatchInlineSnapshot(
+    `"--nodes has no effect with --like"`,
   );
 });
 
@@ -48,48 +49,49 @@ test("leader-follower is the leader mode, and the folder of a run is named after
 });
 
 test.each([
-  ["run --nodes 3 --nodes 5", "--nodes 3 contradicts --nodes 5"],
-  ["run --time-limit 3 --time-limit 5", "--time-limit 3 contradicts --time-limit 5"],
-  ["run --set workload.cas=on --set workload.cas=off", "workload.cas has several values"],
-  ["check a.jsonl --model queue --model lock", "--model queue contradicts --model lock"],
-  ["compare --mode quorum", "settings are compared by kvtest sweep"],
-  ["ci no-such-folder", "run: npx kvtest init"],
-  ["run --mode strong", "did you mean --mode gossip --set propagation=strong?"],
-  [
-    "shell --mode eventual",
-    "--mode gossip --set propagation=eventual, or --mode sequencer --set reads=eventual?",
-  ],
-  ["shell --mode raft --mode abd", "--mode raft contradicts --mode abd"],
-  ["run --db redis --set wait=0 --set wait=1", "wait has several values"],
-  ["run --set workload.mix=read:1,write:1,read:5", "invalid value for --set workload.mix"],
-  ["run --mode abd --set workload.cas=on", "workload.cas=on: --mode abd has no compare-and-set"],
-  ["sweep --simulate --db-bin /opt", "--db-bin /opt requires --db"],
-  ["sweep --resume x --nodes 3", "--nodes has no effect with --resume"],
-  ["campaign --merge x --runs 3", "--runs has no effect with --merge"],
-  ["campaign --shard 1/2 --out x --html x.html", "--html has no effect on one of several parts"],
-  ["ci --list --junit x.xml", "--junit has no effect with --list"],
-  ["doctor --via {}", "requires --hosts"],
-  ["report --json", "--json requires --list"],
-])("kvtest %s is refused", async (line, message) => {
+  "run --nodes 3 --nodes 5",
+  "run --time-limit 3 --time-limit 5",
+  "run --set workload.cas=on --set workload.cas=off",
+  "check a.jsonl --model queue --model lock",
+  "compare --mode quorum",
+  "ci no-such-folder",
+  "run --mode strong",
+  "shell --mode eventual",
+  "shell --mode raft --mode abd",
+  "run --db redis --set wait=0 --set wait=1",
+  "run --set workload.mix=read:1,write:1,read:5",
+  "run --mode abd --set workload.cas=on",
+  "sweep --simulate --db-bin /opt",
+  "sweep --resume x --nodes 3",
+  "campaign --merge x --runs 3",
+  "campaign --shard 1/2 --out x --html x.html",
+  "ci --list --junit x.xml",
+  "doctor --via {}",
+  "report --json",
+])("kvtest %s is refused", async (line) => {
   const { exitCode, stderr } = await here(line);
-  expect([exitCode, stderr]).toEqual([254, expect.stringContaining(message)]);
+  expect(exitCode).toBe(254);
+  expect(hideFolders(shortenLists(stderr))).toMatchSnapshot();
 });
 
-test.each([
-  ["time-limit: 1, timeLimit: 2", "timeLimit: is set twice"],
-  ["db-bin: /opt", "--db-bin /opt requires --db"],
-  ["messages: all", "messages: not supported in a suite"],
-])("a suite with %s is refused", async (run, message) => {
-  writeSuite(`tests: [{ name: a, run: { ${run} } }]`);
-  expect((await here("ci")).stderr).toContain(message);
-});
+test.each(["time-limit: 1, timeLimit: 2", "db-bin: /opt", "messages: all"])(
+  "a suite with %s is refused",
+  async (run) => {
+    writeSuite(`tests: [{ name: a, run: { ${run} } }]`);
+    expect(lastLine((await here("ci")).stderr)).toMatchSnapshot();
+  },
+);
 
 test("the database of a suite keeps its settings, and several databases are not guessed between", async () => {
   writeSuite("database: redis\nrun: { set: [wait=7] }\ntests: [{ name: a }]");
-  expect((await here("run")).stderr).toContain('invalid value for --set wait: "7"');
+  expect(lastLine((await here("run")).stderr)).toMatchInlineSnapshot(
+    `"invalid value for --set wait: "7" (expected one of 0, 1, 2)"`,
+  );
   expect((await here("sweep --set wait=0,1 --list")).stdout).toBe("set wait=0\nset wait=1");
   writeSuite("tests: [{ name: a, database: redis }, { name: b, database: etcd }]");
-  expect((await here("run")).stderr).toContain("its tests use different databases");
+  expect(lastLine((await here("run")).stderr)).toMatchInlineSnapshot(
+    `"kvtest.config.yaml: its tests use different databases (choose one with --db NAME, --db FILE or --db reference)"`,
+  );
 });
 
 test("run takes the options of a suite, and names those that it ignores", async () => {
@@ -106,7 +108,11 @@ test("run takes the options of a suite, and names those that it ignores", async 
     nemesis: { faults: [] },
   });
   expect((await here("sweep --db kvtest.config.yaml --list")).stderr).toContain(ignored);
-  expect((await here("sweep --rate 5 --list")).stderr).toContain("kvtest.config.yaml is not used");
+  expect(
+    linesWith((await here("sweep --rate 5 --list")).stderr, "kvtest.config.yaml"),
+  ).toMatchInlineSnapshot(
+    `"kvtest: kvtest.config.yaml is not used, because it has no database of its own (--db kvtest.config.yaml uses it)"`,
+  );
 
   writeSuite("database: redis\nrun: { rat: 20 }");
   expect((await here("run")).stderr).toContain("run: rat: unknown option");
@@ -131,7 +137,9 @@ test("a failure in ci prints the command that repeats its last attempt", async (
   expect(command).toBe("ci kvtest.config.yaml --only a --seed 8");
   expect((await here(command)).exitCode).toBe(1);
   expect(["faults.json", "history.jsonl"].map(readLatest)).toEqual(recorded);
-  expect((await here("ci --shard 2/2")).stderr).toContain("no test or trial is left for this part");
+  expect(lastLine((await here("ci --shard 2/2")).stderr)).toMatchInlineSnapshot(
+    `"--shard 2/2: no test or trial is left for this part (use fewer parts)"`,
+  );
 });
 
 oneIn(4).each([
@@ -162,8 +170,10 @@ test("a suite and the command line expect the same things", async () => {
     expect: "serializable,converges",
   });
   expect(same.test).toMatchObject({ workload, expectedChecks });
-  expect((await here("run --workload bank --expect serializable")).stderr).toContain(
-    "cannot be checked with --workload bank",
+  expect(
+    lastLine((await here("run --workload bank --expect serializable")).stderr),
+  ).toMatchInlineSnapshot(
+    `"--expect serializable cannot be checked with --workload bank (expected some of bank, converges)"`,
   );
   expect((await here("run --expect serializable")).exitCode).toBe(254);
 });

@@ -63,9 +63,10 @@ async function expectRefusal(
   const before = readAll(dir);
   const { exitCode, stdout, stderr } = await run();
   expect([exitCode, stdout], stderr).toEqual([254, ""]);
-  expect(stderr).toMatch(
-    /cannot write .+:\n {2}it would replace .+, which is an input of this command/,
-  );
+  expect(stderr.replaceAll(/\S*[./]\S*\w/g, "<file>")).toMatchInlineSnapshot(`
+    "kvtest: cannot write <file>:
+      it would replace <file>, which is an input of this command (expected another file)"
+  `);
   expect(readAll(dir)).toEqual(before);
 }
 

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { expectStatus, hideFolders, lastLine } from "../wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();
@@ -20,7 +21,9 @@ test("check --html writes the report of the same verdict, and keeps the exit cod
   const page = join(dir, "stale.html");
   const invalid = await kvtestHere(["check", file, "--html", page]);
   expect(invalid.exitCode).toBe(1);
-  expect(titleOf(page)).toBe("invalid: reads returned old values, stale.jsonl (kvtest)");
+  expect(expectStatus("invalid", titleOf(page))).toMatchInlineSnapshot(
+    `"reads returned old values, stale.jsonl (kvtest)"`,
+  );
   const causal = await kvtestHere(["check", file, "--expect", "causal", "--html", page]);
   expect(causal.exitCode).toBe(0);
   expect(titleOf(page)).toMatch(/^valid/);
@@ -34,7 +37,9 @@ test("check --html writes the report of the same verdict, and keeps the exit cod
 test("a missing history exits with 254, and no file is written", async () => {
   const missing = await kvtestHere(["report", join(dir, "missing.jsonl")]);
   expect(missing.exitCode).toBe(254);
-  expect(missing.stderr).toContain("missing.jsonl: no such file");
+  expect(hideFolders(lastLine(missing.stderr))).toMatchInlineSnapshot(
+    `"<dir>/missing.jsonl: no such file or directory"`,
+  );
   expect(existsSync(join(dir, "missing.jsonl.html"))).toBe(false);
 });
 

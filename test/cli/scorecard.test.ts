@@ -12,6 +12,7 @@ import { recountScores } from "../report/recount-figures.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { oneIn } from "../long-tests.js";
 import { split } from "shlex";
+import { expectStatus } from "../wording.js";
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
@@ -122,7 +123,10 @@ test("what is expected changes the verdict of a history, and no answer about it"
   const failure = await kvtest("check runs/latest --expect linearizable");
 
   expect(pass).toMatch(/^VALID .*, simulated: regular, .*\n {2}linearizable +no +allowed: /);
-  expect(failure).toMatch(/^INVALID .*: reads went back in time\n {2}linearizable +no +a read /);
+  expect(expectStatus("INVALID", failure).split("\n")[0]).toMatchInlineSnapshot(
+    `"kvtest's own reference store, quorum mode, 3 nodes, simulated: reads went back in time"`,
+  );
+  expect(failure).toMatch(/^.*\n {2}linearizable +no +a read /);
   expect(failure.split("\n").slice(2, 5)).toEqual(pass.split("\n").slice(2, 5));
   expect(failure).toMatch(/stale reads +none/);
 });

@@ -11,6 +11,7 @@ import { explainProperty } from "../../src/diagnosis/meanings.js";
 import { abbreviateUntested } from "../../src/diagnosis/outline.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { brokenRun, hostileTransactions, ringRun } from "../report/transactions.js";
+import { linesWith } from "../wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const STYLE = { colour: false, columns: 80 };
@@ -239,7 +240,9 @@ test("a pass says that it had no fault, and which anomalies the test has allowed
     "--time-limit 1 --write-quorum 0 --read-from any --replication-delay 50 --expect converges",
   );
   expect(text).toMatch(/^ {2}stale reads +\d+ +allowed: .*of \d+ reads/m);
-  expect(text).toContain("  not tested faults (none was injected");
+  expect(linesWith(text, "not tested")).toMatchInlineSnapshot(
+    `"not tested faults (none was injected; see --nemesis)"`,
+  );
 });
 
 test.each([

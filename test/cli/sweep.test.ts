@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { longTest } from "../long-tests.js";
+import { hideNumbers, lastLine } from "../wording.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 
@@ -13,7 +14,9 @@ test("the cluster grows with the largest write quorum, unless --nodes is given",
   expect([larger.exitCode, larger.stdout.trim().split("\n").length]).toEqual([0, 5]);
   const given = await kvtestHere([...flags, "--nodes", "5"]);
   expect(given.exitCode).toBe(254);
-  expect(given.stderr).toContain('invalid value for --write-quorum: "5" (expected 0..4');
+  expect(lastLine(given.stderr)).toMatchInlineSnapshot(
+    `"invalid value for --write-quorum: "5" (expected 0..4 follower acknowledgements, "majority" or "all") (write-quorum 5)"`,
+  );
 });
 
 longTest(
@@ -45,11 +48,13 @@ longTest(
       ...Array(4).fill("violated"),
       "guaranteed",
     ]);
-    expect(recommendation.sentences.join(" ")).toContain("The settings did not get the same load");
+    expect(hideNumbers(recommendation.sentences.join(" "))).toMatchInlineSnapshot(
+      `"W=# (# followers and the leader) comes closest: it gives fresh reads and durable writes, but breaks another promise. A run was INVALID with W=#, W=#, W=#, W=# and W=#: it violated "linearizable". The settings did not get the same load: even without faults, the clients could send only # % of it with W=#, but # % with W=#. Lower --rate, or raise --concurrency. No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill. If you do not need that promise, say what you need, such as --expect fresh,durable."`,
+    );
     // Its reads are fresh, but a follower may show a write before the others have it.
-    expect(recommendation.title).toBe("No setting is valid");
-    expect(recommendation.sentences[0]).toMatch(
-      /^W=5 .*comes closest: .* but breaks another promise/,
+    expect(recommendation.title).toMatchInlineSnapshot(`"No setting is valid"`);
+    expect(recommendation.sentences[0]).toMatchInlineSnapshot(
+      `"W=5 (5 followers and the leader) comes closest: it gives fresh reads and durable writes, but breaks another promise."`,
     );
     expect(recommendation.sentences[1]).toMatch(/INVALID with .*W=5.*: it violated "linearizable"/);
     const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];

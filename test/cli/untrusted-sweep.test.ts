@@ -3,6 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { lastLine, linesWith } from "../wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 /** The number of nodes is invalid, so that nothing runs even if the plan is trusted. */
@@ -50,7 +51,9 @@ test.each<[object, string]>([
 
 test("naming one program does not allow another", async () => {
   const stderr = await resume({ db: "redis", dbBin: "runs/bin" }, ["--db-bin", "/usr/bin"]);
-  expect(stderr).toContain("--db-bin /usr/bin: the sweep does not test it");
+  expect(linesWith(stderr, "/usr/bin")).toMatchInlineSnapshot(
+    `"--db-bin /usr/bin: the sweep does not test it"`,
+  );
   expect(stderr).toContain("add --db-bin runs/bin");
 });
 
@@ -59,11 +62,18 @@ test("a setting of the reference store cannot bring one of a definition along", 
     "--db",
     "db.yaml",
   ]);
-  expect(stderr).toMatch(/can run a program; to allow it, add --set .?election-timeout/);
+  expect(lastLine(stderr)).toMatchInlineSnapshot(
+    `"plan.json has a --set that can run a program; to allow it, add --set election-timeout=1+RUN=./program"`,
+  );
 });
 
 test("the value of a switch cannot be another option", async () => {
-  expect(await resume({ db: "redis", allowUntested: "--db-bin=runs/bin" })).toContain(
-    'invalid value for --allow-untested: "--db-bin=runs/bin"',
+  expect(
+    linesWith(
+      await resume({ db: "redis", allowUntested: "--db-bin=runs/bin" }),
+      "--allow-untested",
+    ),
+  ).toMatchInlineSnapshot(
+    `"invalid value for --allow-untested: "--db-bin=runs/bin" (expected true or false) (nodes 0)"`,
   );
 });

@@ -21,6 +21,10 @@ test("the simulated reference store needs no container, and no other program", a
 
 test("real nodes are refused with the reason, and with both ways to go on", async () => {
   const { exitCode, stderr } = await runOnWindows();
-  expect(stderr).toMatch(/Windows lacks the signals.*--simulate.*Docker Desktop or podman/s);
+  expect(stderr).toMatchInlineSnapshot(`
+    "kvtest: this machine cannot run the test:
+      Windows lacks the signals with which this test controls its nodes (with --simulate it needs none)
+      install and start Docker Desktop or podman, and kvtest can run in a container"
+  `);
   expect(exitCode).toBe(254);
 });

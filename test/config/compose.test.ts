@@ -17,6 +17,7 @@ import { normalizeOptions } from "../../src/config/options.js";
 import { planTest } from "../../src/config/plan.js";
 import { repeatTest } from "../../src/config/recorded.js";
 import { freshDir } from "../cli/kvtest.js";
+import { hideFolders } from "../wording.js";
 
 function createFolder(files: { readonly [path: string]: string }): string {
   const dir = freshDir();
@@ -206,12 +207,14 @@ describe("a service", () => {
     const { notes } =
       translate(`  a: { build: ., cap_add: [NET_ADMIN], labels: [x], volumes: [v:/v], healthcheck: { test: pg_isready } }
   b: { build: ., cap_add: [NET_ADMIN], volumes: [v:/v], environment: [X=$KVTEST_UNSET] }`);
-    expect(notes.map((note) => note.replace(/^\S*compose.yaml/, "file"))).toEqual([
-      "file: KVTEST_UNSET is not set, so it is empty",
-      "a: not honoured: a health check without a URL (a node is ready when its port is open)",
-      "a, b: not honoured: cap_add",
-      "a, b: not honoured: sharing /v (each node has its own)",
-    ]);
+    expect(notes.map((note) => note.replace(/^\S*compose.yaml/, "file"))).toMatchInlineSnapshot(`
+      [
+        "file: KVTEST_UNSET is not set, so it is empty",
+        "a: not honoured: a health check without a URL (a node is ready when its port is open)",
+        "a, b: not honoured: cap_add",
+        "a, b: not honoured: sharing /v (each node has its own)",
+      ]
+    `);
   });
 });
 
@@ -258,13 +261,16 @@ describe("a setting", () => {
   const start = { command: "kv" };
 
   test("in capitals is a variable of all nodes, which is named if the definition does not have it", () => {
-    expect(plan({ start: { ...start, env: { QUORUM: 1 } } }, { set: ["QUORUN=2"] })).toMatchObject({
-      definition: {
-        start: { env: { QUORUM: "1", QUORUN: "2" } },
-        notes: [expect.stringContaining("QUORUN is not in the definition (it has QUORUM)")],
-      },
+    const result = plan({ start: { ...start, env: { QUORUM: 1 } } }, { set: ["QUORUN=2"] });
+    expect(result).toMatchObject({
+      definition: { start: { env: { QUORUM: "1", QUORUN: "2" } } },
       settings: { QUORUN: "2" },
     });
+    expect("definition" in result && result.definition.notes).toMatchInlineSnapshot(`
+      [
+        "QUORUN is not in the definition (it has QUORUM): all nodes get this variable, but may not read it",
+      ]
+    `);
   });
 
   test("of a run directory is refused if it is a variable that the definition does not have", () => {
@@ -276,48 +282,30 @@ describe("a setting", () => {
       const loaded = { database, faults: [], checkers: [], options: {}, origin: null };
       return JSON.stringify(repeatTest(loaded, { test: planned.test, written: null }));
     };
-    expect(repeat({})).toContain("its variable BASH_ENV is not in the definition");
+    expect(repeat({})).toMatchInlineSnapshot(
+      `"{"ok":false,"problems":["its variable BASH_ENV is not in the definition: add it to \\"settings\\" there, or use the command in its report"]}"`,
+    );
     expect(repeat({ settings: { BASH_ENV: "" } })).toContain('"ok":true');
   });
 
-  test.each<[object, object, string]>([
-    [
-      { compose: "compose.yaml" },
-      { set: ["quorum=2"] },
-      'for --set: "quorum=2" (expected one of QUORUM, TOKEN, Q, DELAY, LEVEL',
-    ],
-    [{ compose: "compose.yaml" }, { set: ["QUORUM=1..5"] }, "kvtest sweep takes ranges"],
-    [{ compose: "compose.yaml" }, { nodes: "3" }, "db has 2: leader, copy"],
-    [{ compose: "compose.yml" }, {}, '"compose.yml" (no such file'],
-    [
-      { compose: "compose.yaml", nodes: { cpoy: { port: 1 } } },
-      {},
-      '"cpoy" (expected one of leader, copy)',
-    ],
-    [{ start: { ...start, args: ["{prot}"] } }, {}, "unknown placeholder {prot} (expected {name}"],
-    [{ start: { ...start, args: ["{n4.host}"] } }, {}, "unknown placeholder {n4.host}"],
-    [
-      { start: { ...start, args: [{ port: null }] } },
-      {},
-      "start.args.0: expected text (a placeholder needs quotes",
-    ],
-    [
-      { start, nodes: { a: { after: ["b"] }, b: { after: ["a"] } } },
-      {},
-      "nodes.a.after: it waits for itself",
-    ],
-    [{ start, nodes: { a: { after: ["c"] } } }, {}, '"c" (expected one of a)'],
-    [{ nodes: { a: { start }, b: {} } }, {}, "b has no start command"],
-    [{ start, afterStart: { path: "/{veiw}" } }, {}, "afterStart: unknown placeholder {veiw}"],
-    [
-      { start, afterStart: { path: "/join", to: "main" } },
-      {},
-      'afterStart.to: "main" (expected one of n1',
-    ],
-    [{ start, afterStart: "curl localhost" }, {}, "afterStart: expected { command"],
-    [{ start, leader: "main" }, {}, '"main" (expected one of n1, n2, n3)'],
-  ])("or a definition %j with %j is refused", (written, flags, problem) => {
-    expect(plan(written, flags, cwd).problems.join("\n")).toContain(problem);
+  test.each<[object, object]>([
+    [{ compose: "compose.yaml" }, { set: ["quorum=2"] }],
+    [{ compose: "compose.yaml" }, { set: ["QUORUM=1..5"] }],
+    [{ compose: "compose.yaml" }, { nodes: "3" }],
+    [{ compose: "compose.yml" }, {}],
+    [{ compose: "compose.yaml", nodes: { cpoy: { port: 1 } } }, {}],
+    [{ start: { ...start, args: ["{prot}"] } }, {}],
+    [{ start: { ...start, args: ["{n4.host}"] } }, {}],
+    [{ start: { ...start, args: [{ port: null }] } }, {}],
+    [{ start, nodes: { a: { after: ["b"] }, b: { after: ["a"] } } }, {}],
+    [{ start, nodes: { a: { after: ["c"] } } }, {}],
+    [{ nodes: { a: { start }, b: {} } }, {}],
+    [{ start, afterStart: { path: "/{veiw}" } }, {}],
+    [{ start, afterStart: { path: "/join", to: "main" } }, {}],
+    [{ start, afterStart: "curl localhost" }, {}],
+    [{ start, leader: "main" }, {}],
+  ])("or a definition %j with %j is refused", (written, flags) => {
+    expect(hideFolders(plan(written, flags, cwd).problems.join("\n"))).toMatchSnapshot();
   });
 });
 
@@ -367,9 +355,10 @@ test.each([
     {},
     createFolder({ "c.yaml": `services: { ${service} }` }),
   );
-  expect(problems).toEqual([
-    expect.stringContaining(`c.yaml: invalid name of a service or host: ${name} (expected`),
-  ]);
+  expect(problems).toEqual([expect.stringContaining(`: ${name} (`)]);
+  expect(problems[0]!.replace(name, "<name>")).toMatchInlineSnapshot(
+    `"c.yaml: invalid name of a service or host: <name> (expected up to 63 letters, digits and . - _ that begin with a letter or digit, and not "clients")"`,
+  );
 });
 
 test.each([

@@ -2,6 +2,7 @@ import { expect, test } from "vitest";
 import { parseConfigFile } from "../../src/directory/config-file.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { listMethods } from "../../src/workload/workload.js";
+import { shortenLists } from "../wording.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { addHeader, planStore } from "./store-of.js";
 
@@ -34,12 +35,16 @@ test("a leader's write quorum counts followers, a leaderless one counts replicas
 });
 
 test("an impossible quorum is reported with the accepted range", () => {
-  expect(listProblems({ mode: "quorum", nodes: "3", writeQuorum: "4" })).toEqual([
-    'invalid value for --write-quorum: "4" (expected 1..3 replicas, "majority" or "all")',
-  ]);
-  expect(listProblems({ nodes: "3", writeQuorum: "3" })).toEqual([
-    'invalid value for --write-quorum: "3" (expected 0..2 follower acknowledgements, "majority" or "all")',
-  ]);
+  expect(listProblems({ mode: "quorum", nodes: "3", writeQuorum: "4" })).toMatchInlineSnapshot(`
+    [
+      "invalid value for --write-quorum: "4" (expected 1..3 replicas, "majority" or "all")",
+    ]
+  `);
+  expect(listProblems({ nodes: "3", writeQuorum: "3" })).toMatchInlineSnapshot(`
+    [
+      "invalid value for --write-quorum: "3" (expected 0..2 follower acknowledgements, "majority" or "all")",
+    ]
+  `);
   expect(listProblems({ mode: "quorum", readQuorum: "0" })).toHaveLength(1);
 });
 
@@ -73,13 +78,15 @@ test("every remote host runs one node", () => {
       network: "direct",
       simulate: true,
     }),
-  ).toEqual([
-    'invalid value for --hosts: "db-1,-o,db-1" (expected different names of hosts, such as db-1,db-2,db-3)',
-    'invalid value for --via: "ssh" (expected a command with {} for the name of the host, such as ssh {})',
-    "--nodes 2 does not match --hosts, which names 3 (each host runs one node)",
-    "--network direct cannot be combined with --hosts",
-    "--hosts cannot be combined with --simulate (a simulated cluster has no network)",
-  ]);
+  ).toMatchInlineSnapshot(`
+    [
+      "invalid value for --hosts: "db-1,-o,db-1" (expected different names of hosts, such as db-1,db-2,db-3)",
+      "invalid value for --via: "ssh" (expected a command with {} for the name of the host, such as ssh {})",
+      "--nodes 2 does not match --hosts, which names 3 (each host runs one node)",
+      "--network direct cannot be combined with --hosts",
+      "--hosts cannot be combined with --simulate (a simulated cluster has no network)",
+    ]
+  `);
   expect(listProblems({ via: "ssh {}" })).toEqual(['--via "ssh {}" requires --hosts']);
 });
 
@@ -98,8 +105,8 @@ test("a flag without an effect is rejected", () => {
     listProblems({ workload: "unique-register", set: { "workload.values": "9" } }),
   ).toHaveLength(1);
   expect(listProblems({ set: { "partition.patterns": "one" } })).toHaveLength(1);
-  expect(listProblems({ nodes: "1", nemesis: "partition" })[0]).toContain(
-    "or --set partition.patterns=clients",
+  expect(listProblems({ nodes: "1", nemesis: "partition" })[0]).toMatchInlineSnapshot(
+    `"--nemesis partition requires --nodes 2 or more, or --set partition.patterns=clients (a single node has no peers)"`,
   );
   expect(
     listProblems({
@@ -132,14 +139,16 @@ test("the register workload has no cas in abd mode", () => {
 test("a planted bug requires its mode", () => {
   expect(planStore({ mode: "abd", set: { bug: "abd-no-query" } }).bug).toBe("abd-no-query");
   expect(planStore({}).bug).toBeUndefined();
-  expect(listProblems({ set: { bug: "abd-no-query" } })).toEqual([
-    "--set bug=abd-no-query requires --mode abd",
-  ]);
-  expect(listProblems({ set: { bug: "none-such" } })).toEqual([
-    expect.stringMatching(
-      /^invalid value for --set bug: "none-such" \(expected one of .*abd-no-query/,
-    ),
-  ]);
+  expect(listProblems({ set: { bug: "abd-no-query" } })).toMatchInlineSnapshot(`
+    [
+      "--set bug=abd-no-query requires --mode abd",
+    ]
+  `);
+  expect(listProblems({ set: { bug: "none-such" } })).toMatchInlineSnapshot(`
+    [
+      "invalid value for --set bug: "none-such" (expected one of leader-no-version-check, raft-no-election-restriction, raft-ack-before-quorum, raft-conflict-not-truncated, raft-no-read-index, quorum-read-ignores-replies, quorum-read-repair-overwrites, gossip-last-arrival-wins, sequencer-read-without-waiting, abd-majority-off-by-one, abd-no-query, abd-no-write-back)",
+    ]
+  `);
 });
 
 test("times without a unit are seconds", () => {
@@ -229,9 +238,11 @@ test("register workloads accept a mix of operations and a consistency model", ()
     },
     expectedChecks: ["consistency", "converges"],
   });
-  expect(listProblems({ set: { "workload.mix": "read:50,delete:50" } })).toEqual([
-    'invalid value for --set workload.mix: "read:50,delete:50" (expected shares, such as read:10,write:10,cas:10)',
-  ]);
+  expect(listProblems({ set: { "workload.mix": "read:50,delete:50" } })).toMatchInlineSnapshot(`
+    [
+      "invalid value for --set workload.mix: "read:50,delete:50" (expected shares, such as read:10,write:10,cas:10)",
+    ]
+  `);
   expect(listProblems({ workload: "bank", set: { "workload.mix": "read:1" } })).toHaveLength(1);
 });
 
@@ -318,23 +329,27 @@ test("parameters configure the faults, and are rejected without faults", () => {
     listProblems({
       nemesis: "kill",
       set: ["delay.latency=5", "clock.colour=red", "flap.rate=2"],
-    }),
-  ).toEqual([
-    expect.stringMatching(
-      /^invalid value for --set: "clock.colour=red" \(the nemesis has partition.patterns, /,
-    ),
-    'invalid value for --set flap.rate: "2" (expected LOW..HIGH or a number from 0 to 1)',
-    "--set delay.latency=5 requires --nemesis delay",
-    "--set flap.rate=2 requires --nemesis partition or pause",
-  ]);
-  expect(listProblems({ set: ["flap.rate=0", "flap.rate=1", "flap.rate"] })).toEqual([
-    "--set: flap.rate has several values: flap.rate=0, flap.rate=1 (expected one)",
-    'invalid value for --set: "flap.rate" (expected NAME=VALUE)',
-  ]);
+    }).map(shortenLists),
+  ).toMatchInlineSnapshot(`
+    [
+      "invalid value for --set: "clock.colour=red" (the nemesis has partition.patterns, partition.modes, flap.time, …, damage.bytes)",
+      "invalid value for --set flap.rate: "2" (expected LOW..HIGH or a number from 0 to 1)",
+      "--set delay.latency=5 requires --nemesis delay",
+      "--set flap.rate=2 requires --nemesis partition or pause",
+    ]
+  `);
+  expect(listProblems({ set: ["flap.rate=0", "flap.rate=1", "flap.rate"] })).toMatchInlineSnapshot(`
+    [
+      "--set: flap.rate has several values: flap.rate=0, flap.rate=1 (expected one)",
+      "invalid value for --set: "flap.rate" (expected NAME=VALUE)",
+    ]
+  `);
   expect(listProblems({ set: ["disk.time=5"] })).toHaveLength(1);
-  expect(listProblems({ nemesis: "kill", faults: "x.yaml" })).toEqual([
-    "--faults x.yaml cannot be combined with --nemesis kill (a schedule names all its faults, so leave these out of nemesis)",
-  ]);
+  expect(listProblems({ nemesis: "kill", faults: "x.yaml" })).toMatchInlineSnapshot(`
+    [
+      "--faults x.yaml cannot be combined with --nemesis kill (a schedule names all its faults, so leave these out of nemesis)",
+    ]
+  `);
 });
 
 test("the fault configuration can be read back from config.json", () => {

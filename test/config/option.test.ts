@@ -4,6 +4,7 @@ import { normalizeOptions, TEST_OPTIONS } from "../../src/config/options.js";
 import { duration, type Options, parseValue, readMeta, timeRange } from "../../src/option.js";
 import { MODES } from "../../src/reference/modes/modes.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
+import { shortenLists } from "../wording.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { planStore } from "./store-of.js";
 
@@ -60,11 +61,15 @@ test("--set configures the reference store, also where a setting has a flag", ()
     fsync: false,
   });
   expect(planReference(options).test.timeoutMs).toBe(2000);
-  expect(listProblems({ mode: "abd", set: ["mode=raft", "wait=1", "replicas=3"] })).toEqual([
-    "--set mode=raft contradicts --mode abd (expected one of them)",
-    expect.stringMatching(/^invalid value for --set: "wait=1" .*other databases need --db/),
-    "--set replicas=3 requires --mode quorum",
-  ]);
+  expect(
+    listProblems({ mode: "abd", set: ["mode=raft", "wait=1", "replicas=3"] }).map(shortenLists),
+  ).toMatchInlineSnapshot(`
+    [
+      "--set mode=raft contradicts --mode abd (expected one of them)",
+      "invalid value for --set: "wait=1" (the reference store has quorum-timeout, fsync, bug, …, other databases need --db)",
+      "--set replicas=3 requires --mode quorum",
+    ]
+  `);
 });
 
 test("options from a program or a suite get their names in camel case, or are problems", () => {
@@ -86,10 +91,14 @@ test("options from a program or a suite get their names in camel case, or are pr
     set: { fsync: false },
     simulate: "yes",
   });
-  expect(problems).toEqual([
-    expect.stringMatching(/^nodez: unknown option \(expected one of workload, /),
-  ]);
-  expect(listProblems({ simulate: "yes" })).toEqual([
-    'invalid value for --simulate: "yes" (expected true or false)',
-  ]);
+  expect(problems.map(shortenLists)).toMatchInlineSnapshot(`
+    [
+      "nodez: unknown option (expected one of workload, time-limit, operations, …, via)",
+    ]
+  `);
+  expect(listProblems({ simulate: "yes" })).toMatchInlineSnapshot(`
+    [
+      "invalid value for --simulate: "yes" (expected true or false)",
+    ]
+  `);
 });

@@ -67,20 +67,22 @@ test("config.json and the report accept the parsed configuration", () => {
   expect(read.ok && configureStore(read.value.database.settings, read.value, []).protocol).toEqual(
     protocol,
   );
-  expect(describeProtocol(protocol, 5).join("; ").replaceAll(/\s/g, " ")).toBe(
-    "leaderless, N = 3 of 5, R = 2, W = 2; vector clocks with siblings; siblings are merged; read repair on; " +
-      "sloppy quorum; hinted handoff every 100 ms; anti-entropy every 200 ms; gossip every 50 ms; " +
-      "tombstones collected after 3.00 s; whatever others hold; version vectors of at most 10",
+  expect(describeProtocol(protocol, 5).join("; ").replaceAll(/\s/g, " ")).toMatchInlineSnapshot(
+    `"leaderless, N = 3 of 5, R = 2, W = 2; vector clocks with siblings; siblings are merged; read repair on; sloppy quorum; hinted handoff every 100 ms; anti-entropy every 200 ms; gossip every 50 ms; tombstones collected after 3.00 s; whatever others hold; version vectors of at most 10"`,
   );
 });
 
 test("invalid values are reported with the accepted ones", () => {
-  expect(problemsOf({ replicas: "6" })).toEqual([
-    'invalid value for --set replicas: "6" (expected an integer from 1 to 5)',
-  ]);
-  expect(problemsOf({ replicas: "3", writeQuorum: "4" })).toEqual([
-    'invalid value for --write-quorum: "4" (expected 1..3 replicas, "majority" or "all")',
-  ]);
+  expect(problemsOf({ replicas: "6" })).toMatchInlineSnapshot(`
+    [
+      "invalid value for --set replicas: "6" (expected an integer from 1 to 5)",
+    ]
+  `);
+  expect(problemsOf({ replicas: "3", writeQuorum: "4" })).toMatchInlineSnapshot(`
+    [
+      "invalid value for --write-quorum: "4" (expected 1..3 replicas, "majority" or "all")",
+    ]
+  `);
   for (const flag of ["hintedHandoff", "antiEntropy", "membership", "tombstoneGc"] as const) {
     expect(problemsOf({ [flag]: "soon" }), flag).toHaveLength(1);
     expect(problemsOf({ [flag]: "off" }), flag).toEqual([]);
@@ -92,9 +94,11 @@ test("invalid values are reported with the accepted ones", () => {
 });
 
 test("flags without an effect in this combination or mode are rejected", () => {
-  expect(problemsOf({ sloppyQuorum: "on" })).toEqual([
-    "--set sloppy-quorum=on requires --set replicas below 5 (otherwise every node holds every key)",
-  ]);
+  expect(problemsOf({ sloppyQuorum: "on" })).toMatchInlineSnapshot(`
+    [
+      "--set sloppy-quorum=on requires --set replicas below 5 (otherwise every node holds every key)",
+    ]
+  `);
   expect(problemsOf({ virtualNodes: "4" })).toHaveLength(1);
   expect(problemsOf({ siblings: "lww", versionsMax: "3" })).toHaveLength(2);
   expect(problemsOf({ tombstones: false, tombstoneGc: "100" })).toHaveLength(1);

@@ -122,7 +122,9 @@ test("files that are cut off or damaged are rejected", () => {
   expect(() => readDbcop(DBCOP.subarray(0, -3))).toThrow(RangeError);
   expect(() => readCobra([log.subarray(0, 60)])).toThrow(RangeError);
   expect(() => readCobra([Buffer.concat([log, Buffer.from("X")])])).toThrow("unknown record X");
-  expect(() => readPlume("w(7,1,0,0)\nhello")).toThrow("line 2 is not a read or write");
+  expect(() => readPlume("w(7,1,0,0)\nhello")).toThrowErrorMatchingInlineSnapshot(
+    `[SyntaxError: line 2 is not a read or write such as r(0,1,2,5): hello]`,
+  );
 });
 
 test("the order of the sessions in a file is not the order of time", () => {

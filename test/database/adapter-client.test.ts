@@ -137,30 +137,19 @@ async function callOwn(kind: "read" | "write", method: () => unknown): Promise<u
 
 const request = () => new Promise<number>((resolve) => setImmediate(resolve, 1));
 
-test.each<[string, "read" | "write", () => unknown, string]>([
-  ["a read that returns nothing", "read", async () => void (await request()), "f returned nothing"],
-  [
-    "a promise in a result",
-    "read",
-    () => ({ level: request() }),
-    "a Promise in its result (an await is missing)",
-  ],
-  ["a response instead of its body", "read", () => new Response("1"), "a Response in its result"],
-  ["a number that is none", "read", () => [Number(request())], "NaN in its result"],
-  [
-    "a write that does not wait",
-    "write",
-    () => void request(),
-    "f returned before its request was answered",
-  ],
+test.each<[string, "read" | "write", () => unknown]>([
+  ["a read that returns nothing", "read", async () => void (await request())],
+  ["a promise in a result", "read", () => ({ level: request() })],
+  ["a response instead of its body", "read", () => new Response("1")],
+  ["a number that is none", "read", () => [Number(request())]],
+  ["a write that does not wait", "write", () => void request()],
   [
     "a write that waits only for its connection",
     "write",
     () => Promise.resolve().then(() => void request()),
-    "an await",
   ],
-])("%s is a mistake of the client, which ends the run", async (_, kind, method, problem) => {
-  await expect(callOwn(kind, method)).rejects.toThrow(problem);
+])("%s is a mistake of the client, which ends the run", async (_, kind, method) => {
+  await expect(callOwn(kind, method)).rejects.toThrowErrorMatchingSnapshot();
 });
 
 test.each<[string, () => unknown, unknown]>([

@@ -145,10 +145,9 @@ describe("a database client in code", () => {
         };
       },
     });
-    expect(await client.invoke(op("write", 1))).toMatchObject({
-      type: "info",
-      error: "timeout: no answer in time",
-    });
+    const result = await client.invoke(op("write", 1));
+    expect(result.type).toBe("info");
+    expect(result.error).toMatchInlineSnapshot(`"timeout: no answer in time"`);
     expect(signals.map(({ aborted }) => aborted)).toEqual([true]);
     expect(await client.invoke(op("read"))).toMatchObject({ type: "ok" });
     expect(opened).toBe(2);
@@ -295,8 +294,10 @@ describe("an HTTP template", () => {
       () => 200,
       () => "<html>",
     );
-    await expect(createHttpClient(template, address).read("k", options)).rejects.toThrow(
-      "invalid reply (expected /node/value): HTTP 200 <html>",
+    await expect(
+      createHttpClient(template, address).read("k", options),
+    ).rejects.toThrowErrorMatchingInlineSnapshot(
+      `[Error: invalid reply (expected /node/value): HTTP 200 <html>]`,
     );
   });
 });

@@ -130,10 +130,16 @@ test("a huge or deeply nested reply is an error of its operation, and a long val
   };
   const template = { read: PLAIN, write: PLAIN, dump: { path: "/deep" } };
   const client = createHttpClient(template, await serve(({ path }) => [200, bodies[path]]));
-  await expect(client.read("huge", options)).rejects.toThrow("the reply is larger than 1 MiB");
-  await expect(client.read("deep", options)).rejects.toThrow("nested more than 100 levels");
-  await expect(client.dump?.({ ...options, prefix: "" })).rejects.toThrow(
-    "nested more than 100 levels",
+  await expect(client.read("huge", options)).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[Error: the reply is larger than 1 MiB]`,
+  );
+  await expect(client.read("deep", options)).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[Error: the reply is nested more than 100 levels deep]`,
+  );
+  await expect(
+    client.dump?.({ ...options, prefix: "" }),
+  ).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[Error: the reply is nested more than 100 levels deep]`,
   );
   expect(await client.read("long", options)).toMatch(/^"x{119}\.\.\. \(500002 characters\)$/);
 });

@@ -84,13 +84,12 @@ describe("a client program", () => {
 
   test("leaves the outcome unknown if it exits or writes an invalid result", async () => {
     const client = await clientOf("process.exit(3)");
-    await expect(client.write?.("k", 1, options)).rejects.toMatchObject({
-      name: "Error",
-      message: "the client program ended (exit code 3)",
-    });
+    await expect(client.write?.("k", 1, options)).rejects.toThrowErrorMatchingInlineSnapshot(
+      `[Error: the client program ended (exit code 3)]`,
+    );
     const odd = await clientOf("[1]");
-    await expect(odd.write?.("k", 1, options)).rejects.toThrow(
-      "invalid result of the client program: [1]",
+    await expect(odd.write?.("k", 1, options)).rejects.toThrowErrorMatchingInlineSnapshot(
+      `[Error: invalid result of the client program: [1] (expected type ok, fail or info)]`,
     );
   });
 

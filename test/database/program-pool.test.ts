@@ -49,7 +49,9 @@ test("two hundred clients at once share a few programs, which end with their clu
   expect(new Set(answers.map(({ pid }) => pid)).size).toBeLessThanOrEqual(2);
 
   pools.close();
-  await expect(read()).rejects.toThrow("the cluster has stopped");
+  await expect(read()).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[Error: the cluster has stopped]`,
+  );
   const isAlive = () => process.kill(answers[0]!.pid, 0);
   await expect(until("its end", isAlive, () => false)).rejects.toThrow("ESRCH");
 });
@@ -58,7 +60,9 @@ test("a slow program is used again, and nobody gets its late answer", async () =
   const { read, abandonRead } = createPool(1);
   const first = await read();
   await abandonRead();
-  await expect(read()).rejects.toThrow("still wait for an earlier reply");
+  await expect(read()).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[Error: all client programs of this node still wait for an earlier reply]`,
+  );
 
   process.kill(first.pid, "SIGUSR2");
   expect(await until("an answer", () => read().catch(() => null), Boolean)).toEqual(first);
@@ -123,5 +127,9 @@ test("the first crash of a program is reported, and a program that kvtest ends i
     await expect(read(key)).rejects.toThrow("client program");
   }
 
-  expect(crashes).toEqual(["the client program ended (exit code 3)"]);
+  expect(crashes).toMatchInlineSnapshot(`
+    [
+      "the client program ended (exit code 3)",
+    ]
+  `);
 });

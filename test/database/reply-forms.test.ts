@@ -140,8 +140,9 @@ test("an unexpected reply is a violation that shows the reply, and how to declar
     note("start", { replyAdvice: "List it in notDone" }),
     call("n2", "read", { unexpectedReply: 'HTTP 200 "busy"' }),
   );
-  expect(checkIntact(history)).toMatchObject({
-    status: "invalid",
-    because: expect.stringMatching(/^n2 answered a read of k .* HTTP 200 "busy", .* notDone\.$/),
-  });
+  const verdict = checkIntact(history);
+  expect(verdict?.status).toBe("invalid");
+  expect(verdict?.because).toMatchInlineSnapshot(
+    `"n2 answered a read of k (#1) with HTTP 200 "busy", which is not how it returns a written value or a missing key. List it in notDone."`,
+  );
 });

@@ -499,10 +499,16 @@ test("a stale replica is a violation, not a mistake of the definition", async ()
   };
   const { dir } = await createProject({ follower: lags }, serve);
   const doctor = await kvtestHere(["doctor", "--db", "./db.yaml"], dir);
-  expect([doctor.exitCode, doctor.stdout]).toEqual([
-    0,
-    expect.stringContaining("a read returned the old value"),
-  ]);
+  expect(doctor.exitCode).toBe(0);
+  expect(doctor.stdout.replace(/[\d.]+\sm?s\b/, "<time>")).toMatchInlineSnapshot(`
+    "n1, n2 are ready
+    writes are accepted by n1
+    written values are read from n1, n2
+    a read returned the old value after a write was acknowledged
+    the slowest operation took <time>
+
+    No mistake found in ./db.yaml. kvtest doctor --db reference checks this machine."
+  `);
   expect((await runStore({ follower: lags })).status).toBe("invalid");
 });
 
@@ -577,10 +583,8 @@ test("a leader that steps down is not accused of the reads that it answers as a 
   const { status, because } = await runStore(createFailover(refusesWrites, refusesWrites), {
     timeLimit: "3",
   });
-  expect([status, because]).toEqual([
-    "valid",
-    expect.stringContaining("Served by: n1, n2 (reads and writes)"),
-  ]);
+  expect(status).toBe("valid");
+  expect(because.split(". ")[1]).toMatchInlineSnapshot(`"Served by: n1, n2 (reads and writes)"`);
 });
 
 test("where followers refuse reads, a deposed leader that still answers them is caught", async () => {
@@ -595,10 +599,10 @@ test("a node that is named for writes, and fails them all, keeps the run from pa
   const follower: Follower = (data, request) =>
     request.method === "GET" ? answer(data, request) : [500, "oops"];
   const { status, because } = await runStore({ follower, more: { writeNodes: ["n1", "n2"] } });
-  expect([status, because]).toEqual([
-    "unknown",
-    expect.stringMatching(/n2 accepted no write: .*HTTP 500 oops/),
-  ]);
+  expect(status).toBe("unknown");
+  expect(because.replace(/\d+ operations?/, "# operations")).toMatchInlineSnapshot(
+    `"Inconclusive: n2 accepted no write: # operations ended with "error: HTTP 500 oops" (if that is intended, change writeNodes of the definition)."`,
+  );
 });
 
 test("a store that keeps writes and answers 503 is not accused", async () => {
@@ -620,10 +624,10 @@ test("a store that acknowledges no write is unknown, and a typo in its definitio
     "use value: /value",
   );
   const { status, warnings } = await runStore({ leader: lacksQuorum });
-  expect([status, warnings]).toEqual([
-    "unknown",
-    expect.stringContaining("a write was stored but not acknowledged"),
-  ]);
+  expect(status).toBe("unknown");
+  expect(warnings.split(": n1 <")[0]).toMatchInlineSnapshot(
+    `"smoke test: a write was stored but not acknowledged"`,
+  );
 });
 
 /** `fails`: which reads of existing keys get the same reply as a missing key. */
@@ -650,10 +654,10 @@ test("a store that answers a missing key and a failure alike is accused only if 
   const { status, because, warnings, history } = await runStore(
     onBoth(node, { http: alike("absentOrFailed") }),
   );
-  expect([status, warnings], because).toEqual([
-    "valid",
-    expect.stringContaining("could also mean a failure"),
-  ]);
+  expect(status, because).toBe("valid");
+  expect(warnings.split(": n1 <")[0], because).toMatchInlineSnapshot(
+    `"smoke test: the reply for a missing key could also mean a failure, so a key that vanishes shows only as reads that fail, and deletes are not tested; if it never means a failure, rename absentOrFailed to absent"`,
+  );
   expect(history).toMatch(/"fail","f":"read".*no value, or a failure/);
   count = 0;
   expect((await runStore(onBoth(node, { http: alike("absent") }))).status).toBe("invalid");
@@ -788,10 +792,10 @@ test.each<[string, Follower]>([
       expect.stringContaining(edgeCase.toLowerCase()),
     ]);
     const checked = await kvtestHere(["check", dir], dir);
-    expect([checked.exitCode, checked.stdout], checked.stderr).toEqual([
-      1,
-      expect.stringMatching(/^INVALID {2}.*, \d nodes: data came back changed/),
-    ]);
+    expect(checked.exitCode, checked.stderr).toBe(1);
+    expect(checked.stdout.split("\n")[0], checked.stderr).toMatchInlineSnapshot(
+      `"INVALID  notes, 2 nodes: data came back changed"`,
+    );
   },
 );
 
@@ -860,10 +864,10 @@ longTest(
       return isBroken ? [500, "cannot apply"] : keepTexts()(data, request);
     };
     const { status, warnings } = await runStore(onBoth(breaks));
-    expect([status, warnings]).toEqual([
-      "unknown",
-      expect.stringMatching(/no write succeeded any more .*500 cannot apply/),
-    ]);
+    expect(status).toBe("unknown");
+    expect(warnings).toMatchInlineSnapshot(
+      `"unusual keys and values (\`edgeCases: []\` sends none): no write succeeded any more at n1 ("HTTP 500 cannot apply")"`,
+    );
   },
 );
 
@@ -877,7 +881,9 @@ test("a value that blocks one node is noticed, although the other node goes on",
     isBlocked ? [500, "cannot apply"] : leader(data, request);
 
   const { warnings } = await runStore({ leader, follower, more: { writeNodes: ["n1", "n2"] } });
-  expect(warnings).toMatch(/no write succeeded any more at n2 .*500 cannot apply/);
+  expect(warnings).toMatchInlineSnapshot(
+    `"unusual keys and values (\`edgeCases: []\` sends none): no write succeeded any more at n2 ("HTTP 500 cannot apply")"`,
+  );
 });
 
 const refuses =

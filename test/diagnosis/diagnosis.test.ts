@@ -79,8 +79,8 @@ test("the faults between a write and the read that missed it are named, and no e
     read("n2", "x", 1),
   ];
   const { found } = explain(...earlier, hit("kill", "f2", "n1,n2,n3"), gone("n1", "x"));
-  expect(found[0]!.example).toMatch(
-    /time: the partition at 0\.002 s \(n1 cut off\), the kill at 0\.008 s \(n1, n2 and n3 down\)\.$/,
+  expect(found[0]!.example).toMatchInlineSnapshot(
+    `"Client 0 read x = nil from n1 after client 0's write of 1 had completed. Faults in that time: the partition at 0.002 s (n1 cut off), the kill at 0.008 s (n1, n2 and n3 down)."`,
   );
 });
 
@@ -89,8 +89,8 @@ test("of many faults none is blamed, and all are listed in their order", () => {
   const outages = [hit("kill", "f1", "n1"), isolate("f2", "n1"), hit("pause", "f3", "n2")];
   const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
 
-  expect(found[0]!.example).toMatch(
-    /time: the delay at 0\.002 s.*kill at 0\.004 s .*partition at 0\.006 s .*pause at 0\.008 s/,
+  expect(found[0]!.example).toMatchInlineSnapshot(
+    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the delay at 0.002 s, the kill at 0.004 s (n1 down), the partition at 0.006 s (n1 cut off), the pause at 0.008 s (n2 paused)."`,
   );
 });
 
@@ -103,7 +103,9 @@ test("the terminal has every fault since the write, even those after which it wa
 test("a kill is not in effect for a write that was acknowledged after the restart", () => {
   const [invocation, completion] = write("n1", "x", 1);
   const { found } = explain([invocation!], hit("kill", "f1", "n1"), [completion!], gone("n1", "x"));
-  expect(found[0]!.example).toMatch(/had completed\. This was after the end of the kill/);
+  expect(found[0]!.example).toMatchInlineSnapshot(
+    `"Client 0 read x = nil from n1 after client 0's write of 1 had completed. This was after the end of the kill at 0.001 s (n1 down)."`,
+  );
 });
 
 test("a partition is not named for an element that was missing before it began", () => {
@@ -134,8 +136,8 @@ test("an outage whose keys were taken over is named, although its node answered 
     return `${found!.example} ${found!.circumstances}`;
   };
 
-  expect(tell("takenOver")).toMatch(
-    /\(n3 paused\)\..* follows a takeover from n3 \(paused at 1\.0\sms\)/,
+  expect(tell("takenOver")).toMatchInlineSnapshot(
+    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the pause at 0.000 s (n3 paused). It affects 1 read. It was first seen at 6.0 ms. The example follows a takeover from n3 (paused at 1.0 ms). Only n2 returned old values."`,
   );
   expect(tell("atOnce")).not.toContain("takeover");
 });
@@ -161,14 +163,16 @@ const lagging = (key: string): Events =>
 
 test("stale reads at followers are one finding, which comes before any fault and says that the leader was right", () => {
   const { found } = explain(mark("leader", "n1"), trial("no fault"), lagging("x"), lagging("y"));
-  expect(found).toMatchObject([
+  expect(found).toMatchObject([{ pattern: "stale read" }]);
+  const { title, meaning, circumstances, holds } = found[0]!;
+  expect({ title, meaning, circumstances, holds }).toMatchInlineSnapshot(`
     {
-      title: "reads returned old values",
-      meaning: expect.stringMatching(/^Stale read \(not linearizable\)/),
-      circumstances: expect.stringMatching(/ 2 reads.* 5\.0\sms, before any fault.*Only n2 /),
-      holds: "The 2 reads at n1 were linearizable.",
-    },
-  ]);
+      "circumstances": "It affects 2 reads. It was first seen at 5.0 ms, before any fault. Only n2 returned old values.",
+      "holds": "The 2 reads at n1 were linearizable.",
+      "meaning": "Stale read (not linearizable): a read misses a write that had completed before it began.",
+      "title": "reads returned old values",
+    }
+  `);
 });
 
 test("a race is said to come before any fault only if it did, since a fault may have lasting effects", () => {
@@ -176,13 +180,17 @@ test("a race is said to come before any fault only if it did, since a fault may 
   const control = [trial("no fault"), lagging("y")];
 
   const [before] = explain(...control, ...cutOff).found;
-  expect(before!.example).toBe(
-    "Client 0 read y = nil from n2 after client 0's write of 1 had completed.",
+  expect(before!.example).toMatchInlineSnapshot(
+    `"Client 0 read y = nil from n2 after client 0's write of 1 had completed."`,
   );
-  expect(before!.circumstances).toContain("ms, before any fault.");
+  expect(before!.circumstances).toMatchInlineSnapshot(
+    `"It affects 2 reads. It was first seen at 4.0 ms, before any fault. Only n2 returned old values."`,
+  );
 
   const [after] = explain(...cutOff, ...control).found;
-  expect(after!.circumstances).toContain('in the trial "n2 isolated", and later in "no fault".');
+  expect(after!.circumstances).toMatchInlineSnapshot(
+    `"It affects 2 reads. It was first seen at 5.0 ms in the trial "n2 isolated", and later in "no fault". Only n2 returned old values."`,
+  );
 
   const [alone] = explain(
     ...cutOff,
@@ -190,7 +198,9 @@ test("a race is said to come before any fault only if it did, since a fault may 
     write("n1", "y", 1),
     read("n2", "y", 1),
   ).found;
-  expect(alone!.example).toContain('Faults in that time: the partition "n2 isolated"');
+  expect(alone!.example).toMatchInlineSnapshot(
+    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the partition "n2 isolated" (n2 cut off)."`,
+  );
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
 
@@ -211,9 +221,11 @@ test("a proof that spans several trials blames none of them, and names their fau
   };
   const overlap = [trial("n1 down"), hit("kill", "f1", "n1"), acquire!(1), acquire!(2)];
   const later = [trial("n1 paused"), hit("pause", "f2", "n1")];
-  expect(tell(...overlap, release!(1), ...later)).toContain('in the trial "n1 down"');
-  expect(tell(...overlap, ...later, release!(1))).toMatch(
-    /Faults in that time: the pause "n1 paused"\. $/,
+  expect(tell(...overlap, release!(1), ...later)).toMatchInlineSnapshot(
+    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. This was after the end of the kill "n1 down". It was seen at 8.0 ms in the trial "n1 down"."`,
+  );
+  expect(tell(...overlap, ...later, release!(1))).toMatchInlineSnapshot(
+    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. Faults in that time: the pause "n1 paused". "`,
   );
 });
 
@@ -245,7 +257,9 @@ test("a transaction that misses a write from many faults ago names the faults of
     missed,
   );
   expect(found).toHaveLength(1);
-  expect(found[0]!.example).toMatch(/time: the kill "n1 down" 3 times, the pause "n1 paused"\.$/);
+  expect(found[0]!.example).toMatchInlineSnapshot(
+    `"Client 0 read key x without 1, which it had written itself in an earlier transaction. Faults in that time: the kill "n1 down" 3 times, the pause "n1 paused"."`,
+  );
 });
 
 test("a loss comes before stale reads, and counts for the trial that acknowledged the write", () => {
@@ -271,10 +285,13 @@ test("a loss comes before stale reads, and counts for the trial that acknowledge
     mark("replicas", { outcome: "stalled", nodes: ["n1", "n2"] }),
   );
 
-  expect(found.map(({ pattern, circumstances }) => [pattern, circumstances])).toEqual([
-    ["lost write", expect.stringContaining('in the trial "all killed"')],
-    ["stale read", expect.stringContaining("before any fault.")],
-  ]);
+  expect(found.map(({ pattern }) => pattern)).toEqual(["lost write", "stale read"]);
+  expect(found.map(({ circumstances }) => circumstances)).toMatchInlineSnapshot(`
+    [
+      "It affects 1 write. It was first seen at 16 ms in the trial "all killed".",
+      "It affects 3 reads. It was seen at 5.0 ms, before any fault.",
+    ]
+  `);
   expect(table).toMatch(/lost writes.*\nno fault +1 +1 .*\nall killed +2 +none /);
 });
 

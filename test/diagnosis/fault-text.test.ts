@@ -86,12 +86,12 @@ test("the description includes skipped nodes, the leader and the event that it f
     skipped: ["n2 is gone already"],
     damage: { kind: "torn" },
   };
-  expect(describeRecordedFault("damage", { ...record, after: "write" })).toBe(
-    "SIGKILL n1, last write torn; right after an acknowledged write; n1 was the leader; skipped: n2 is gone already",
+  expect(describeRecordedFault("damage", { ...record, after: "write" })).toMatchInlineSnapshot(
+    `"SIGKILL n1, last write torn; right after an acknowledged write; n1 was the leader; skipped: n2 is gone already"`,
   );
-  expect(describeRecordedFault("wipe", { nothing: "unsupported: n1 is gone" })).toBe(
-    "not injected: unsupported: n1 is gone",
-  );
+  expect(
+    describeRecordedFault("wipe", { nothing: "unsupported: n1 is gone" }),
+  ).toMatchInlineSnapshot(`"not injected: unsupported: n1 is gone"`);
 });
 
 test("an unknown kind is described by its fields", () => {

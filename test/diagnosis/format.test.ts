@@ -110,36 +110,38 @@ const partition = (grudge: { readonly [receiver: string]: readonly string[] }): 
   describeFault({ f: "partition", pattern: "halves", grudge });
 
 test("a partition is described by the nodes that are cut off, and mutual cuts are listed once", () => {
-  expect(partition({ n3: ["n2", "n1"], n1: ["n3"], n2: ["n3"], n4: [] })).toBe(
-    "halves: n3 cut off from n1 and n2, both ways",
+  expect(partition({ n3: ["n2", "n1"], n1: ["n3"], n2: ["n3"], n4: [] })).toMatchInlineSnapshot(
+    `"halves: n3 cut off from n1 and n2, both ways"`,
   );
   expect(
     partition({ n1: ["n3", "n4"], n2: ["n4", "n3"], n3: ["n1", "n2"], n4: ["n1", "n2"] }),
-  ).toBe("halves: n1 and n2 cut off from n3 and n4, both ways");
-  expect(partition({ n1: ["n3"], n2: ["n3"] })).toBe("halves: n1 and n2 do not hear n3");
-  expect(partition({ n1: ["n10", "n9"], n9: ["n1"] })).toBe(
-    "halves: n1 does not hear n9 and n10; n9 does not hear n1",
+  ).toMatchInlineSnapshot(`"halves: n1 and n2 cut off from n3 and n4, both ways"`);
+  expect(partition({ n1: ["n3"], n2: ["n3"] })).toMatchInlineSnapshot(
+    `"halves: n1 and n2 do not hear n3"`,
+  );
+  expect(partition({ n1: ["n10", "n9"], n9: ["n1"] })).toMatchInlineSnapshot(
+    `"halves: n1 does not hear n9 and n10; n9 does not hear n1"`,
   );
 });
 
 test("the record of a fault is described like its plan", () => {
   expect(describeFault({ f: "pause", who: "leader" })).toBe("SIGSTOP the leader");
-  expect(describeRecordedFault("pause", { nodes: ["n2"], leader: "n2" })).toBe(
-    "SIGSTOP n2; n2 was the leader",
+  expect(describeRecordedFault("pause", { nodes: ["n2"], leader: "n2" })).toMatchInlineSnapshot(
+    `"SIGSTOP n2; n2 was the leader"`,
   );
   expect(
     describeRecordedFault("partition", { pattern: "one", grudge: { n1: ["n2"], n2: ["n1"] } }),
-  ).toBe("one: n1 cut off from n2, both ways");
+  ).toMatchInlineSnapshot(`"one: n1 cut off from n2, both ways"`);
   expect(
     describeRecordedFault("delay", {
       links: [{ from: "n1", to: "n2" }],
       latencyMs: 20,
       jitterMs: 5,
     }),
-  ).toBe("1 link delayed by 20 ± 5 ms");
-  expect(describeRecordedFault("kill", { nothing: "unsupported: n3 cannot be killed" })).toBe(
-    "not injected: unsupported: n3 cannot be killed",
-  );
+  ).toMatchInlineSnapshot(`"1 link delayed by 20 ± 5 ms"`);
+  expect(
+    describeRecordedFault("kill", { nothing: "unsupported: n3 cannot be killed" }),
+  ).toMatchInlineSnapshot(`"not injected: unsupported: n3 cannot be killed"`);
   expect(describeRecordedFault("clock", { skewMs: 250 })).toBe("skewMs: 250");
 });
 
@@ -165,9 +167,11 @@ test("a quorum of all followers is called synchronous, of none asynchronous", ()
   const descriptions = [0, 2, 4].map((writeQuorum) =>
     describeProtocol({ ...leader, writeQuorum }, 5),
   );
-  expect(descriptions.map((description) => description[1])).toEqual([
-    "a write waits for no follower (asynchronous)",
-    "a write waits for 2 of 4 followers",
-    "a write waits for all 4 followers (synchronous)",
-  ]);
+  expect(descriptions.map((description) => description[1])).toMatchInlineSnapshot(`
+    [
+      "a write waits for no follower (asynchronous)",
+      "a write waits for 2 of 4 followers",
+      "a write waits for all 4 followers (synchronous)",
+    ]
+  `);
 });

@@ -16,15 +16,17 @@ const staleReadAfter = (...names: readonly string[]): string =>
 test("they are not counted as faults", () => {
   const count = (...names: readonly string[]): string =>
     checkTested(loadHistory(staleReadAfter(...names)).history).because;
-  expect(count("stop-node", "start-node")).toContain(
-    "unknown; the nemesis logged stop-node and start-node",
+  expect(count("stop-node", "start-node")).toMatchInlineSnapshot(
+    `"3 operations succeeded, 0 failed, 0 unknown; the nemesis logged stop-node and start-node, which kvtest does not interpret."`,
   );
   expect(count("kill", "wobble")).toContain("3 operations ran during 1 fault");
 });
 
 test("a violation names all that the nemesis did before it", () => {
   const { violations } = diagnose(checkHistory(staleReadAfter("start-partition", "heal-network")));
-  expect(violations[0]!.violation.circumstances).toContain("logged partition and heal-network");
+  expect(violations[0]!.violation.circumstances).toMatchInlineSnapshot(
+    `"It affects 1 read. Earlier, the nemesis logged partition and heal-network; kvtest does not know in what state that left the cluster."`,
+  );
 });
 
 test.each(["jsonl", "edn"] as const)("they stay uninterpreted in %s", (format) => {

@@ -91,13 +91,13 @@ test.each([
 );
 
 test.each([
-  ["enqueue 1; dequeue 1; dequeue 1", "dequeue returned 1 and client 0's dequeue returned 1, but"],
-  ["txn [[:write :y 1]]; txn [[:read :y nil]]", "but client 0's txn read y = nil."],
-  [`put [:a 1]; delete [:a nil]; ${SCAN} {:a 1}`, "after client 0's delete had"],
-  [`put [:a 1]; ${SCAN} {}`, "lacks one that had been inserted before"],
-])("the sentences name the operations as they were: %s", (picture, words) => {
+  "enqueue 1; dequeue 1; dequeue 1",
+  "txn [[:write :y 1]]; txn [[:read :y nil]]",
+  `put [:a 1]; delete [:a nil]; ${SCAN} {:a 1}`,
+  `put [:a 1]; ${SCAN} {}`,
+])("the sentences name the operations as they were: %s", (picture) => {
   const violation = findViolation(picture);
-  expect(describeExample(violation) + describeRest(violation)).toContain(words);
+  expect(describeExample(violation) + describeRest(violation)).toMatchSnapshot();
 });
 
 const named = (name: string) => ({ workload: { name } });

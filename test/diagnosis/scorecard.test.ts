@@ -20,14 +20,40 @@ test("registers have four rows, and what was not measured is a question mark wit
     expectedChecks: ["linearizable"],
   });
 
-  expect(rows.map((row) => [row.name, row.answer, row.detail, row.status, row.isExpected])).toEqual(
+  expect(
+    rows.map((row) => [row.name, row.answer, row.detail, row.status, row.isExpected]),
+  ).toMatchInlineSnapshot(`
     [
-      ["linearizable", "no", "It took 1.5 s", "invalid", true],
-      ["stale reads", "3", "of 9 reads", "invalid", false],
-      ["lost writes", "?", "the final state is not known", "unknown", false],
-      ["converges", "?", "it was not checked", "unknown", false],
-    ],
-  );
+      [
+        "linearizable",
+        "no",
+        "It took 1.5 s",
+        "invalid",
+        true,
+      ],
+      [
+        "stale reads",
+        "3",
+        "of 9 reads",
+        "invalid",
+        false,
+      ],
+      [
+        "lost writes",
+        "?",
+        "the final state is not known",
+        "unknown",
+        false,
+      ],
+      [
+        "converges",
+        "?",
+        "it was not checked",
+        "unknown",
+        false,
+      ],
+    ]
+  `);
 });
 
 test("other workloads have their own row, and those that were measured or expected", () => {
@@ -79,7 +105,7 @@ test("an answer that an idle run leaves open says what it needs", () => {
   const idle = check("tested", "unknown", { details: { okReads: 0 } });
   const [row] = score([check("set", "valid"), idle], { status: "unknown" });
 
-  expect(row!.detail).toBe("that needs successful reads and writes");
+  expect(row!.detail).toMatchInlineSnapshot(`"that needs successful reads and writes"`);
 });
 
 test("a yes explains the property, a no the defect, and a question mark gives only its reason", () => {
@@ -89,7 +115,7 @@ test("a yes explains the property, a no the defect, and a question mark gives on
   expect(explain("valid", { details: { counterexamples: [] } })).toContain("single copy");
   expect(
     explain("invalid", { details: { counterexamples: [{ pattern: "stale read" }] } }),
-  ).toContain("misses a write");
+  ).toMatchInlineSnapshot(`"a read misses a write that had completed before it began"`);
   expect(explain("unknown", { row: { count: 0, detail: "of 9 reads" } })).toBe("It took 1.5 s");
 });
 

@@ -264,7 +264,7 @@ test("the availability of a trial without requests is open", () => {
     more: note("trial", { name: "c" }),
   })!;
 
-  expect(rows[2]!.available).toBe("? (too few requests; raise --rate)");
+  expect(rows[2]!.available).toMatchInlineSnapshot(`"? (too few requests; raise --rate)"`);
 });
 
 const withAvailability = (...answers: string[]): TrialTable => ({
@@ -278,8 +278,8 @@ test("availability has a column if it was measured in any trial", () => {
 
 test("a walk is explained under a table that has it", () => {
   const rows = [{ name: "walk", trial: "walk", cells: [], available: "yes" }];
-  expect(explainTable({ columns: [], rows })).toBe(
-    "walk: many outages in a row, with few requests",
+  expect(explainTable({ columns: [], rows })).toMatchInlineSnapshot(
+    `"walk: many outages in a row, with few requests"`,
   );
 });
 
@@ -289,8 +289,8 @@ test("only the marks that a table has are explained", () => {
   const stopped = withAvailability("yes", "writes stop");
 
   expect(explain()).toBe("");
-  expect(explain(fresh("valid", [0, 9], [0, 0]))).toBe(
-    "* not required; ? the checks do not decide it for this trial",
+  expect(explain(fresh("valid", [0, 9], [0, 0]))).toMatchInlineSnapshot(
+    `"* not required; ? the checks do not decide it for this trial"`,
   );
   expect(explainTable(stopped)).toMatch(/^available: /);
   expect([explainTable(stopped, false), explainTable(withAvailability("yes"))]).toEqual(["", ""]);

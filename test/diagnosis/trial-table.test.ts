@@ -51,5 +51,7 @@ test("a row names each node that had the role, and says so if none was found", (
     { node: "n3", isConfirmed: true },
     { node: "n1", isConfirmed: false },
   ];
-  expect(tabulate(casts, [])?.trial).toBe("leader down (n2, n3, no leader was found)");
+  expect(tabulate(casts, [])?.trial).toMatchInlineSnapshot(
+    `"leader down (n2, n3, no leader was found)"`,
+  );
 });

@@ -138,13 +138,15 @@ const held = (to: string): RecordedMessage =>
 
 test("a stale read names the reader, the writer, and the partition that held the message", () => {
   const input = inputOf(historyOf(STALE, CUT), [REQUEST, held("n3")]);
-  expect(describe(input)).toEqual([
+  expect(describe(input)).toMatchInlineSnapshot(`
     [
-      "stale read",
-      "Client 8 read x = 4 from n3 after client 1's write of 1 had completed.",
-      "n3 had not received that write: the partition at 0.005 s held its replication message for 889 ms.",
-    ],
-  ]);
+      [
+        "stale read",
+        "Client 8 read x = 4 from n3 after client 1's write of 1 had completed.",
+        "n3 had not received that write: the partition at 0.005 s held its replication message for 889 ms.",
+      ],
+    ]
+  `);
   const [first] = describeViolations(input);
   expect(first?.violation).toMatchObject({
     key: "x",
@@ -165,7 +167,7 @@ test("a stale read names the reader, the writer, and the partition that held the
 test("without that message, the report only names the fault", () => {
   for (const messages of [[], [REQUEST], [held("n3")], [REQUEST, held("n2")]]) {
     const [[, , why] = []] = describe(inputOf(historyOf(STALE, CUT), messages));
-    expect(why).toBe("Faults in that time: the partition at 0.005 s.");
+    expect(why).toMatchInlineSnapshot(`"Faults in that time: the partition at 0.005 s."`);
   }
 });
 
@@ -191,12 +193,12 @@ test("a kill that made the node miss writes is named, and a partition without ef
   const calls = [...STALE, [2, "n1", "read", 1, 30, 32]] as const;
   const killed = [kill("begin", 1.6, { nodes: ["n3"] }), kill("end", 3.5, { effective: true })];
   expect(describe(inputOf(historyOf(calls, idle)))[0]?.[2]).toBe("");
-  expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toBe(
-    "Faults in that time: the kill at 0.000 s (n3 down).",
+  expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toMatchInlineSnapshot(
+    `"Faults in that time: the kill at 0.000 s (n3 down)."`,
   );
   const both = killed.with(0, kill("begin", 1.6, { nodes: ["n2", "n3"] }));
-  expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toBe(
-    "Faults in that time: the kill at event 1.6 (n2 and n3 down).",
+  expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toMatchInlineSnapshot(
+    `"Faults in that time: the kill at event 1.6 (n2 and n3 down)."`,
   );
 });
 
@@ -243,10 +245,12 @@ test("two compare-and-sets that both succeeded are no stale read", () => {
       [3, "n1", "read", 2, 6, 7],
     ]),
   );
-  expect(describe(input)[0]?.slice(0, 2)).toEqual([
-    "no order",
-    "Key x: client 3 read 2 after client 3's cas from 2 to 0 had overwritten 2.",
-  ]);
+  expect(describe(input)[0]?.slice(0, 2)).toMatchInlineSnapshot(`
+    [
+      "no order",
+      "Key x: client 3 read 2 after client 3's cas from 2 to 0 had overwritten 2.",
+    ]
+  `);
   expect(describeViolations(input)[0]?.violation.operations).toEqual([0, 2, 6]);
 });
 
@@ -281,7 +285,9 @@ test("a key is also given by its name in the database", () => {
   const input = inputOf(historyOf(STALE));
   const config = { ...CONFIG, database: { ...CONFIG.database, keyPrefix: "kvtest1" } };
   const [found] = describeViolations({ ...input, config });
-  expect(found!.violation.circumstances).toContain("The database's name for key x is kvtest1x.");
+  expect(found!.violation.circumstances).toMatchInlineSnapshot(
+    `"It affects 1 read. The database's name for key x is kvtest1x."`,
+  );
 });
 
 /** Each line is an event: the client, its type, and the micro-operations. */
@@ -317,10 +323,12 @@ test("a lost update of a deleted key is called a lost update", () => {
   const before = [...alone(0, ["w", "x", 1]), ...alone(0, ["w", "x", null])];
   expect(
     describeTransactions("strict-serializable", ...before, one![0], other![0], one![1], other![1]),
-  ).toEqual([
-    "lost update",
-    "Client 2 and client 3 ran overlapping transactions, and each missed a write of the other.",
-  ]);
+  ).toMatchInlineSnapshot(`
+    [
+      "lost update",
+      "Client 2 and client 3 ran overlapping transactions, and each missed a write of the other.",
+    ]
+  `);
 });
 
 test("the steps of a history without times are in the order of its events", () => {
@@ -352,8 +360,8 @@ test("transactions that ran one after the other are not said to overlap", () => 
     ...alone(1, ["r", "x", null], ["w", "y", 1]),
     ...alone(2, ["r", "y", null], ["w", "x", 1]),
   ];
-  expect(describeTransactions("serializable", ...events)?.[1]).toBe(
-    "Client 1 and client 2 ran two transactions, and each missed a write of the other.",
+  expect(describeTransactions("serializable", ...events)?.[1]).toMatchInlineSnapshot(
+    `"Client 1 and client 2 ran two transactions, and each missed a write of the other."`,
   );
 });
 
@@ -368,11 +376,11 @@ test("a transaction that missed a write in progress is no stale read", () => {
 test("the description of write skew names the clients and the writes that they missed", () => {
   const [[pattern, what, why] = []] = describe(brokenRun("G2-item"));
   expect(pattern).toBe("write skew");
-  expect(what).toMatch(
-    /^Client \d+ and client \d+ ran overlapping transactions, and each missed a write of the other\.$/,
+  expect(what).toMatchInlineSnapshot(
+    `"Client 1 and client 2 ran overlapping transactions, and each missed a write of the other."`,
   );
-  expect(why).toMatch(
-    /^Client \d+ read key \S+ without \S+, which client \d+ wrote; client \d+ read /,
+  expect(why).toMatchInlineSnapshot(
+    `"Client 1 read key y without 2, which client 2 wrote; client 2 read key x without 2, which client 1 wrote."`,
   );
 });
 

@@ -63,10 +63,19 @@ test.each([
     ]),
   ],
 ])("a small %s file that unpacks to gigabytes is rejected early", async (_, bytes) => {
-  expect(await readHistoryFile(file("history", bytes), {})).toMatchObject({
-    ok: false,
-    problems: [
-      { line: 0, message: expect.stringContaining("unpacks to more than 200 times its size") },
-    ],
-  });
+  const read = await readHistoryFile(file("history", bytes), {});
+  expect(read).toMatchObject({ ok: false, problems: [{ line: 0 }] });
+  expect(read).toMatchInlineSnapshot(`
+    {
+      "format": null,
+      "ok": false,
+      "problemCount": 1,
+      "problems": [
+        {
+          "line": 0,
+          "message": "cannot be read: it unpacks to more than 200 times its size, which no history does",
+        },
+      ],
+    }
+  `);
 });

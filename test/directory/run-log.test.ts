@@ -72,11 +72,19 @@ test("faults and facts of the history are logged, but no operations", () => {
   history.fault({ id: "f1", f: "kill", phase: "end", value: { effective: false } });
 
   expect(readLines(dir)).toMatchObject([
-    { msg: "the fault f1 (kill) begins", value: { nodes: ["n1"] } },
-    { msg: "the known leader changed", value: "n2", level: "info" },
-    { msg: "a timer of kvtest was late", level: "warn" },
-    { msg: "the fault f1 (kill) ends without an effect", level: "warn" },
+    { value: { nodes: ["n1"] } },
+    { value: "n2", level: "info" },
+    { level: "warn" },
+    { level: "warn" },
   ]);
+  expect(readLines(dir).map(({ msg }) => msg)).toMatchInlineSnapshot(`
+    [
+      "the fault f1 (kill) begins",
+      "the known leader changed",
+      "a timer of kvtest was late",
+      "the fault f1 (kill) ends without an effect",
+    ]
+  `);
 });
 
 async function logCommands(work: (log: RunLog["log"]) => Promise<unknown>) {

@@ -270,7 +270,9 @@ test("the page highlights the key and the value but no longer ones, and escapes 
   const { markup } = renderTrace(trace, { lanes: { trials: [], states: [] }, faults: [] });
 
   expect(markup).toContain("&lt;b&gt;<mark>k.1</mark> k.12 kx1 <mark>5</mark> 15");
-  expect(markup).toContain("1 line with the <mark>key or a value</mark>.");
+  expect(/class="note">(.*?)<\/p>/.exec(markup)![1]).toMatchInlineSnapshot(
+    `"From the logs: 1 line with the <mark>key or a value</mark>. A line has the time at which kvtest saw it, usually within 20 ms."`,
+  );
   expect(markup).toContain("Show 1 other line");
 });
 
@@ -278,10 +280,16 @@ test("the page says why it has no log lines", () => {
   const requests = traceViolation(violation, source);
   const surroundings = { lanes: { trials: [], states: [] }, faults: [] };
 
-  expect(renderTrace(requests, surroundings).markup).toContain("kvtest saw no log line");
-  expect(renderTrace(requests, { ...surroundings, isAttached: true }).markup).toContain(
-    "kvtest did not start these nodes",
+  expect(
+    /class="note">(.*?)<\/p>/.exec(renderTrace(requests, surroundings).markup)![1],
+  ).toMatchInlineSnapshot(
+    `"kvtest saw no log line of the nodes involved at that time. It reads their standard output and error, which a program may buffer."`,
   );
+  expect(
+    /class="note">(.*?)<\/p>/.exec(
+      renderTrace(requests, { ...surroundings, isAttached: true }).markup,
+    )![1],
+  ).toMatchInlineSnapshot(`"kvtest did not start these nodes, so it has none of their log lines."`);
 });
 
 test("the page shows between the lines who led and which links were cut", () => {

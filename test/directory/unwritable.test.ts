@@ -17,7 +17,14 @@ test("a run that cannot write its history has no verdict, and names the file and
     },
   );
   expect([exitCode, stdout]).toEqual([254, ""]);
-  expect(stderr).toMatch(
-    /cannot write runs\/.*history\.jsonl, so the run has no verdict:\s.*--out/,
-  );
+  expect(
+    stderr
+      .split("\n")
+      .slice(-2)
+      .join("\n")
+      .replace(/runs\/[^/]+/, "<run>"),
+  ).toMatchInlineSnapshot(`
+    "kvtest: cannot write <run>/history.jsonl, so the run has no verdict:
+      EFBIG: file too large, write (free some space, or choose another disk with --out)"
+  `);
 });

@@ -14,6 +14,7 @@ import type { PageSummary } from "../../src/report/page-summary.js";
 import { renderExperimentPage } from "../../src/report/runs-page.js";
 import { updateIndex, updateIndexAbove } from "../../src/directory/update-index.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
+import { hideFolders } from "../wording.js";
 
 const readIndex = (out: string): string => readFileSync(join(out, "index.html"), "utf8");
 const linksOf = (page: string) => [...page.matchAll(/<a href="([^"]*)"/g)].map(([, link]) => link);
@@ -179,8 +180,10 @@ test("names and texts of a run are escaped, and a link in place of the index is 
 test("another page of that name is kept, with a warning", () => {
   const out = freshDir();
   writeFileSync(join(out, "index.html"), "mine");
-  expect(update(out)).toEqual([
-    `${join(out, "index.html")} was not written: another page has this name`,
-  ]);
+  expect(update(out).map(hideFolders)).toMatchInlineSnapshot(`
+    [
+      "<dir>/index.html was not written: another page has this name",
+    ]
+  `);
   expect(readIndex(out)).toBe("mine");
 });

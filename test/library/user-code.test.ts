@@ -45,7 +45,10 @@ test("a model that takes the value of a read for its result ends the run without
     { out: freshDir() },
   );
   await expect(running).rejects.toThrow(UsageError);
-  await expect(running).rejects.toThrow("looks for the result of read in op.value");
+  await expect(running).rejects.toThrowErrorMatchingInlineSnapshot(`
+    [UsageError: the test has a mistake, so the database was not judged:
+      the model cell looks for the result of read in op.value, which is its argument (null): use op.result (3)]
+  `);
 });
 
 test("a fault of a user that has no effect makes the run unknown", async () => {
@@ -95,9 +98,12 @@ test("a checker of a user cannot take the place of a built-in one", async () => 
     ...stale,
     workload: { ...workloads.register(), checkers: [passing(name)] },
   });
-  await expect(runTest(extend("linearizable"), { out: freshDir() })).rejects.toThrow(
-    "kvtest has this name",
-  );
+  await expect(
+    runTest(extend("linearizable"), { out: freshDir() }),
+  ).rejects.toThrowErrorMatchingInlineSnapshot(`
+    [UsageError: invalid test:
+      invalid value for checkers: "linearizable" (a checker of kvtest has this name; expected another, as in { ...checker, name: "mine" })]
+  `);
   expect((await runTest(extend("mine"), { out: freshDir() })).verdict.status).toBe("invalid");
 });
 
@@ -138,23 +144,21 @@ test.each([
 });
 
 test.each([
-  [
-    "returns nothing",
-    () => undefined,
-    "client returned undefined (expected an object with methods",
-  ],
-  ["is async", () => Promise.resolve({}), "client returned a promise"],
-])("a function for the client that %s is refused", async (_, client, problem) => {
+  ["returns nothing", () => undefined],
+  ["is async", () => Promise.resolve({})],
+])("a function for the client that %s is refused", async (_, client) => {
   const database = { name: "mine", start: { command: "node" }, client };
-  await expect(runTest({ database } as unknown as Test, { out: freshDir() })).rejects.toThrow(
-    problem,
-  );
+  await expect(
+    runTest({ database } as unknown as Test, { out: freshDir() }),
+  ).rejects.toThrowErrorMatchingSnapshot();
 });
 
 test("a run that is not awaited is a type error, and the matcher says what is missing", async () => {
   const running = runTest(SIMULATED, { out: freshDir() });
   // @ts-expect-error: the await is missing
-  expect(() => expect(running).toBeValid()).toThrow("an await is missing");
+  expect(() => expect(running).toBeValid()).toThrowErrorMatchingInlineSnapshot(
+    `[TypeError: the matcher got a promise: an await is missing, as in expect(await runTest(test))]`,
+  );
   await expect(running).resolves.toBeValid();
 });
 

@@ -12,14 +12,14 @@ test("a parsed message has the text of its line, without the message id", () => 
 });
 
 test.each([
-  ["starting", /^not JSON: /],
-  ["[1]", /^not a JSON object$/],
-  ['{"dest":"n1","body":{}}', /^"src" is missing \(expected the name of the sender\)$/],
-  ['{"src":null,"dest":"n1","body":{}}', /^"src" is null \(expected/],
-  ['{"src":"n1","dest":"n2","body":"hello"}', /^"body" is "hello" \(expected an object\)$/],
-])("%s is rejected with a reason", (line, why) => {
+  "starting",
+  "[1]",
+  '{"dest":"n1","body":{}}',
+  '{"src":null,"dest":"n1","body":{}}',
+  '{"src":"n1","dest":"n2","body":"hello"}',
+])("%s is rejected with a reason", (line) => {
   const parsed = parseLine(line);
-  expect(parsed.ok ? "" : parsed.problem).toMatch(why);
+  expect((parsed.ok ? "" : parsed.problem).replace(/Unexpected token.*/, "…")).toMatchSnapshot();
 });
 
 test("64-bit integers become strings instead of being rounded, and other values do not change", () => {

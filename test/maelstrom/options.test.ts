@@ -4,6 +4,7 @@ import { planTest } from "../../src/config/plan.js";
 import { createMaelstromDatabase } from "../../src/maelstrom/create-database.js";
 import { translateMaelstromOptions } from "../../src/maelstrom/options.js";
 import type { Given } from "../../src/option.js";
+import { shortenLists } from "../wording.js";
 
 function plan(flags: Given) {
   const problems: string[] = [];
@@ -56,15 +57,19 @@ test("all invalid options are reported together", () => {
     consistencyModels: "strong",
     availability: "2",
   });
-  expect(problems.map((problem) => problem.replace(/(: "[^"]*").*/, "$1"))).toEqual([
-    'invalid value for --node-count: "0"',
-    "--bin is missing (expected the program of a node, such as --bin ./echo.py)",
-    'invalid value for --availability: "2"',
-    expect.stringContaining("--consistency-models: "),
-    'invalid value for --concurrency: "n2"',
-    'invalid value for --workload: "echoes"',
-    'invalid value for --nemesis: "earthquake"',
-  ]);
+  expect(
+    problems.map((problem) => problem.replace(/(: "[^"]*").*/, "$1")).map(shortenLists),
+  ).toMatchInlineSnapshot(`
+    [
+      "invalid value for --node-count: "0"",
+      "--bin is missing (expected the program of a node, such as --bin ./echo.py)",
+      "invalid value for --availability: "2"",
+      "--consistency-models: strong: unknown isolation level (expected one of read-uncommitted, strong-session-read-uncommitted, strong-read-uncommitted, …, strict-serializable)",
+      "invalid value for --concurrency: "n2"",
+      "invalid value for --workload: "echoes"",
+      "invalid value for --nemesis: "earthquake"",
+    ]
+  `);
 });
 
 test.each([

@@ -35,12 +35,22 @@ test("a removed member rejoins, and an added one leaves again", async () => {
 
 test("impossible membership changes are reported as unsupported", async () => {
   const { system } = createSystem("n1");
-  expect(await createInjector(system).inject({ f: "remove", who: ["n9"] })).toMatchObject({
-    why: "n9: not a member",
-  });
-  expect(await createInjector(system).inject({ f: "add", who: ["n1"] })).toMatchObject({
-    why: "n1: already a member",
-  });
+  const result = await createInjector(system).inject({ f: "remove", who: ["n9"] });
+  expect(result).toMatchObject({});
+  expect(result).toMatchInlineSnapshot(`
+    {
+      "kind": "unsupported",
+      "why": "n9: not a member",
+    }
+  `);
+  const outcome = await createInjector(system).inject({ f: "add", who: ["n1"] });
+  expect(outcome).toMatchObject({});
+  expect(outcome).toMatchInlineSnapshot(`
+    {
+      "kind": "unsupported",
+      "why": "n1: already a member",
+    }
+  `);
   expect(await createInjector({ targets: [] }).inject({ f: "add", who: ["n1"] })).toMatchObject({
     kind: "unsupported",
   });

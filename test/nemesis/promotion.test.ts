@@ -57,10 +57,14 @@ test("impossible promotions are reported as unsupported, and change nothing", as
   });
   expect(system.current).toBe("n1");
   const without: System = { targets: [], leader: async () => "n1" };
-  expect(await createInjector(without).inject({ f: "promote", who: ["n2"] })).toEqual({
-    kind: "unsupported",
-    why: "the system cannot change its leader",
-  });
+  const result = await createInjector(without).inject({ f: "promote", who: ["n2"] });
+  expect(result).toEqual({ kind: "unsupported", why: expect.any(String) });
+  expect(result).toMatchInlineSnapshot(`
+    {
+      "kind": "unsupported",
+      "why": "the system cannot change its leader",
+    }
+  `);
 });
 
 test("a drawn promotion lists all nodes in its own order, because the leader is not known yet", () => {

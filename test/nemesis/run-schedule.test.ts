@@ -70,10 +70,13 @@ test("nodes that cannot be restarted are not killed", async () => {
     f: "kill",
     who: ["n1"],
   });
-  expect(injected).toEqual({
-    kind: "unsupported",
-    why: 'n1 does not support "start", so the fault could not be undone',
-  });
+  expect(injected).toEqual({ kind: "unsupported", why: expect.any(String) });
+  expect(injected).toMatchInlineSnapshot(`
+    {
+      "kind": "unsupported",
+      "why": "n1 does not support "start", so the fault could not be undone",
+    }
+  `);
   expect(kills).toBe(0);
   expect(await createInjector({ targets: [] }).inject(partition)).toMatchObject({
     kind: "unsupported",
@@ -119,9 +122,11 @@ test("a kill after a write follows the first acknowledgement after its time, and
     "1300 start",
     "1300 end",
   ]);
-  expect(await traceKill({ after: "write" }, [50])).toEqual([
-    "no write was acknowledged before the run ended",
-  ]);
+  expect(await traceKill({ after: "write" }, [50])).toMatchInlineSnapshot(`
+    [
+      "no write was acknowledged before the run ended",
+    ]
+  `);
 });
 
 test("a kill with a limited wait ends on time, and says whether it followed a write", async () => {
@@ -157,10 +162,10 @@ test("no node goes down during a change of members that takes longer than planne
     onEvent: ({ id, phase }) => phase === "begin" && events.push(`${id} ${time.nowMs()}`),
   });
   const { outcomes } = await time.advanceUntil(running);
-  expect(outcomes[1]).toMatchObject({
-    begun: false,
-    evidence: "skipped: the change of members f1 has not ended",
-  });
+  expect(outcomes[1]).toMatchObject({ begun: false });
+  expect(outcomes[1]!.evidence).toMatchInlineSnapshot(
+    `"skipped: the change of members f1 has not ended"`,
+  );
   expect(events).toEqual(["f2 300", "f3 400", "f1 1000", "f4 1000"]);
 });
 

@@ -8,6 +8,7 @@ import { findStatedFailover } from "../../src/core/database.js";
 import { listFaults, dropRepeated, listWaits, estimateDuration } from "../../src/core/trial.js";
 import { listKnownFaults, listProblems, planReference, unfoldPlan } from "../config/plan-test.js";
 import { drawIntervals } from "../../src/maelstrom/schedule.js";
+import { shortenLists } from "../wording.js";
 
 /** The trials of a run whose baseline has this leader, besides the measurement. */
 function unfold(planned: PlannedTest, leader: string | null = null, ms: number | null = 1000) {
@@ -57,11 +58,9 @@ test.each(["0.5s", "3s", "15s", "5m"])(
 
 test("trials that did not begin are listed, and time that is left gets drawn faults", async () => {
   const short = await unfoldPlan(planReference({ nemesis: "partition" }));
-  expect(short.untested).toContainEqual({
-    what: "long partition of leader",
-    why: "no time; add --trials all",
-    isOptIn: true,
-  });
+  const skipped = short.untested.find(({ what }) => what === "long partition of leader")!;
+  expect(skipped.isOptIn).toBe(true);
+  expect(skipped.why).toMatchInlineSnapshot(`"no time; add --trials all"`);
 
   const long = await unfoldPlan(planReference({ nemesis: "partition", timeLimit: "2m" }));
   expect([long.untested, long.trials.at(-1)!.name]).toEqual([[], "partition"]);
@@ -91,8 +90,8 @@ test("without a leader, the whole plan hits every node, and says which faults th
   }
   expect([names[0], names.at(-1)]).toEqual(["no fault", "restart after many writes"]);
   expect(names.filter((name) => name === "all nodes killed")).toHaveLength(3);
-  expect(listUntested(planned)).toContain(
-    "power-failure: list them under `survives` in the definition",
+  expect(listUntested(planned)[0]).toMatchInlineSnapshot(
+    `"power-failure: list them under \`survives\` in the definition"`,
   );
   expect(planned.test.workload.name).toBe("unique-register");
 });
@@ -105,9 +104,9 @@ test("a store that keeps its data in memory never loses more than a minority", a
     );
     expect(new Set(killed).size).toBeLessThan(2);
   }
-  expect(listUntested(planned)).toContain(
-    "all nodes killed: the definition lists it under `withoutFaults`",
-  );
+  expect(
+    listUntested(planned).find((line) => line.startsWith("all nodes killed")),
+  ).toMatchInlineSnapshot(`"all nodes killed: the definition lists it under \`withoutFaults\`"`);
 });
 
 test("a single node gets only the trials that need no other", async () => {
@@ -131,14 +130,11 @@ test("users choose trials by name, and leave some out", () => {
 });
 
 test.each([
-  [
-    { trials: "leeder" },
-    /^invalid value for --trials: "leeder" \(expected all, or a part of: no fault, leader isolated/,
-  ],
-  [{ trials: "not all" }, /^--trials not all leaves no trial/],
-  [{ trials: "all", faults: "at 1s kill n1" }, /^--faults .* cannot be combined with --trials all/],
-])("%j is refused", (options, problem) => {
-  expect(listProblems(options)).toEqual(expect.arrayContaining([expect.stringMatching(problem)]));
+  { trials: "leeder" },
+  { trials: "not all" },
+  { trials: "all", faults: "at 1s kill n1" },
+])("%j is refused", (options) => {
+  expect(listProblems(options).map(shortenLists)).toMatchSnapshot();
 });
 
 test("with an interval, the faults are one trial, and a fault of each kind begins in every interval", () => {

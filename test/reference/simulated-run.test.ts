@@ -177,9 +177,15 @@ describe("kvtest run --simulate", () => {
     expect(refused.stderr).toContain("a simulated cluster supports");
     const incompatible = await run("--set", "fsync=off", "--network", "namespaces");
     expect(incompatible.exitCode).toBe(254);
-    expect(incompatible.stderr).toContain(
-      "--network namespaces cannot be combined with --simulate",
-    );
-    expect(incompatible.stderr).toContain("--set fsync=off cannot be combined with --simulate");
+    expect(incompatible.stderr).toMatchInlineSnapshot(`
+      "kvtest: invalid options:
+        --set fsync=off cannot be combined with --simulate (a simulated disk is always synced)
+        --network namespaces cannot be combined with --simulate (a simulated cluster has no network)"
+    `);
+    expect(incompatible.stderr).toMatchInlineSnapshot(`
+      "kvtest: invalid options:
+        --set fsync=off cannot be combined with --simulate (a simulated disk is always synced)
+        --network namespaces cannot be combined with --simulate (a simulated cluster has no network)"
+    `);
   });
 });

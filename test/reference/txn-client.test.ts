@@ -85,8 +85,9 @@ test("a transaction without a reply is indefinite, unless it is read-only", asyn
 
 test("an invalid reply leaves the transaction indefinite", async () => {
   const client = await clientOf({ ok: true, value: 7 });
-  expect(await client.invoke(write)).toMatchObject({
-    type: "info",
-    error: "crash: invalid reply 7 (expected a list of micro-operations)",
-  });
+  const result = await client.invoke(write);
+  expect(result.type).toBe("info");
+  expect(result.error).toMatchInlineSnapshot(
+    `"crash: invalid reply 7 (expected a list of micro-operations)"`,
+  );
 });

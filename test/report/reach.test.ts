@@ -11,8 +11,12 @@ test("a node that cannot send and one that cannot receive have different picture
 
   expect(mute).toEqual([{ left: ["a"], right: ["b", "c"], canSend: false, canReceive: true }]);
   expect(deaf).toEqual([{ left: ["a"], right: ["b", "c"], canSend: true, canReceive: false }]);
-  expect(drawCut(mute[0]!).markup).toContain("can receive from, but not send to");
-  expect(drawCut(deaf[0]!).markup).toContain("can send to, but not receive from");
+  expect(/aria-label="(.*?)"/.exec(drawCut(mute[0]!).markup)![1]).toMatchInlineSnapshot(
+    `"can receive from, but not send to"`,
+  );
+  expect(/aria-label="(.*?)"/.exec(drawCut(deaf[0]!).markup)![1]).toMatchInlineSnapshot(
+    `"can send to, but not receive from"`,
+  );
 });
 
 test("a cut in both directions is shown once, from its smaller side", () => {

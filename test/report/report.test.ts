@@ -60,8 +60,8 @@ const verdictOf = async (input: Parameters<typeof renderReport>[0]): Promise<str
     .trim();
 
 test("a valid run reports what was checked, and the number of faults", async () => {
-  expect(await verdictOf(KINDS.valid)).toMatch(
-    /^Valid: linearizable, converges There were ok reads and ok writes; both faults took effect\.$/,
+  expect(await verdictOf(KINDS.valid)).toMatchInlineSnapshot(
+    `"Valid: linearizable, converges There were ok reads and ok writes; both faults took effect."`,
   );
 });
 
@@ -97,8 +97,8 @@ test("an inconclusive run reports the reason and what to change", async () => {
       ["linearizable", "completed", "tested"],
     ),
   };
-  expect(await verdictOf(input)).toMatch(
-    /^Unknown: neither passed nor failed The partition at 2\.000 s had no effect \(0 bytes held\)\. .*raise --time-limit/,
+  expect(await verdictOf(input)).toMatchInlineSnapshot(
+    `"Unknown: neither passed nor failed The partition at 2.000 s had no effect (0 bytes held). If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other."`,
   );
 });
 

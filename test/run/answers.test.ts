@@ -52,7 +52,9 @@ test.each(["bank", "long-fork"])(
 );
 
 test("a free lock that is refused is not called a lock with two holders", async () => {
-  expect((await judge("lock", '"taken"')).because).toMatch(/^Requests were refused for an untrue/);
+  expect((await judge("lock", '"taken"')).because.split(". ")[0]).toMatchInlineSnapshot(
+    `"Requests were refused for an untrue reason"`,
+  );
 });
 
 test.each([
@@ -89,9 +91,9 @@ test("where refusals are not checked, a store that refuses every delete has lost
 });
 
 test("refusals do not explain away writes that were lost", async () => {
-  expect((await judge("register", "success of a write")).because).toMatch(
-    /^Acknowledged writes were lost/,
-  );
+  expect(
+    (await judge("register", "success of a write")).because.split(". ")[0],
+  ).toMatchInlineSnapshot(`"Acknowledged writes were lost"`);
 });
 
 test("the example of a failed write that was read shows that write too", async () => {

@@ -14,6 +14,7 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
+import { expectStatus } from "../wording.js";
 
 type Serve = (
   op: Invocation,
@@ -113,8 +114,8 @@ test("a node that serves nothing ends the run before any operation, with the lin
   const { verdict, history } = await runStore(async (op, node, send) =>
     node === "n2" ? refuse(op, node) : send(),
   );
-  expect(verdict).toMatch(
-    /^unknown: .*n2 served no operation even without faults .*"clientNodes: \[n1, n3\]"/,
+  expect(expectStatus("unknown", verdict)).toMatchInlineSnapshot(
+    `"undecided whether the nodes converge: The state of no replica could be read; n2 served no operation even without faults ("unreachable: HTTP 503"); if that is intended, add "clientNodes: leader" or "clientNodes: [n1, n3]" to the definition."`,
   );
   expect([history.operations, history.faults]).toEqual([[], []]);
 });

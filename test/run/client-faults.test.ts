@@ -12,31 +12,28 @@ import { runTest } from "../../src/index.js";
 import { describeFault } from "../../src/diagnosis/fault-text.js";
 import { freshDir } from "../cli/kvtest.js";
 import { listKnownFaults, listProblems, planReference } from "../config/plan-test.js";
+import { shortenLists } from "../wording.js";
 
 test.each([
-  ["isolate client:0", "client:0 cut off from n1, n2 and n3, both ways"],
-  ["cut n1,n2 > client:3", "client:3 does not hear n1 and n2"],
-  [
-    "partition n1,client:0 | n2,n3,client:1",
-    expect.stringContaining("client:0 does not hear n2 and n3"),
-  ],
-  ["delay client:2 latency=1s", "6 links of client:2 delayed by 1000 ms"],
-])("a schedule can name a client: %s", (statement, description) => {
+  "isolate client:0",
+  "cut n1,n2 > client:3",
+  "partition n1,client:0 | n2,n3,client:1",
+  "delay client:2 latency=1s",
+])("a schedule can name a client: %s", (statement) => {
   const faults = listKnownFaults(planReference({ nodes: 3, faults: `at 1s ${statement} for 1s` }));
-  expect(faults.map(({ fault }) => describeFault(fault))).toEqual([description]);
+  expect(faults.map(({ fault }) => describeFault(fault))).toMatchSnapshot();
 });
 
 test.each([
-  [
-    "kill client:0",
-    "it cannot hit client:0 (for a single client, expected partition, delay, bandwidth)",
-  ],
-  ["pause client:0", "only a client program can be paused"],
-  ["isolate client:10", "a fault hits client:10, which requires --concurrency 11 or more"],
-  ["isolate client0", "or one of them such as client:0"],
-  ["cut client:0 > client:1", "names no link"],
-])("a fault that cannot hit a client is refused: %s", (statement, problem) => {
-  expect(listProblems({ faults: `at 1s ${statement} for 1s` }).join()).toContain(problem);
+  "kill client:0",
+  "pause client:0",
+  "isolate client:10",
+  "isolate client0",
+  "cut client:0 > client:1",
+])("a fault that cannot hit a client is refused: %s", (statement) => {
+  expect(
+    shortenLists(listProblems({ faults: `at 1s ${statement} for 1s` }).join()),
+  ).toMatchSnapshot();
 });
 
 test("drawn faults hit no single client if the workload has no leases", () => {

@@ -175,5 +175,7 @@ test("a generator that uses a busy process causes an error", async () => {
       createClient(() => ({}), 5),
       2,
     ),
-  ).rejects.toThrow("process 0 is not free");
+  ).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[Error: invalid operation from the generator: process 0 is not free]`,
+  );
 });

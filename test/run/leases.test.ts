@@ -10,6 +10,7 @@ import type { Time } from "../../nemesis/time.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/definition.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 import { oneIn } from "../long-tests.js";
+import { expectStatus } from "../wording.js";
 
 async function runLibrary(...given: Parameters<typeof runService>): Promise<string> {
   const { verdict } = await runService(...given);
@@ -168,8 +169,10 @@ test("a library that gives up every lock at once does not pass", async () => {
       return open(library).withLock!(name, (_, token) => work(lost, token), options);
     },
   });
-  expect(await runLibrary(timid, { workload: "lock", timeLimit: "8" })).toMatch(
-    /^unknown: .*no holder kept its lock for longer than a lease/,
+  expect(
+    expectStatus("unknown", await runLibrary(timid, { workload: "lock", timeLimit: "8" })),
+  ).toMatchInlineSnapshot(
+    `"undecided whether "lock" holds: no holder kept its lock for longer than a lease (the last one ended with "mismatch: the library said that the lock is lost")"`,
   );
 });
 

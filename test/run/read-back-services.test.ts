@@ -10,6 +10,7 @@ import type { DatabaseClient } from "../../src/database/definition.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 import { wait } from "../../src/plan/cast.js";
+import { hideNumbers } from "../wording.js";
 
 const TRIALS = ["first", "second", "third"].map(
   (name): Trial => ({ name, actions: [wait(10_000)] }),
@@ -59,7 +60,9 @@ test("a correct log keeps its messages in every trial", async () => {
 
 test("a log that an earlier read-back still found is reported as lost, in the row of the trial that wrote it", async () => {
   const { column, verdict } = await run(createLogs(true), "log");
-  expect(verdict.because).toMatch(/was acknowledged .* but is missing at the end/);
+  expect(hideNumbers(verdict.because.split(". ")[1]!)).toMatchInlineSnapshot(
+    `"Log log#: message # was acknowledged with offset #, but is missing at the end (# lost)"`,
+  );
   expect(column("lost writes").slice(0, 2)).toEqual([`${verdict.lostWrites?.count}`, "none"]);
   expect(column("log").slice(0, 2)).toEqual(["yes", "no"]);
 });

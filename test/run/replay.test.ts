@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { hideFolders, lastLine, linesWith, shortenLists } from "../wording.js";
 
 test("problems in a schedule are reported with their lines before the start", async () => {
   const out = freshDir();
@@ -22,10 +23,10 @@ test("problems in a schedule are reported with their lines before the start", as
   expect(bad.stderr).toContain(`${script}:3: unknown fault "frob"`);
   expect(bad.stderr).not.toMatch(/^ {4}at /m);
   const missing = await kvtestHere(["run", "--faults", join(out, "nowhere.yaml")]);
-  expect([missing.exitCode, missing.stderr]).toEqual([
-    254,
-    expect.stringContaining("nowhere.yaml: no such file"),
-  ]);
+  expect(missing.exitCode).toBe(254);
+  expect(hideFolders(lastLine(missing.stderr))).toMatchInlineSnapshot(
+    `"--faults <dir>/nowhere.yaml: no such file"`,
+  );
 });
 
 test("unsupported faults are rejected before the start, with the supported ones", async () => {
@@ -34,11 +35,11 @@ test("unsupported faults are rejected before the start, with the supported ones"
   writeFileSync(script, "at 1s add n9 for 1s\nat 1s after election kill leader for 1s\n");
   const refused = await kvtestHere(["run", "--faults", script, "--out", join(out, "runs")]);
   expect(refused.exitCode).toBe(254);
-  expect(refused.stderr).toMatch(
-    /add: the system cannot change its members; this cluster supports partition, kill, pause/,
+  expect(hideFolders(shortenLists(linesWith(refused.stderr, "add:")))).toMatchInlineSnapshot(
+    `"<dir>/faults.txt: add: the system cannot change its members; this cluster supports partition, kill, pause, …, wipe"`,
   );
-  expect(refused.stderr).toContain(
-    "after election: there are no elections, because n1 always leads",
+  expect(hideFolders(linesWith(refused.stderr, "after election"))).toMatchInlineSnapshot(
+    `"<dir>/faults.txt: after election: there are no elections, because n1 always leads"`,
   );
   const crowded = await kvtestHere([
     "run",
@@ -49,8 +50,8 @@ test("unsupported faults are rejected before the start, with the supported ones"
     "--nodes",
     "2",
   ]);
-  expect([crowded.exitCode, crowded.stderr]).toEqual([
-    254,
-    expect.stringContaining("requires at least 3 nodes"),
-  ]);
+  expect(crowded.exitCode).toBe(254);
+  expect(hideFolders(lastLine(crowded.stderr))).toMatchInlineSnapshot(
+    `"the partition "bridge" requires at least 3 nodes"`,
+  );
 });

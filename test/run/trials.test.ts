@@ -16,6 +16,7 @@ import { simulateEvents } from "../reference/simulate.js";
 import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 import { rounds } from "../rounds.js";
 import { longTest, oneIn } from "../long-tests.js";
+import { expectStatus, hideNumbers } from "../wording.js";
 
 const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
 
@@ -149,7 +150,9 @@ test("a store that stops for good during a read-back has not recovered", async (
 
 test("a store that has never served a key is not accused of failing to read it back", async () => {
   const verdict = await runStore((_, __, ___, key) => key === "k0", { expect: "linearizable" });
-  expect(verdict).toMatch(/^unknown: .*the final reads did not succeed/);
+  expect(hideNumbers(expectStatus("unknown", verdict))).toMatchInlineSnapshot(
+    `"Inconclusive: the final reads did not succeed on n#, n#, n#: # operations ended with "unreachable: broken"; # planned fault never began."`,
+  );
 });
 
 test("a store whose leader has moved is not accused if its definition sends all writes to the former one", async () => {
@@ -336,8 +339,8 @@ test("a leader that comes back before anybody has replaced it is no failover", a
     rate: 200,
   });
   expect(seen.find(({ f }) => f === "measured")!.value).toMatchObject({ ms: null });
-  expect(verdict).toMatch(
-    /^unknown: .*16 of 16 keys that kvtest tried were still blocked after n1 had been paused/,
+  expect(expectStatus("unknown", verdict)).toMatchInlineSnapshot(
+    `"Inconclusive: 16 of 16 keys that kvtest tried were still blocked after n1 had been paused for 10 s."`,
   );
 });
 

@@ -31,17 +31,25 @@ test("a wait gives up when nothing has progressed for its patience", async () =>
 });
 
 test("a wait logs what it is for, what is missing, and how it ended", async () => {
-  const lines: unknown[] = [];
+  const lines: unknown[][] = [];
   await wait(4500, (...line) => lines.push(line));
   await wait(2000, (...line) => lines.push(line));
 
   const state = { done: 2, of: 3, missing: ["n2"] };
-  expect(lines).toEqual([
-    ["waiting for an event", state],
-    ["finished waiting for an event", { tookMs: 5000 }, "info"],
-    ["waiting for an event", state],
-    ["gave up waiting for an event", { tookMs: 3000, ...state }, "warn"],
+  expect(lines.map((line) => line.slice(1))).toEqual([
+    [state],
+    [{ tookMs: 5000 }, "info"],
+    [state],
+    [{ tookMs: 3000, ...state }, "warn"],
   ]);
+  expect(lines.map(([message]) => message)).toMatchInlineSnapshot(`
+    [
+      "waiting for an event",
+      "finished waiting for an event",
+      "waiting for an event",
+      "gave up waiting for an event",
+    ]
+  `);
 });
 
 test("a long wait logs its state, and warns once that stops changing", async () => {
@@ -58,12 +66,14 @@ test("a long wait logs its state, and warns once that stops changing", async () 
     ),
   );
 
-  expect(lines).toEqual([
-    "info: waiting for the nodes",
-    "info: still waiting for the nodes",
-    "warn: still waiting for the nodes",
-    "warn: gave up waiting for the nodes",
-  ]);
+  expect(lines).toMatchInlineSnapshot(`
+    [
+      "info: waiting for the nodes",
+      "info: still waiting for the nodes",
+      "warn: still waiting for the nodes",
+      "warn: gave up waiting for the nodes",
+    ]
+  `);
 });
 
 test("the observer hears each second what a wait is for, and its timeout", async () => {

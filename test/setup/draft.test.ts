@@ -30,9 +30,12 @@ test("a command after every start and the time for a start become fields of the 
     afterStart: { command: "kvctl", args: ["join", "{nodes}"] },
     readyWithin: "2m",
   });
-  expect(() => draftDefinition("db", ".", { ...answers, set: ["readyWithin=soon"] }, null)).toThrow(
-    '"readyWithin=soon" (expected a time with a unit',
-  );
+  expect(() =>
+    draftDefinition("db", ".", { ...answers, set: ["readyWithin=soon"] }, null),
+  ).toThrowErrorMatchingInlineSnapshot(`
+    [UsageError: invalid options:
+      invalid value for --set: "readyWithin=soon" (expected a time with a unit, such as 15s)]
+  `);
 });
 
 test.each([
@@ -74,14 +77,14 @@ test("replies of several lines come out of the file as they went in", () => {
   );
 });
 
-test.each([
-  ["failoverMs=5", /expected FIELD=VALUE with one of name, .* failover,/],
-  ["campaign.failoverMs=5", /unknown field "failoverMs" \(expected one of nodes, set\)/],
-  ["failover=2000", /expected a time with a unit/],
-  ["survives=floods", /power-failure/],
-])("--set %s is refused with what is accepted", (pair, says) => {
-  expect(() => draftDefinition("db", ".", { start: "db", set: [pair] }, null)).toThrow(says);
-});
+test.each(["failoverMs=5", "campaign.failoverMs=5", "failover=2000", "survives=floods"])(
+  "--set %s is refused with what is accepted",
+  (pair) => {
+    expect(() =>
+      draftDefinition("db", ".", { start: "db", set: [pair] }, null),
+    ).toThrowErrorMatchingSnapshot();
+  },
+);
 
 test("the suite of a usual store has its definition and little else", async () => {
   const start = "node store.mjs {host} {port} {data} {name} {n1.host}:{n1.port}";

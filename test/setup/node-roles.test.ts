@@ -119,8 +119,8 @@ test("failures that the user intends are no findings, and the expectation that t
 
 test("only the user can say that followers whose writes fail need not take any", () => {
   const answers = parseAnswers("oo fo fo");
-  expect(findOpenRole(answers, chooseNodes(answers, {}), {})?.problem).toBe(
-    "writes fail at n2, n3",
+  expect(findOpenRole(answers, chooseNodes(answers, {}), {})?.problem).toMatchInlineSnapshot(
+    `"writes fail at n2, n3"`,
   );
   const chosen = { writeNodes: "leader" } as const;
   expect(findOpenRole(answers, chooseNodes(answers, chosen), chosen)).toBeNull();

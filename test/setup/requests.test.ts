@@ -65,16 +65,13 @@ test.each<[string, string, object, object]>([
 });
 
 test.each([
-  ["wget localhost/a", "expected a request over HTTP or HTTPS"],
-  ["curl ftp://localhost/kv/foo -d 1", "expected a request over HTTP or HTTPS"],
-  ["curl localhost/kv/foo -d @file", "expected the body as text"],
-  ["curl localhost/kv/foo -d 'open", "--write"],
-  [
-    `curl localhost/kv/foo -d '{"a":1,"b":2}'`,
-    "cannot tell which part is the value: write {value} there",
-  ],
-])("%s is refused", (line, says) => {
-  expect(() => readCurlLines(line, "curl localhost/kv/foo")).toThrow(says);
+  "wget localhost/a",
+  "curl ftp://localhost/kv/foo -d 1",
+  "curl localhost/kv/foo -d @file",
+  "curl localhost/kv/foo -d 'open",
+  `curl localhost/kv/foo -d '{"a":1,"b":2}'`,
+])("%s is refused", (line) => {
+  expect(() => readCurlLines(line, "curl localhost/kv/foo")).toThrowErrorMatchingSnapshot();
 });
 
 test.each<[string, object]>([
@@ -105,7 +102,10 @@ test("a compare-and-set whose parts have no telling names asks for placeholders"
     readCurlLines("curl localhost/kv/a -d 1", "curl localhost/kv/a", {
       cas: "curl localhost/cas/a/1/2",
     });
-  expect(read).toThrow("cannot tell which part is the from: write {from} there");
+  expect(read).toThrowErrorMatchingInlineSnapshot(`
+    [UsageError: invalid options:
+      invalid value for --cas: "curl localhost/cas/a/1/2" (cannot tell which part is the from: write {from} there)]
+  `);
 });
 
 const send = (write: string, read: string) => ({ write: { send: write }, read: { send: read } });
@@ -186,12 +186,12 @@ test("the value of the example tells the two values of a compare-and-set apart",
 });
 
 test.each([
-  ["redis-cli SET a b", "curl localhost/a", "expected the same kind of command"],
-  ["redis-cli -a secret SET a b", "redis-cli GET a", "REDISCLI_AUTH"],
-  ["redis-cli SET a b", "redis-cli GET c", "cannot tell which part is the key"],
-  ["grpcurl -d @ localhost:1 a.B/C", "grpcurl -d @ localhost:1 a.B/D", "expected a call with JSON"],
-])("%s with %s is refused", (write, read, says) => {
-  expect(() => readCommands({ write, read })).toThrow(says);
+  ["redis-cli SET a b", "curl localhost/a"],
+  ["redis-cli -a secret SET a b", "redis-cli GET a"],
+  ["redis-cli SET a b", "redis-cli GET c"],
+  ["grpcurl -d @ localhost:1 a.B/C", "grpcurl -d @ localhost:1 a.B/D"],
+])("%s with %s is refused", (write, read) => {
+  expect(() => readCommands({ write, read })).toThrowErrorMatchingSnapshot();
 });
 
 test.each([

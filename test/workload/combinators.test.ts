@@ -157,7 +157,9 @@ test("pace: after a stall, all overdue operations are issued immediately, and th
 });
 
 test("pace rejects invalid rates", () => {
-  expect(() => pace(0, never)).toThrow("pace: 0 operations per second");
+  expect(() => pace(0, never)).toThrowErrorMatchingInlineSnapshot(
+    `[RangeError: pace: 0 operations per second, expected more than 0]`,
+  );
 });
 
 test("mix: shares follow the weights", () => {
@@ -177,7 +179,9 @@ test("mix: a pending or exhausted child does not block the others, and it ends w
     [100, never],
     [1, limit(3, named("a"))],
   ]);
-  expect(() => names(mixed)).toThrow("waits at 0 ns although no operation is open");
+  expect(() => names(mixed)).toThrowErrorMatchingInlineSnapshot(
+    `[Error: the generator waits at 0 ns although no operation is open]`,
+  );
   expect(names(timeLimit(1, mixed))).toBe("aaa");
   expect(
     names(
@@ -191,7 +195,9 @@ test("mix: a pending or exhausted child does not block the others, and it ends w
       .join(""),
   ).toBe("aabbb");
   expect(names(mix(1, []))).toBe("");
-  expect(() => mix(1, [[0, never]])).toThrow("mix: a weight of 0");
+  expect(() => mix(1, [[0, never]])).toThrowErrorMatchingInlineSnapshot(
+    `[RangeError: mix: a weight of 0, expected more than 0]`,
+  );
 });
 
 test("andThen: runs generators in sequence, and their operations can overlap", () => {
@@ -359,7 +365,7 @@ test("the generator of a key receives events of that key only", () => {
 test("keySlots: a child without operations causes an error instead of an endless loop", () => {
   expect(() =>
     names(keySlots({ seed: 1, slots: 2, skew: 0, child: () => limit(0, never) })),
-  ).toThrow("has no operation");
+  ).toThrowErrorMatchingInlineSnapshot(`[RangeError: keySlots: key k2 has no operation]`);
   expect(() =>
     names(
       concurrentKeys(
@@ -368,5 +374,7 @@ test("keySlots: a child without operations causes an error instead of an endless
         () => limit(0, never),
       ),
     ),
-  ).toThrow("had no operation");
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[RangeError: concurrentKeys: 1001 keys in a row had no operation]`,
+  );
 });

@@ -74,16 +74,22 @@ test("the simulation rejects an operation of a busy process, and a generator tha
     }),
     update: () => ignoresBusy,
   };
-  expect(() => simulateHistory(ignoresBusy, reliableStore(), { concurrency: 2 })).toThrow(
-    "process 0 is not free",
+  expect(() =>
+    simulateHistory(ignoresBusy, reliableStore(), { concurrency: 2 }),
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[Error: invalid operation: {"process":0,"f":"read","key":"x","value":null,"time":0}: process 0 is not free]`,
   );
   const idle: Generator = { next: () => PENDING_STEP, update: () => idle };
-  expect(() => simulateHistory(idle, reliableStore(), { concurrency: 2 })).toThrow(
-    "waits at 0 ns although no operation is open",
+  expect(() =>
+    simulateHistory(idle, reliableStore(), { concurrency: 2 }),
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[Error: the generator waits at 0 ns although no operation is open]`,
   );
   const dueNow: Generator = { next: () => ({ kind: "pending", until: 0 }), update: () => dueNow };
-  expect(() => simulateHistory(dueNow, reliableStore(), { concurrency: 2 })).toThrow(
-    "pending until 0 ns, but it is 0 ns",
+  expect(() =>
+    simulateHistory(dueNow, reliableStore(), { concurrency: 2 }),
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[Error: the generator is pending until 0 ns, but it is 0 ns]`,
   );
 });
 
@@ -94,7 +100,13 @@ test("all problems of an operation are reported", () => {
   ).toEqual([]);
   expect(
     validateInvocation({ process: 7, f: "", key: null, value: null, time: Number.NaN }, context),
-  ).toEqual(["process 7 does not exist", "f is empty", "time is NaN, expected ns >= 0"]);
+  ).toMatchInlineSnapshot(`
+    [
+      "process 7 does not exist",
+      "f is empty",
+      "time is NaN, expected ns >= 0",
+    ]
+  `);
 });
 
 /** Eighteen operations of three clients on one register, with values 0 .. 2 or unique values. */

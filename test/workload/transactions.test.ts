@@ -181,10 +181,10 @@ test("an expectation without a checker is unknown", () => {
     expectedChecks: ["linearizable"],
     allowUntested: true,
   });
-  expect(verdict).toMatchObject({
-    status: "unknown",
-    because: expect.stringContaining("no checker for bank decides this check"),
-  });
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"undecided whether linearizable: no checker for bank decides this check"`,
+  );
 });
 
 test("the same seed gives the same operations, another seed gives others", () => {

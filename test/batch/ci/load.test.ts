@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { shortenLists } from "../../wording.js";
 import { loadSuite, type Suite } from "../../../src/config/suite.js";
 import type { DefinedDatabase } from "../../../src/database/create-database.js";
 import { UsageError } from "../../../src/core/usage-error.js";
@@ -93,11 +94,13 @@ tests:
   - name: one
     expect: linearisable
 `;
-  expect(await problemsOf("kvtest.config.yaml", text)).toEqual([
-    expect.stringMatching(/^line 1: unknown: .*"fail"\|"retry"\|"pass"/),
-    'line 2: database.start: unknown field "arg" (expected one of command, args, env, firstArgs, firstEnv, files, cwd, peer, separator)',
-    expect.stringMatching(/^line 2: database\.http\.read\.path: expected a path that begins with/),
-  ]);
+  expect(await problemsOf("kvtest.config.yaml", text)).toMatchInlineSnapshot(`
+    [
+      "line 1: unknown: Invalid option: expected one of "fail"|"retry"|"pass"",
+      "line 2: database.start: unknown field "arg" (expected one of command, args, env, firstArgs, firstEnv, files, cwd, peer, separator)",
+      "line 2: database.http.read.path: expected a path that begins with "/" and has no spaces, such as "/kv/{key}"",
+    ]
+  `);
   const values = `run: { nodes: 3, color: red }
 tests:
   - name: one
@@ -109,22 +112,18 @@ tests:
   - name: one
     run: { json: true, read-repair: 1 }
 `;
-  expect(await problemsOf("kvtest.config.yaml", values)).toEqual([
-    expect.stringMatching(/^line 1: run\.color: unknown option \(expected one of workload, /),
-    expect.stringMatching(/^line 7: tests\[0\]\.expect\[0\]: "linearisable": expected a check/),
-    expect.stringMatching(/^line 8: tests\[0\]\.expect\[1\]: "p99 < 3 parsecs"/),
-    expect.stringMatching(
-      /^line 9: tests\[1\]\.name: duplicate name "one" \(already used by tests\[0\]\)/,
-    ),
-    expect.stringMatching(
-      /^line 10: tests\[1\]\.run\.json: not supported in a suite \(use kvtest ci --json\)/,
-    ),
-    expect.stringMatching(/^line 10: tests\[1\]\.run\.read-repair: unknown option/),
-    expect.stringMatching(
-      /^line 4: tests\[0\]\.run: invalid value for --write-quorum: "9" \(expected 0\.\.2/,
-    ),
-    expect.stringMatching(/^line 4: tests\[0\]\.run: invalid value for --nemesis: "floods"/),
-  ]);
+  expect((await problemsOf("kvtest.config.yaml", values)).map(shortenLists)).toMatchInlineSnapshot(`
+    [
+      "line 1: run.color: unknown option (expected one of workload, time-limit, operations, …, via)",
+      "line 7: tests[0].expect[0]: "linearisable": expected a check (linearizable, consistency, fresh, …, safe), an isolation level such as serializable or snapshot-isolation, or a limit, such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "outage < 2s", "lost writes = 0"",
+      "line 8: tests[0].expect[1]: "p99 < 3 parsecs": invalid limit "3parsecs" (expected a time, such as 50ms, 1.5s or 2m)",
+      "line 9: tests[1].name: duplicate name "one" (already used by tests[0])",
+      "line 10: tests[1].run.json: not supported in a suite (use kvtest ci --json)",
+      "line 10: tests[1].run.read-repair: unknown option (expected one of workload, time-limit, operations, …, via)",
+      "line 4: tests[0].run: invalid value for --write-quorum: "9" (expected 0..2 follower acknowledgements, "majority" or "all")",
+      "line 4: tests[0].run: invalid value for --nemesis: "floods" (expected some of partition, kill, pause, …, maintenance or "all" or "none")",
+    ]
+  `);
   expect(await problemsOf("kvtest.config.yaml", "tests:\n  - name: [\n")).toEqual([
     expect.stringMatching(/^line \d: /),
   ]);
@@ -148,12 +147,12 @@ tests:
   - { name: three, expect: converges }
   - { name: four }
 `;
-  expect(await problemsOf("kvtest.config.yml", text)).toEqual([
-    expect.stringContaining(
-      "tests[0].run: --mode applies to the reference store only, not to notes",
-    ),
-    expect.stringContaining("tests[1].run: --workload bank requires a client with transact"),
-  ]);
+  expect(await problemsOf("kvtest.config.yml", text)).toMatchInlineSnapshot(`
+    [
+      "line 8: tests[0].run: --mode applies to the reference store only, not to notes (--db reference selects it)",
+      "line 9: tests[1].run: --workload bank requires a client with transact, which notes does not have (expected one of register, unique-register)",
+    ]
+  `);
   const suite = await load("kvtest.config.yml", `${OWN}\ntests: [{ name: four }]\n`);
   expect(suite.tests[0]).toMatchObject({
     planned: { test: { nodes: ["n1", "n2", "n3"], database: { name: "notes" } } },

@@ -84,11 +84,22 @@ describe("matchers", () => {
   test("toBeLinearizable passes for linearizable histories only", () => {
     expect(FRESH).toBeLinearizable();
     expect(STALE).not.toBeLinearizable();
-    expect(failureOf(() => expect(STALE).toBeLinearizable())).toMatch(
-      /expected that the history is linearizable: \n\n1. Reads returned old values\n +Client 1 read 1 after[^]*client 1 +\|-read -> 1-\|/,
-    );
-    expect(failureOf(() => expect(FRESH).not.toBeLinearizable())).toContain(
-      "expected that the history is not linearizable",
+    expect(failureOf(() => expect(STALE).toBeLinearizable())).toMatchInlineSnapshot(`
+      "expected that the history is linearizable: 
+
+      1. Reads returned old values
+         Client 1 read 1 after client 0's write of 2 had completed.
+
+         client 0  |-write 1-||-write 2-|
+         client 1                        |-read -> 1-|
+         event     0         1          3            5
+
+         Stale read (not linearizable): a read misses a write that had completed before it began. It
+         affects 1 read.
+      "
+    `);
+    expect(failureOf(() => expect(FRESH).not.toBeLinearizable())).toMatchInlineSnapshot(
+      `"expected that the history is not linearizable: all 2 operations on 1 key are linearizable"`,
     );
   });
 
@@ -143,11 +154,15 @@ describe("matchers", () => {
     // The history has neither dumps nor faults.
     expect(failureOf(() => expect(FRESH).toConverge())).toContain("unknown whether");
     expect(failureOf(() => expect(FRESH).not.toConverge())).toContain("unknown whether");
-    expect(failureOf(() => expect(FRESH).toMeetLimit("p99 < 1ms during partition"))).toContain(
-      "the history has no times",
+    expect(
+      failureOf(() => expect(FRESH).toMeetLimit("p99 < 1ms during partition")),
+    ).toMatchInlineSnapshot(
+      `"unknown whether the history is within p99 < 1ms during partition: the history has no times"`,
     );
-    expect(failureOf(() => expect(FRESH).not.toMeetLimit("p99 < 1ms during partition"))).toContain(
-      "the history has no times",
+    expect(
+      failureOf(() => expect(FRESH).not.toMeetLimit("p99 < 1ms during partition")),
+    ).toMatchInlineSnapshot(
+      `"unknown whether the history is within p99 < 1ms during partition: the history has no times"`,
     );
   });
 
@@ -167,8 +182,8 @@ describe("matchers", () => {
     );
     expect(failureOf(() => expect(7).toBeLinearizable())).toContain("got number");
     expect(failureOf(() => expect(FRESH).toMeetLimit("speed < 3"))).toContain("speed");
-    expect(failureOf(() => expect(FRESH).toMeetLimit("linearizable"))).toContain(
-      "is a check, not a limit",
+    expect(failureOf(() => expect(FRESH).toMeetLimit("linearizable"))).toMatchInlineSnapshot(
+      `""linearizable" is a check, not a limit"`,
     );
   });
 });
@@ -203,7 +218,9 @@ test("locks whose values may be names or owners are undecided until an option de
     '1 invoke acquire "b"',
     '1 ok acquire "b"',
   );
-  expect(failureOf(() => expect(text).toBeValid())).toContain("either the names of several locks");
+  expect(failureOf(() => expect(text).toBeValid())).toMatchInlineSnapshot(
+    `"unknown whether the history is valid: the values of acquire and release are either the names of several locks (make them keys with --map) or the owners of one lock (add --model lock)"`,
+  );
   expect(text).not.toBeValid({ model: "lock" });
   expect(text).toBeValid({ map: (op: { value: string }) => ({ ...op, key: op.value }) });
   const flags = [[], ["--model", "lock"]];
@@ -224,7 +241,7 @@ test("a model decides the verdict, whatever workload the operations resemble", (
   expect(ids(2, 1)).toBeValid();
   expect(ids(2, 1)).not.toBeValid({ model });
   expect(ids(1, 2)).toBeValid({ model });
-  expect(() => expect(FRESH).toHaveFreshReads({ model })).toThrow(
-    "the option model has no effect on this matcher",
+  expect(() => expect(FRESH).toHaveFreshReads({ model })).toThrowErrorMatchingInlineSnapshot(
+    `[TypeError: the option model has no effect on this matcher (expected none)]`,
   );
 });

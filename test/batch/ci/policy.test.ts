@@ -35,10 +35,11 @@ describe("the outcome of a test", () => {
   test("is fail for a valid run when invalid was expected", () => {
     const bad: Policy = { ...ordinary, expected: "invalid" };
     expect(decideOutcome(bad, invalid!).outcome).toBe("pass");
-    expect(decideOutcome(bad, valid!)).toEqual({
-      outcome: "fail",
-      because: "the suite expects a violation, but none was found: valid",
-    });
+    const result = decideOutcome(bad, valid!);
+    expect(result).toEqual({ outcome: "fail", because: expect.any(String) });
+    expect(result.because).toMatchInlineSnapshot(
+      `"the suite expects a violation, but none was found: valid"`,
+    );
     expect(decideOutcome(bad, unknown!).outcome).toBe("unknown");
   });
 });
@@ -161,8 +162,8 @@ test("annotations are single lines with the position of the test, and exclude pa
   expect(lines[1]).toBe(
     "::error file=a%2Cb%3Ac.yaml,line=12,title=kvtest%3A unsure::the budget ran out%0Areproduce: again",
   );
-  expect(lines[2]).toContain(
-    "::warning file=a%2Cb%3Ac.yaml,line=13,title=kvtest%3A slow::flaky: passed at attempt 2",
+  expect(lines[2]).toMatchInlineSnapshot(
+    `"::warning file=a%2Cb%3Ac.yaml,line=13,title=kvtest%3A slow::flaky: passed at attempt 2; before: p99: 7 ms%0Areproduce: again"`,
   );
 });
 

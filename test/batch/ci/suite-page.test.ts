@@ -48,5 +48,9 @@ test("the name of a test and the output of its database are escaped", () => {
 test("a page that cannot be written is a warning", () => {
   const warnings: string[] = [];
   expect(writeSuitePage(file, suite, { warning: (text) => void warnings.push(text) })).toBeNull();
-  expect(warnings).toEqual([expect.stringContaining("the page of the suite was not written")]);
+  expect(warnings.map((warning) => warning.split(": ENOTDIR")[0])).toMatchInlineSnapshot(`
+    [
+      "the page of the suite was not written",
+    ]
+  `);
 });

@@ -113,6 +113,10 @@ test("zipf stays within its bounds for the smallest and the largest draw", () =>
 test("zipf rejects invalid numbers of keys and invalid skews", () => {
   expect(() => zipf(0, 1)).toThrow("zipf: n is 0");
   expect(() => zipf(2.5, 1)).toThrow("zipf: n is 2.5");
-  expect(() => zipf(3, -1)).toThrow("zipf: skew is -1");
-  expect(() => zipf(3, Number.NaN)).toThrow("zipf: skew is NaN");
+  expect(() => zipf(3, -1)).toThrowErrorMatchingInlineSnapshot(
+    `[RangeError: zipf: skew is -1, expected a number >= 0]`,
+  );
+  expect(() => zipf(3, Number.NaN)).toThrowErrorMatchingInlineSnapshot(
+    `[RangeError: zipf: skew is NaN, expected a number >= 0]`,
+  );
 });

@@ -55,8 +55,8 @@ test("keys cannot be checked separately: each key has an order, but both togethe
 
 test("the reason names the operations", () => {
   const verdict = checkSequential(programs("wx1 ry_", "wy1 rx_"));
-  expect(verdict.because).toBe(
-    'No order: client 0\'s write (#2) precedes its read (#6); client 0\'s read of key "y" = null (#6) returned the initial value, so it precedes client 1\'s write of key "y" = 1 (#4); client 1\'s write (#4) precedes its read (#8); client 1\'s read of key "x" = null (#8) returned the initial value, so it precedes client 0\'s write of key "x" = 1 (#2).',
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"No order: client 0's write (#2) precedes its read (#6); client 0's read of key "y" = null (#6) returned the initial value, so it precedes client 1's write of key "y" = 1 (#4); client 1's write (#4) precedes its read (#8); client 1's read of key "x" = null (#8) returned the initial value, so it precedes client 0's write of key "x" = 1 (#2)."`,
   );
   expect(verdict.witness).toEqual([2, 3, 4, 5, 6, 7, 8, 9]);
 });
@@ -101,11 +101,11 @@ test("siblings and other operations make the verdict unknown, unless the rest ha
   const append = { from: 10, to: 11, f: "append", value: 1, process: 3 };
   expect(checkSequential(history([append, r(12, 13, 1)])).status).toBe("unknown");
   // An operation without a key may have changed every key.
-  expect(checkSequential(history([{ ...append, key: null }, r(12, 13, 1)]))).toMatchObject({
-    status: "unknown",
-    because:
-      "No violation found, but 1 read could not be checked: siblings were returned, or operations other than read, write and cas changed the key.",
-  });
+  const verdict = checkSequential(history([{ ...append, key: null }, r(12, 13, 1)]));
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"No violation found, but 1 read could not be checked: siblings were returned, or operations other than read, write and cas changed the key."`,
+  );
 });
 
 test("a read may return the initial value of its key", () => {
@@ -129,7 +129,9 @@ test("all choices are tried if the constraints alone have no cycle", () => {
   const verdict = checkSequential(programs(...gadget, "re1 rg1 rx2"));
   expect(verdict.status).toBe("invalid");
   expect(verdict.details.pattern).toBe("no order");
-  expect(verdict.because).toContain("Every order was tried");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Every order was tried, and none explains these: client 0's write of key "x" = 1 (#2), client 0's write of key "a" = 1 (#18), client 1's write of key "x" = 2 (#4), client 1's write of key "c" = 1 (#20), client 2's write of key "y" = 1 (#6), client 2's write of key "e" = 1 (#22), and 14 more."`,
+  );
   // Without one of the four cycles there is an order. To find it, a choice must be reversed.
   for (const last of ["re1 rx2", "rg1 rx2", "rx2"]) expect(valid(...gadget, last)).toBe("valid");
 });
@@ -139,7 +141,9 @@ test("without reads, and with an exhausted budget, the verdict is unknown", () =
   const late = programs("wx1 wx2", "rx2 ry_ wz1", "rz1 wy1 rx1");
   const verdict = checkSequential(late, { stepsMax: 1 });
   expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toContain("Not decided within the budget of 1 steps");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Not decided within the budget of 1 steps: the longest order found has 0 of 8 operations."`,
+  );
 });
 
 const SHAPES: readonly Shape[] = [

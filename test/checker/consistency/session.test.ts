@@ -59,8 +59,8 @@ test("reading the initial value after an own write breaks read-your-writes, and 
     "causal-memory": "invalid",
   });
   const verdict = checkSession(sessions("wx1 rx_"), "read-your-writes");
-  expect(verdict.because).toBe(
-    'Violated (read-your-writes): client 0\'s read of key "x" = null (#2) should have seen client 0\'s write of key "x" = 1 (#0).',
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Violated (read-your-writes): client 0's read of key "x" = null (#2) should have seen client 0's write of key "x" = 1 (#0)."`,
   );
   expect(verdict.witness).toEqual([0, 1, 2, 3]);
 });
@@ -74,8 +74,8 @@ test("returning to an older value violates monotonic reads", () => {
   const verdict = checkSession(sessions("wx1", "wx2", "rx1 rx2 rx1"), "monotonic-reads");
   expect(verdict.status).toBe("invalid");
   expect(verdict.witness).toEqual([0, 1, 2, 3, 6, 7, 8, 9]);
-  expect(verdict.because).toContain(
-    'client 2\'s read of key "x" = 2 (#6) had to see client 0\'s write of key "x" = 1 (#0)',
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Violated (monotonic-reads): client 2's read of key "x" = 2 (#6) had to see client 0's write of key "x" = 1 (#0), so #0 precedes #2; client 2's read of key "x" = 1 (#8) had to see client 1's write of key "x" = 2 (#2), so #2 precedes #0."`,
   );
 });
 
@@ -157,8 +157,8 @@ test("a phantom value violates PRAM and causality, and leaves the session guaran
 
 test("repeated values make the verdict unknown, unless the other reads show a violation", () => {
   expect(verdicts("wx1 wx1", "rx1")["causal"]).toBe("unknown");
-  expect(checkSession(sessions("wx1 wx1", "rx1"), "causal").because).toContain(
-    "1 of 1 reads are ambiguous",
+  expect(checkSession(sessions("wx1 wx1", "rx1"), "causal").because).toMatchInlineSnapshot(
+    `"No violation found, but 1 of 1 reads are ambiguous (values must be written once per key)."`,
   );
   expect(verdicts("wx1 wx1 wy2 ry_", "rx1")["causal"]).toBe("invalid");
 });

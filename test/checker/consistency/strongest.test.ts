@@ -32,8 +32,8 @@ test("every name and alias is accepted in any case, and an unknown one lists the
     model: "read-your-writes",
   });
   const unknown = parseConsistencyName("eventual");
-  expect(unknown.kind === "problem" && unknown.problem).toMatch(
-    /"eventual": expected linearizable or .*CCv/,
+  expect(unknown.kind === "problem" && unknown.problem).toMatchInlineSnapshot(
+    `"unknown consistency model "eventual": expected linearizable or linearizability or atomic or strong, sequential or sequential-consistency or sequentially-consistent or SC, causal-convergence or CCv or causal+ or convergent-causal, causal-memory or CM, causal or CC or causal-consistency or weak-causal, pram or FIFO or pipelined-ram, read-your-writes or RYW or read-my-writes, monotonic-reads or MR, monotonic-writes or MW, writes-follow-reads or WFR or session-causality, regular or regular-register, safe or safe-register"`,
   );
   expect(() => checkConsistency(programs("wx1 rx1"), "eventual")).toThrow(TypeError);
 });
@@ -110,8 +110,8 @@ test("going back and forth between two concurrent writes is causal, and neither 
 test("the explanation names the strongest valid and the weakest violated models, with a reason", () => {
   const verdict = checkStrongest(programs("wx1", "wx2", "rx1 rx2 rx1"));
   expect(verdict.status).toBe("invalid");
-  expect(verdict.because).toMatch(
-    /^Holds: .*causal.*Weakest violated model: pram: .* \(#\d+\) .*Also violated: monotonic-reads/,
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Holds: causal, read-your-writes. Not decided: monotonic-writes, writes-follow-reads. Weakest violated model: pram: Violated (no order of the writes explains the reads of client 2): client 2's read of key "x" = 2 (#8) follows client 0's write of key "x" = 1 (#2), so #2 precedes #4; client 2's read of key "x" = 1 (#10) follows client 1's write of key "x" = 2 (#4), so #4 precedes #2. Also violated: monotonic-reads, safe."`,
   );
   expect(verdict.details.models.map(({ model }) => model)).toEqual(CONSISTENCY_NAMES);
 });
@@ -125,8 +125,10 @@ test("the verdict depends on the expected models", () => {
   const broken = checkStrongest(given, { expected: ["CCv", "sequential"] });
   expect(broken.status).toBe("invalid");
   expect(broken.witness.length).toBeGreaterThan(0);
-  expect(() => checkStrongest(given, { expected: ["eventual"] })).toThrow(
-    "unknown consistency model",
+  expect(() =>
+    checkStrongest(given, { expected: ["eventual"] }),
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[TypeError: unknown consistency model "eventual": expected linearizable or linearizability or atomic or strong, sequential or sequential-consistency or sequentially-consistent or SC, causal-convergence or CCv or causal+ or convergent-causal, causal-memory or CM, causal or CC or causal-consistency or weak-causal, pram or FIFO or pipelined-ram, read-your-writes or RYW or read-my-writes, monotonic-reads or MR, monotonic-writes or MW, writes-follow-reads or WFR or session-causality, regular or regular-register, safe or safe-register]`,
   );
 });
 
@@ -143,7 +145,9 @@ test("histories of other objects, or without reads, are unknown in every model",
   const queue = history([{ from: 0, to: 1, f: "enqueue", value: 1 }, r(2, 3, 1)]);
   expect(strongestConsistency(queue).unknown).toEqual(CONSISTENCY_NAMES);
   expect(checkStrongest(queue)).toMatchObject({ status: "unknown" });
-  expect(checkStrongest(programs("wx1")).because).toContain("nothing to check");
+  expect(checkStrongest(programs("wx1")).because).toMatchInlineSnapshot(
+    `"No model could be checked: No read succeeded, so there is nothing to check."`,
+  );
 });
 
 test("models not decided within the budget are unknown", () => {

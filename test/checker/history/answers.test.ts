@@ -53,8 +53,8 @@ test("a dequeue's -1 is a question for the built-in checkers, and stays -1 for a
   expect(checkLinearizable(read.history, { model }).status).toBe("valid");
   const map = (op: { value: unknown }) => (op.value === -1 ? { ...op, value: null } : op);
   for (const name of [undefined, "queue", "total-queue"] as const) {
-    expect(checkHistory(text, { workload: { name } }).verdict.because).toContain(
-      "-1 came out, but nobody added it",
+    expect(checkHistory(text, { workload: { name } }).verdict.because).toMatchInlineSnapshot(
+      `"-1 came out, but nobody added it: if it means that nothing was there, replace it by null with --map"`,
     );
     expect(verdictOf(text, { workload: { name }, map })).toBe("valid");
   }
@@ -62,8 +62,8 @@ test("a dequeue's -1 is a question for the built-in checkers, and stays -1 for a
 
 test("there is no verdict while the model ignores an answer that could matter", () => {
   const versioned = inTurn("write [7 [nil 30]] -> [7 [1 30]]", "read [7 nil] -> [7 [1 30]]");
-  expect(verdictOf(versioned)).toBe(
-    "the write of line 1 answered [1,30], which the model register does not use: add --model FILE with a model that does, or say with --map what it means",
+  expect(verdictOf(versioned)).toMatchInlineSnapshot(
+    `"the write of line 1 answered [1,30], which the model register does not use: add --model FILE with a model that does, or say with --map what it means"`,
   );
   const exchanges = inTurn("write 1", "write 2 -> 9", "read nil -> 2");
   expect(verdictOf(exchanges)).toContain("answered 9");
@@ -79,11 +79,11 @@ test.each([
   "[[:r 2 nil]] -> [[:r 3 nil]]",
   "[[:append 2 5]] -> [[:append 2 6]]",
 ])("a transaction whose answer has other steps is refused: %s", (steps) => {
-  expect(verdictOf(inTurn(`txn ${steps}`))).toContain("has other steps than its request (line 1)");
-  const long = steps.replaceAll(":r", ":read").replaceAll(/:w|:append/g, ":write");
-  expect(checkHistory(inTurn(`txn ${long}`)).verdict.because).toContain(
-    "has other steps than its request",
+  expect(verdictOf(inTurn(`txn ${steps}`))).toMatchInlineSnapshot(
+    `"the answer of this transaction has other steps than its request (line 1): record every step in both, in the same order"`,
   );
+  const long = steps.replaceAll(":r", ":read").replaceAll(/:w|:append/g, ":write");
+  expect(checkHistory(inTurn(`txn ${long}`)).verdict.because).toMatchSnapshot();
 });
 
 test("the request of a transaction may leave out values, and counts if there is no answer", () => {
@@ -116,8 +116,10 @@ test("the objects of a workload under several keys are independent", () => {
   const adds = ["add [1 5]", "add [2 6]", "read [1 nil] -> [1 [5]]"];
   const options = { workload: { name: "set" } } as const;
   expect(verdictOf(inTurn(...adds, "read [2 nil] -> [2 [6]]"), options)).toBe("valid");
-  expect(checkHistory(inTurn(...adds, "read [2 nil] -> [2 []]"), options).verdict.because).toBe(
-    "set: key 2: 1 element lost (6). Client 0 did not read 6 (#6) after client 0 had added it (#2), nor did any later read",
+  expect(
+    checkHistory(inTurn(...adds, "read [2 nil] -> [2 []]"), options).verdict.because,
+  ).toMatchInlineSnapshot(
+    `"set: key 2: 1 element lost (6). Client 0 did not read 6 (#6) after client 0 had added it (#2), nor did any later read"`,
   );
 });
 
@@ -151,14 +153,16 @@ test("CockroachDB's monotonic test is recognized, and its values must grow with 
   expect(because(inTurn(...adds, read(row(2, 1), row(1, 2))))).toMatch(
     /read 2 \(timestamp .*\) before 1 /,
   );
-  expect(because(inTurn(...adds, read(row(1, 1))))).toContain(
-    "inserted 2, which the last read lacks",
+  expect(because(inTurn(...adds, read(row(1, 1))))).toMatchInlineSnapshot(
+    `"monotonic: client 0 inserted 2, which the last read lacks"`,
   );
   expect(because(inTurn(...adds, adds[1]!, read(row(1, 1), row(2, 2))))).toContain(
     "both inserted 2",
   );
   const three = inTurn(...adds, read(row(1, 1), row(2, 2), row(3, 3)));
-  expect(because(three)).toContain("more rows than were inserted: 3");
+  expect(because(three)).toMatchInlineSnapshot(
+    `"monotonic: client 0 read more rows than were inserted: 3"`,
+  );
   expect(verdictOf(`${events("1 invoke add [0 nil]", "1 info add [0 nil]")}\n${three}`)).toBe(
     "valid",
   );
@@ -168,7 +172,9 @@ test("a write's 0 or 1 is data for a user's model, and refused otherwise", () =>
   const text = `{"op":"write","value":5,"result":1,"start":1,"end":2}
 {"op":"write","value":6,"result":0,"start":3,"end":4}
 {"op":"read","result":5,"start":5,"end":6}`;
-  expect(verdictOf(text)).toContain("the result of write is 1 (expected none)");
+  expect(verdictOf(text)).toMatchInlineSnapshot(
+    `"the result of write is 1 (expected none); the result of write is 0 (expected none)"`,
+  );
   const read = readHistory(text, { keepResults: true });
   expect(read.ok && read.history.operations.map(({ result }) => result)).toEqual([1, 0, 5]);
 });
@@ -190,8 +196,8 @@ test("the faults of another tool have an unknown effect", () => {
   ].join("\n");
   expect(
     checkHistory(text).verdict.verdicts.find(({ checker }) => checker === "tested")!.because,
-  ).toBe(
-    "2 operations succeeded, 0 failed, 0 unknown; 2 operations ran during 1 fault (1 of unknown effect).",
+  ).toMatchInlineSnapshot(
+    `"2 operations succeeded, 0 failed, 0 unknown; 2 operations ran during 1 fault (1 of unknown effect)."`,
   );
 });
 
@@ -204,16 +210,20 @@ test("an info without an invocation is skipped with a note, and hides no violati
   );
   const { verdict, notes } = checkHistory(`${remarks}\n${inTurn("read nil -> 1")}`);
   expect(verdict.status).toBe("valid");
-  expect(notes).toContain("2 operations left out: info without an invocation");
+  expect(notes).toMatchInlineSnapshot(`
+    [
+      "2 operations left out: info without an invocation",
+    ]
+  `);
   expect(checkHistory(`${remarks}\n${inTurn("read nil -> nil")}`).verdict.status).toBe("invalid");
 });
 
 test.each(["write 2", "cas [1 2]", "delete nil"])(
   "a %s that lacks its invocation is refused",
   (write) => {
-    expect(verdictOf(`${inTurn("write 1", "read nil -> 2")}\n${events(`7 info ${write}`)}`)).toBe(
-      "process 7 completes an operation (info) that it has not invoked",
-    );
+    expect(
+      verdictOf(`${inTurn("write 1", "read nil -> 2")}\n${events(`7 info ${write}`)}`),
+    ).toMatchInlineSnapshot(`"process 7 completes an operation (info) that it has not invoked"`);
   },
 );
 
@@ -226,10 +236,11 @@ test.each([
   const after = (...parts: string[]) =>
     checkHistory([inTurn("write 1", "read nil -> 1"), ...parts].join("\n")).verdict;
 
-  expect(after(fault, refused, refused)).toMatchObject({
-    status: "unknown",
-    because: expect.stringContaining("2 operations began and none succeeded"),
-  });
+  const verdict = after(fault, refused, refused);
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Inconclusive: after the last fault had ended (#7), 2 operations began and none succeeded, so nothing shows that the database came back. --allow-untested accepts that."`,
+  );
   expect(after(fault)).toMatchObject({
     status: "unknown",
     because: expect.stringContaining("no operation began"),

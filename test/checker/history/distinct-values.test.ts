@@ -28,10 +28,12 @@ test("with distinctValues, a value written twice to a key is reported with both 
     [1, "ok", "write", 2, "x"],
     [1, "invoke", "cas", [2, 1], "x"],
   );
-  expect(problemsIn(text)).toEqual([
-    '6: 2 is written to key "x" although line 5 wrote it before: every value must be written once',
-    '9: 1 is written to key "x" although line 1 wrote it before: every value must be written once',
-  ]);
+  expect(problemsIn(text)).toMatchInlineSnapshot(`
+    [
+      "6: 2 is written to key "x" although line 5 wrote it before: every value must be written once",
+      "9: 1 is written to key "x" although line 1 wrote it before: every value must be written once",
+    ]
+  `);
   expect(readHistory(text).ok).toBe(true);
 });
 
@@ -49,9 +51,11 @@ test("the initial value counts as written, but not the values of failed writes, 
     [0, "ok", "write", "1"],
     [0, "invoke", "write", null],
   );
-  expect(problemsIn(text)).toEqual([
-    "11: null is written although it is the initial value: every value must be written once",
-  ]);
+  expect(problemsIn(text)).toMatchInlineSnapshot(`
+    [
+      "11: null is written although it is the initial value: every value must be written once",
+    ]
+  `);
 });
 
 test("repeated values are reported with the right lines in every format", () => {
@@ -74,7 +78,9 @@ test("repeated values are reported with the right lines in every format", () => 
     problemsIn(
       `{:process 9, :type :invoke, :f :read, :value ["j" nil]}\n${independent.join("\n")}\n`,
     ),
-  ).toEqual([
-    '4: 3 is written to key "k" although line 2 wrote it before: every value must be written once',
-  ]);
+  ).toMatchInlineSnapshot(`
+    [
+      "4: 3 is written to key "k" although line 2 wrote it before: every value must be written once",
+    ]
+  `);
 });

@@ -188,9 +188,10 @@ test.each<[operations: string, expected: string, options?: CheckOptions]>([
 test("a pair with null that a read returned is no sign of independent keys", () => {
   const calls = asCalls(['["ann",null]', '["bob",5]', '["ann",null]']);
   expect(judge(calls)).toBe("invalid");
-  expect(judge(calls.replaceAll('"key":"k",', ""))).toContain(
-    '["ann",null] is either one value, or',
-  );
+  expect(judge(calls.replaceAll('"key":"k",', ""))).toMatchInlineSnapshot(`
+    "Error: invalid history:
+    line 3: ["ann",null] is either one value, or a key and its value (expected a "key" in each operation)"
+  `);
 });
 
 test("the history of one independent key may lack whole operations, but no half of one", () => {
@@ -202,13 +203,18 @@ test("the history of one independent key may lack whole operations, but no half 
     "1 ok read 1 :index 21",
   ];
   expect(judge(events(...lines))).toBe("valid");
-  expect(judge(events(...lines.toSpliced(2, 1)))).toContain("lines are missing");
+  expect(judge(events(...lines.toSpliced(2, 1)))).toMatchInlineSnapshot(`
+    "Error: invalid history:
+    line 2: "index" skips 14 events: lines are missing"
+  `);
 });
 
 test("an overdrawn account is named with its balance, and no money is said to be missing", () => {
   const checked = checkHistory(inTurn("read nil -> {0 10 5 0}", "read nil -> {0 12 5 -2}"));
-  expect(checked.verdict.because).toContain("a negative balance of -2 in account 5");
-  expect(diagnose(checked).violations[0]!.violation.title).toBe(
-    "an account had an impossible balance",
+  expect(checked.verdict.because).toMatchInlineSnapshot(
+    `"bank: 1 of 2 reads returned impossible balances (negative-balance 1 time). Client 0 read a negative balance of -2 in account 5 (#2)"`,
+  );
+  expect(diagnose(checked).violations[0]!.violation.title).toMatchInlineSnapshot(
+    `"an account had an impossible balance"`,
   );
 });

@@ -151,27 +151,49 @@ describe("calls with start and end times", () => {
       spansOf(
         '{"client":0,"op":"read","result":1,"start":1,"end":5}\n{"client":0,"op":"read","result":1,"start":2,"end":3}\n',
       ),
-    ).toEqual([
+    ).toMatchInlineSnapshot(`
       [
-        [0, 0, 3],
-        [1, 1, 2],
-      ],
-      [
-        "1 operation began before or just as the previous one of the same client ended; each counts as a separate client",
-        '"0 (2)" is client 1',
-      ],
-    ]);
+        [
+          [
+            0,
+            0,
+            3,
+          ],
+          [
+            1,
+            1,
+            2,
+          ],
+        ],
+        [
+          "1 operation began before or just as the previous one of the same client ended; each counts as a separate client",
+          ""0 (2)" is client 1",
+        ],
+      ]
+    `);
     expect(
       spansOf(
         '{"op":"read","result":1,"start":1,"end":5}\n{"op":"read","result":1,"start":6,"end":7}\n',
       ),
-    ).toEqual([
+    ).toMatchInlineSnapshot(`
       [
-        [0, 0, 1],
-        [1, 2, 3],
-      ],
-      ["2 operations name no client; each counts as a separate client"],
-    ]);
+        [
+          [
+            0,
+            0,
+            1,
+          ],
+          [
+            1,
+            2,
+            3,
+          ],
+        ],
+        [
+          "2 operations name no client; each counts as a separate client",
+        ],
+      ]
+    `);
   });
 });
 
@@ -184,11 +206,12 @@ describe("EDN histories", () => {
       readHistory(`#jepsen.history.Op{:index 0, :time 5, :type :invoke, :process 0, :f :acquire, :value nil}
 #jepsen.history.Op{:index 3, :time 9, :type :ok, :process 0, :f :acquire}
 `);
-    expect(read).toMatchObject({
-      ok: true,
-      format: "edn",
-      notes: ["2 events missing in the file (first before line 2)"],
-    });
+    expect(read).toMatchObject({ ok: true, format: "edn" });
+    expect(read.notes).toMatchInlineSnapshot(`
+      [
+        "2 events missing in the file (first before line 2)",
+      ]
+    `);
     expect(read.ok && read.history.operations[0]).toMatchObject({
       invoked: 0,
       completed: 1,
@@ -241,20 +264,14 @@ describe("EDN histories", () => {
   });
 
   test.each([
-    [
-      "[{:process 0 :type :invoke :f :read}",
-      "1: the file ends before the ] that closes its list of events",
-    ],
-    ["[{:process 0 :type :invoke :f :read}]]", "1: expected an event: ]"],
-    ["{:process 0 :type\n", "1: the file ends before this event does"],
-    ["{:process 0 :type :invoke :f}\n", "1: a name has no value: {:process 0 :type :invoke :f}"],
-    ["[{:process 0 :type :invoke :f :read} 7]", "1: expected an event: 7]"],
-    [
-      "[{:process 0 :type :running :f :read}]",
-      '1: "type" is "running" (expected invoke, ok, fail or info)',
-    ],
-  ])("invalid EDN is reported with its line: %s", (text, problem) => {
-    expect(summarize(readHistory(text))).toEqual([problem]);
+    "[{:process 0 :type :invoke :f :read}",
+    "[{:process 0 :type :invoke :f :read}]]",
+    "{:process 0 :type\n",
+    "{:process 0 :type :invoke :f}\n",
+    "[{:process 0 :type :invoke :f :read} 7]",
+    "[{:process 0 :type :running :f :read}]",
+  ])("invalid EDN is reported with its line: %s", (text) => {
+    expect(summarize(readHistory(text))).toMatchSnapshot();
   });
 });
 
@@ -340,16 +357,15 @@ test("JSON is parsed as JSON.parse does", () => {
 });
 
 test.each([
-  ["\u001F\u008B", "is compressed"],
-  ["hello", "unknown format"],
-  [
-    "INFO  jepsen.util - 0\t:invoke\t:read\tnil\nINFO  jepsen.util - 0\t:okay\t:read\tnil\n",
-    "expected process, type, f and value",
-  ],
-])("a file that is not a history is rejected with a reason: %j", (text, reason) => {
+  "\u001F\u008B",
+  "hello",
+  "INFO  jepsen.util - 0\t:invoke\t:read\tnil\nINFO  jepsen.util - 0\t:okay\t:read\tnil\n",
+])("a file that is not a history is rejected with a reason: %j", (text) => {
   const read = readHistory(new Uint8Array(Buffer.from(text, "latin1")));
   expect(read.ok).toBe(false);
-  if (!read.ok) expect(read.problems.map(({ message }) => message).join()).toContain(reason);
+  if (!read.ok) {
+    expect(read.problems.map(({ message }) => message).join()).toMatchSnapshot();
+  }
 });
 
 test("events without a client are paired by operation and value", () => {
@@ -373,9 +389,11 @@ test("events without a client are paired by operation and value", () => {
   ]);
   expect(
     summarize(readHistory(events(":invoke :read nil", ":invoke :read nil", ":ok :read 1"))),
-  ).toEqual([
-    '3: "process" is missing, and the event completes one of 2 operations, invoked on lines 1, 2',
-  ]);
+  ).toMatchInlineSnapshot(`
+    [
+      "3: "process" is missing, and the event completes one of 2 operations, invoked on lines 1, 2",
+    ]
+  `);
 });
 
 const both = (f: string, value: string, result = value): string =>

@@ -109,9 +109,13 @@ describe("a first operation init gives the initial rows", () => {
   });
 
   test("but a later one is refused", () => {
-    expect(() => judge(inTurn("txn [[:rp true nil]] -> [[:rp true {}]]", "init {:x 0}"))).toThrow(
-      "does not know init (1)",
-    );
+    expect(() =>
+      judge(inTurn("txn [[:rp true nil]] -> [[:rp true {}]]", "init {:x 0}")),
+    ).toThrowErrorMatchingInlineSnapshot(`
+      [Error: invalid history:
+      the workload rw-register does not know init (1) (expected txn)
+      rename operations or leave them out with --map, or choose what knows them all: --model FILE]
+    `);
   });
 });
 

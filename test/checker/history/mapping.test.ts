@@ -6,6 +6,7 @@ import { writeHistory } from "../../../checker/history/convert.js";
 import type { RecordFunction } from "../../../checker/history/record-map.js";
 import { inTurn } from "./in-turn.js";
 import { drawsOf } from "../linearizability/random.js";
+import { expectStatus } from "../../wording.js";
 
 /** The status, with the reason if it is unknown; or why the text is refused. */
 function verdictOf(text: string, options: CheckOptions | RecordFunction = {}): string {
@@ -44,25 +45,29 @@ describe("outcomes", () => {
   });
 
   test.each([
-    [read(null, { error: "key not found" }), '"error" is key not found, but "type" is missing'],
-    [write(2, { type: "success" }), '"type" is success (expected ok, fail or info)'],
-    [write(2, { type: "fail" }), '"type" is in some lines and missing in others'],
-    [write(2, { ok: false, unknown: true }), "unknown fields: ok, unknown"],
-    [write(2, { result: "timeout" }), "the result of write is timeout (expected none)"],
-    [write(2, { result: false }), "the result of write is false (expected none)"],
-    [cas(5, 2, { result: 0 }), "the result of cas is 0 (expected true or false)"],
-    [read(200, { value: 1 }), 'this read has both a "value" and a "result"'],
-  ])("are not guessed from %j", (record, problem) => {
-    expect(verdictOf(calls(write(1), record))).toContain(`refused: ${problem}`);
+    read(null, { error: "key not found" }),
+    write(2, { type: "success" }),
+    write(2, { type: "fail" }),
+    write(2, { ok: false, unknown: true }),
+    write(2, { result: "timeout" }),
+    write(2, { result: false }),
+    cas(5, 2, { result: 0 }),
+    read(200, { value: 1 }),
+  ])("are not guessed from %j", (record) => {
+    expect(expectStatus("refused", verdictOf(calls(write(1), record)))).toMatchSnapshot();
   });
 
   test("a success needs an end", () => {
-    expect(verdictOf(lines([write(1, { type: "ok", start: 1 })]))).toContain('"end" is missing');
+    expect(verdictOf(lines([write(1, { type: "ok", start: 1 })]))).toMatchInlineSnapshot(
+      `"refused: "type" is ok, but "end" is missing"`,
+    );
   });
 
   test("may hide in a result that is unlike every written value", () => {
-    expect(verdictOf(calls(write(1), read(1), read("timeout")))).toMatch(
-      /^unknown: the read of line 3 has "timeout"/,
+    expect(
+      expectStatus("unknown", verdictOf(calls(write(1), read(1), read("timeout")))),
+    ).toMatchInlineSnapshot(
+      `"the read of line 3 has "timeout", but written values look like 1, so they could never match: give both the same form with --map"`,
     );
   });
 });
@@ -70,7 +75,9 @@ describe("outcomes", () => {
 test("increments that return their argument may have lost an update", () => {
   const increment = (result: number): object => ({ op: "increment", value: 1, result });
   const text = calls(increment(1), increment(1));
-  expect(verdictOf(text)).toMatch(/^refused: every update of the counter returned its argument/);
+  expect(expectStatus("refused", verdictOf(text))).toMatchInlineSnapshot(
+    `"every update of the counter returned its argument: with --map, return the result as { count } if it is the count, or leave it out if not"`,
+  );
   expect(verdictOf(text, (call: Fields) => ({ ...call, result: { count: call["result"] } }))).toBe(
     "invalid",
   );
@@ -98,7 +105,9 @@ describe("an unknown field", () => {
 
   test("of Jepsen matters only if the operations of a violation differ in it", () => {
     const text = inTurn("write 1 :path a", "write 2 :path b", "read nil :path a -> 1 :path a");
-    expect(verdictOf(text)).toMatch(/^refused: the verdict may depend on path/);
+    expect(expectStatus("refused", verdictOf(text))).toMatchInlineSnapshot(
+      `"the verdict may depend on path, which kvtest did not use: say with --map what that means, or set it to null there if it does not matter"`,
+    );
     expect(verdictOf(text, asKey)).toBe("valid");
     expect(verdictOf(text.replaceAll(":path b", ":path a"))).toBe("invalid");
     expect(checkHistory(inTurn("write 1 :client a :op b")).notes).toEqual(["not used: client, op"]);
@@ -146,13 +155,16 @@ describe("a function", () => {
       .flatMap((f) => ["invoke", "ok"].map((type) => ({ process: 0, type, f, value: 1 })))
       .map((event, index) => ({ index, ...event }));
     const map = (event: Fields) => (event["f"] === "ping" ? null : event);
-    expect(checkHistory(events, { map })).toMatchObject({
-      verdict: { status: "valid" },
-      notes: ["not checked: 2 records that --map left out: ping (2)"],
-    });
-    expect(verdictOf(lines(events.with(7, { ...events[7]!, index: 8 })), map)).toContain(
-      "lines are missing",
-    );
+    const result = checkHistory(events, { map });
+    expect(result).toMatchObject({ verdict: { status: "valid" } });
+    expect(result.notes).toMatchInlineSnapshot(`
+      [
+        "not checked: 2 records that --map left out: ping (2)",
+      ]
+    `);
+    expect(
+      verdictOf(lines(events.with(7, { ...events[7]!, index: 8 })), map),
+    ).toMatchInlineSnapshot(`"refused: "index" skips 1 event: lines are missing"`);
   });
 
   test.each<[problem: string, map: (call: Fields) => unknown]>([
@@ -161,26 +173,25 @@ describe("a function", () => {
     ['"type" is undefined', (call) => ({ ...call, type: call["status"] })],
     ['"end" is NaN', (call) => ({ ...call, end: Number(call["finish"]) })],
     ["Invalid count value", () => "x".repeat(-1)],
-  ])("with a mistake gives no verdict: %s", (problem, map) => {
-    expect(verdictOf(calls(write(1)), map as RecordFunction)).toContain(
-      `refused: the function of --map failed: ${problem}`,
-    );
+  ])("with a mistake gives no verdict: %s", (_, map) => {
+    const reason = expectStatus("refused", verdictOf(calls(write(1)), map as RecordFunction));
+    // The details of this error are up to Node.js.
+    expect(reason.replace(/(Invalid count value).*/, "$1")).toMatchSnapshot();
   });
 });
 
 describe("values of another shape", () => {
   test.each([
-    ["write [8]; cas [8 6]; read [nil] -> [6]", "cas of line 3 has 8", "[8]"],
-    ["put 8; get nil -> [8]", "get of line 3 has [8]", "8"],
-    ['write 8; read nil -> "8"', 'read of line 3 has "8"', "8"],
-    ['write {:a "8"}; read nil -> {:a 8}', 'read of line 3 has {"a":8}', '{"a":"8"}'],
-    ['add 8; read nil -> ["8"]', 'read of line 3 has "8"', "8"],
-    ["enqueue 8; dequeue nil -> {:body 8}", 'dequeue of line 3 has {"body":8}', "8"],
-    ['txn [[:append 1 8]]; txn [[:r 1 nil]] -> [[:r 1 ["8"]]]', 'txn of line 3 has "8"', "8"],
-  ])("are a question: %s", (operations, seen, written) => {
-    expect(verdictOf(inTurn(...operations.split("; ")))).toBe(
-      `unknown: the ${seen}, but written values look like ${written}, so they could never match: give both the same form with --map`,
-    );
+    "write [8]; cas [8 6]; read [nil] -> [6]",
+    "put 8; get nil -> [8]",
+    'write 8; read nil -> "8"',
+    'write {:a "8"}; read nil -> {:a 8}',
+    'add 8; read nil -> ["8"]',
+    "enqueue 8; dequeue nil -> {:body 8}",
+    'txn [[:append 1 8]]; txn [[:r 1 nil]] -> [[:r 1 ["8"]]]',
+  ])("are a question: %s", (operations) => {
+    const reason = expectStatus("unknown", verdictOf(inTurn(...operations.split("; "))));
+    expect(reason).toMatchSnapshot();
   });
 
   test.each<CheckOptions>([
@@ -217,7 +228,9 @@ describe("times", () => {
         { ...read(null), start: 8, end: 9 },
       ]);
     for (const end of ["5ms", true, {}]) {
-      expect(verdictOf(text(end))).toMatch(/^refused: the time of the return/);
+      expect(expectStatus("refused", verdictOf(text(end)))).toMatchInlineSnapshot(
+        `"the time of the return is neither a number nor a date"`,
+      );
     }
     for (const end of [null, "", undefined]) expect(verdictOf(text(end))).toBe("valid");
   });
@@ -233,7 +246,7 @@ describe("times", () => {
       events.map(([process, type, f, value, time]) => ({ process, type, f, value, time })),
     );
     for (const text of [json, json.replace(/"(\w+)":/g, ":$1 ").replaceAll("null", "nil")]) {
-      expect(verdictOf(text)).toMatch(/^refused: the time goes back/);
+      expect(expectStatus("refused", verdictOf(text))).toMatchSnapshot();
       expect(verdictOf(text, without("time"))).toBe("valid");
     }
   });
@@ -252,7 +265,9 @@ describe("times", () => {
       at(1, read(null, { key: "y" })),
       ...forgetful,
     ]);
-    expect(verdictOf(both)).toMatch(/^unknown: .*leave the clients out/);
+    expect(expectStatus("unknown", verdictOf(both))).toMatchInlineSnapshot(
+      `"the clock is too coarse to order the calls of each client, which may hide a violation: record finer times, or leave the clients out with --map"`,
+    );
     expect(verdictOf(both, without("client"))).toBe("valid");
   });
 
@@ -286,8 +301,10 @@ describe("another initial value", () => {
     expect(verdictOf(text)).toMatch(/^unknown: .*held 0 .*--initial 0 /);
     expect(verdictOf(text, { initial: { kind: "observed" } })).toBe("valid");
     expect(verdictOf(text, { initial: { kind: "value", value: null } })).toBe("invalid");
-    expect(verdictOf(calls(read(7, { key: "a" }), read(8, { key: "b" })))).toMatch(
-      /^unknown: .*--initial observed.*found by key: \{"a":7,"b":8\}/,
+    expect(
+      expectStatus("unknown", verdictOf(calls(read(7, { key: "a" }), read(8, { key: "b" })))),
+    ).toMatchInlineSnapshot(
+      `"key a may have held 7 before the history began: add --initial observed if so, or --initial null if not (found by key: {"a":7,"b":8})"`,
     );
     expect(verdictOf(calls(write(4, { type: "info" }), read(0, { type: "ok" })))).toMatch(
       /^unknown: /,
@@ -324,6 +341,8 @@ describe("another initial value", () => {
 
 test("a scan with a field that may be its limit is not accused of missing rows", () => {
   const text = inTurn("init {a 1 b 2}", "scan [a z] :count 1 -> {a 1}");
-  expect(verdictOf(text)).toMatch(/^refused: the verdict may depend on count/);
+  expect(expectStatus("refused", verdictOf(text))).toMatchInlineSnapshot(
+    `"the verdict may depend on count, which kvtest did not use: say with --map what that means, or set it to null there if it does not matter"`,
+  );
   expect(verdictOf(text, without("count"))).toBe("invalid");
 });

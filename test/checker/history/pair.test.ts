@@ -7,7 +7,9 @@ import { pairEvents } from "../../../checker/history/pair.js";
 test("a completion without an invocation is rejected", () => {
   expect(() =>
     pairEvents([{ index: 4, time: 0, process: 1, type: "ok", f: "read", key: "x", value: null }]),
-  ).toThrow("event 4: process 1 completes read (ok) without having invoked it");
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[Error: event 4: process 1 completes read (ok) without having invoked it]`,
+  );
 });
 
 test("values are equal regardless of the order of their members, but not if their types differ", () => {
@@ -63,6 +65,10 @@ test("events are paired only if they are complete and their indexes ascend", () 
   for (const name of ["index", "time", "type", "process"]) {
     expect(() => pair({ [name]: undefined })).toThrow(`event 0: "${name}" must be`);
   }
-  expect(() => pair({ key: 7 })).toThrow('"key" must be a text or null');
-  expect(() => pair({ index: 0 })).toThrow("its index must be above 0");
+  expect(() => pair({ key: 7 })).toThrowErrorMatchingInlineSnapshot(
+    `[Error: event 0: "key" must be a text or null (checkHistory accepts a list of events as in a file, without pairEvents)]`,
+  );
+  expect(() => pair({ index: 0 })).toThrowErrorMatchingInlineSnapshot(
+    `[Error: event 0: its index must be above 0, that of the event before it]`,
+  );
 });

@@ -22,6 +22,8 @@ test("a picture describes a history: columns are times, rows are processes", () 
 
 test("an invalid picture is rejected", () => {
   expect(() => historyOfPicture("|-w1-|")).toThrow("no process number");
-  expect(() => historyOfPicture("0: |-x1-|")).toThrow('"x1" is not an operation');
+  expect(() => historyOfPicture("0: |-x1-|")).toThrowErrorMatchingInlineSnapshot(
+    `[Error: "x1" is not an operation (expected w1, r1 or c1,2)]`,
+  );
   expect(() => historyOfPicture("0: |-w1-? |-r1-|")).toThrow("unknown outcome");
 });

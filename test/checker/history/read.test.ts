@@ -123,29 +123,19 @@ const notesOn = (text: string): readonly string[] => {
 };
 
 describe("unusual input is accepted with a note:", () => {
-  test.each<[name: string, events: readonly object[], note: string]>([
+  test.each<[name: string, events: readonly object[]]>([
     [
       "clients with names",
       [op(0, "invoke", { process: "auditor" }), op(1, "ok", { process: "auditor" })],
-      '"auditor" is client 0',
     ],
-    [
-      "times slightly out of order",
-      [op(0, "invoke", { time: 9 }), op(1, "ok", { time: 8 })],
-      "time goes back 1 time, by up to 1 ns; the order of the lines is used",
-    ],
-    [
-      "missing events",
-      [op(3, "invoke"), op(4, "ok"), op(7, "invoke"), op(8, "ok")],
-      "2 events missing in the file (first before line 3)",
-    ],
+    ["times slightly out of order", [op(0, "invoke", { time: 9 }), op(1, "ok", { time: 8 })]],
+    ["missing events", [op(3, "invoke"), op(4, "ok"), op(7, "invoke"), op(8, "ok")]],
     [
       "a client that continues after an operation of unknown outcome",
       [op(0, "invoke"), op(1, "info"), op(2, "invoke"), op(3, "ok")],
-      "1 client continued after an operation with an unknown outcome, and counts as a new client",
     ],
-  ])("%s", (_, events, note) => {
-    expect(notesOn(events.map(line).join(""))).toEqual([note]);
+  ])("%s", (_, events) => {
+    expect(notesOn(events.map(line).join(""))).toMatchSnapshot();
   });
 
   test("a regular file has no notes", () => {
@@ -155,119 +145,32 @@ describe("unusual input is accepted with a note:", () => {
 
 describe("invalid input is reported with its line:", () => {
   const invoke = line(op(0, "invoke"));
-  const missing = "although the lines before have one";
-  test.each<[name: string, text: string, line: number, message: string]>([
-    ["invalid JSON", `${invoke}hello\n`, 2, "expected an event: hello"],
-    ["an array instead of an object", `${invoke}[1]\n`, 2, "expected an event: [1]"],
-    [
-      "an unknown type",
-      line(op(0, "invoked")),
-      1,
-      '"type" is "invoked" (expected invoke, ok, fail or info)',
-    ],
-    [
-      "no type",
-      line({ process: 0, f: "read", value: null }),
-      1,
-      '"type" is missing (expected invoke, ok, fail or info)',
-    ],
+  test.each<[name: string, text: string, line: number]>([
+    ["invalid JSON", `${invoke}hello\n`, 2],
+    ["an array instead of an object", `${invoke}[1]\n`, 2],
+    ["an unknown type", line(op(0, "invoked")), 1],
+    ["no type", line({ process: 0, f: "read", value: null }), 1],
     [
       "no process",
       `${line({ process: 1, type: "invoke", f: "read", value: null })}${line({ type: "invoke", f: "read", value: null })}`,
       2,
-      '"process" is missing (expected the number or name of a client, or "nemesis")',
     ],
-    [
-      "a fractional process",
-      line(op(0, "invoke", { process: 0.5 })),
-      1,
-      '"process" is 0.5 (expected the number or name of a client, or "nemesis")',
-    ],
-    [
-      "no f",
-      line({ process: 0, type: "invoke", value: null }),
-      1,
-      '"f" is missing (expected the name of an operation, such as read or write)',
-    ],
-    [
-      "a number as f",
-      line(op(0, "invoke", { f: 3 })),
-      1,
-      '"f" is 3 (expected the name of an operation, such as read or write)',
-    ],
-    [
-      "a write without a value",
-      line({ process: 0, type: "invoke", f: "write" }),
-      1,
-      '"value" is missing (expected the value that this write writes)',
-    ],
-    [
-      "an object as key",
-      line(op(0, "invoke", { key: {} })),
-      1,
-      '"key" is {} (expected a string or a number)',
-    ],
-    [
-      "siblings that are not a list",
-      `${invoke}${line(op(1, "ok", { siblings: 1 }))}`,
-      2,
-      '"siblings" is 1 (expected a list)',
-    ],
-    [
-      "a missing index",
-      `${invoke}${line(op(0, "ok", { index: undefined }))}`,
-      2,
-      `"index" is missing, ${missing}`,
-    ],
-    [
-      "an index that is not a number",
-      `${invoke}${line(op(1, "ok", { index: "1" }))}`,
-      2,
-      '"index" is "1" (expected 1)',
-    ],
-    [
-      "a duplicate line",
-      `${invoke}${line(op(1, "ok"))}${line(op(1, "ok"))}`,
-      3,
-      '"index" is 1 after 1: lines are duplicated or out of order',
-    ],
-    [
-      "a missing line",
-      `${invoke}${line(op(2, "invoke", { process: 1 }))}`,
-      2,
-      '"index" skips 1 event: lines are missing',
-    ],
-    [
-      "a missing time",
-      `${invoke}${line(op(1, "ok", { time: undefined }))}`,
-      2,
-      `"time" is missing or not a number, ${missing}`,
-    ],
-    [
-      "two open operations of one process",
-      `${invoke}${line(op(1, "invoke"))}`,
-      2,
-      "process 0 begins an operation while its write of line 1 has not completed: a process can have only one open operation",
-    ],
-    [
-      "a completion without invocation",
-      line(op(0, "ok")),
-      1,
-      "process 0 completes an operation (ok) that it has not invoked",
-    ],
-    [
-      "a completion of another operation",
-      `${invoke}${line(op(1, "ok", { f: "read" }))}`,
-      2,
-      'process 0 completes read of "x" but had invoked write of "x" on line 1',
-    ],
-    [
-      "a completion with another key",
-      `${invoke}${line(op(1, "ok", { key: "y" }))}`,
-      2,
-      'process 0 completes write of "y" but had invoked write of "x" on line 1',
-    ],
-    ["a truncated last line", `${invoke}{"index":1,"ti`, 2, "the file ends before this event does"],
+    ["a fractional process", line(op(0, "invoke", { process: 0.5 })), 1],
+    ["no f", line({ process: 0, type: "invoke", value: null }), 1],
+    ["a number as f", line(op(0, "invoke", { f: 3 })), 1],
+    ["a write without a value", line({ process: 0, type: "invoke", f: "write" }), 1],
+    ["an object as key", line(op(0, "invoke", { key: {} })), 1],
+    ["siblings that are not a list", `${invoke}${line(op(1, "ok", { siblings: 1 }))}`, 2],
+    ["a missing index", `${invoke}${line(op(0, "ok", { index: undefined }))}`, 2],
+    ["an index that is not a number", `${invoke}${line(op(1, "ok", { index: "1" }))}`, 2],
+    ["a duplicate line", `${invoke}${line(op(1, "ok"))}${line(op(1, "ok"))}`, 3],
+    ["a missing line", `${invoke}${line(op(2, "invoke", { process: 1 }))}`, 2],
+    ["a missing time", `${invoke}${line(op(1, "ok", { time: undefined }))}`, 2],
+    ["two open operations of one process", `${invoke}${line(op(1, "invoke"))}`, 2],
+    ["a completion without invocation", line(op(0, "ok")), 1],
+    ["a completion of another operation", `${invoke}${line(op(1, "ok", { f: "read" }))}`, 2],
+    ["a completion with another key", `${invoke}${line(op(1, "ok", { key: "y" }))}`, 2],
+    ["a truncated last line", `${invoke}{"index":1,"ti`, 2],
     [
       "a fault with an invalid phase",
       line({
@@ -279,17 +182,15 @@ describe("invalid input is reported with its line:", () => {
         value: null,
       }),
       1,
-      '"phase" is "middle" (expected begin, end or run)',
     ],
     [
       "a number that a double cannot hold",
       line(op(0, "invoke", { value: 0 })).replace('"value":0', '"value":1e999'),
       1,
-      '1e999 is beyond what a 64-bit floating-point number can hold: {"index":0,"time":0,"process":0,"type":"invoke","f":"write","key":"x","value"...',
     ],
-  ])("%s", (_, text, at, message) => {
-    expect(problemsOf(text)).toContainEqual({ line: at, message });
-    expect(problemsOf(text)).toHaveLength(1);
+  ])("%s", (_, text, at) => {
+    expect(problemsOf(text)).toMatchObject([{ line: at }]);
+    expect(problemsOf(text)[0]!.message).toMatchSnapshot();
   });
 
   test("all problems are counted, and the first hundred are listed", () => {

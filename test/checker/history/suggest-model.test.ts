@@ -258,8 +258,12 @@ test("every model classifies its operations, and describes the problem of an inv
 
 test("the initial state of a model can be given, and is validated", () => {
   expect(createModel("counter", 7).init).toBe(7);
-  expect(() => createModel("counter", "seven")).toThrow('initial is "seven", expected a number');
-  expect(() => createModel("multi-register", [1])).toThrow("expected an object");
+  expect(() => createModel("counter", "seven")).toThrowErrorMatchingInlineSnapshot(
+    `[TypeError: initial is "seven", expected a number]`,
+  );
+  expect(() => createModel("multi-register", [1])).toThrowErrorMatchingInlineSnapshot(
+    `[TypeError: initial is [1], expected an object: value by key]`,
+  );
 });
 
 test("without a read, numbers that are added again belong to a counter", () => {

@@ -143,8 +143,8 @@ test("values of locks are ambiguous if the history is valid only with one lock f
   expect(verdictOf(inTurn("acquire a", "acquire b"), (op) => ({ ...op, key: op.value }))).toBe(
     "valid",
   );
-  expect(checkHistory(inTurn("acquire a", "acquire b")).verdict.because).toContain(
-    "either the names of several locks",
+  expect(checkHistory(inTurn("acquire a", "acquire b")).verdict.because).toMatchInlineSnapshot(
+    `"the values of acquire and release are either the names of several locks (make them keys with --map) or the owners of one lock (add --model lock)"`,
   );
   expect(verdictOf(inTurn("acquire a", "release a", "acquire b"))).toBe("valid");
   expect(verdictOf(inTurn("acquire a", "acquire b", "acquire a"))).toBe("invalid");

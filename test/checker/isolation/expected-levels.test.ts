@@ -1,6 +1,7 @@
 /** Names of isolation levels, and expects that cannot be checked. */
 
 import { describe, expect, test } from "vitest";
+import { catchMessage, shortenLists } from "../../wording.js";
 import { check, history, lists, untimedHistory } from "./txns.js";
 
 describe("expectedChecks", () => {
@@ -12,8 +13,8 @@ describe("expectedChecks", () => {
 
   test("a level for single operations is rejected with an alternative", () => {
     const consistency = ["linearizable"];
-    expect(() => lists(valid, { consistency })).toThrow(
-      "for transactions, use strict-serializable",
+    expect(shortenLists(catchMessage(() => lists(valid, { consistency })))).toMatchInlineSnapshot(
+      `"linearizable applies to single reads and writes; for transactions, use strict-serializable"`,
     );
   });
 
@@ -36,8 +37,10 @@ describe("expectedChecks", () => {
   });
 
   test("an unknown name is rejected", () => {
-    expect(() => lists(valid, { consistency: ["serialisable"] })).toThrow(
-      "serialisable: unknown isolation level",
+    expect(
+      shortenLists(catchMessage(() => lists(valid, { consistency: ["serialisable"] }))),
+    ).toMatchInlineSnapshot(
+      `"serialisable: unknown isolation level (expected one of read-uncommitted, strong-session-read-uncommitted, strong-read-uncommitted, …, strict-serializable)"`,
     );
   });
 

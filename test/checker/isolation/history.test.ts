@@ -207,20 +207,28 @@ describe("bytes and objects give the same history", () => {
 
 describe("input errors are reported with their line, not as anomalies", () => {
   test("invalid events", () => {
-    expect(problems(`${validEvent}\n{"process": 1,`)).toEqual([
-      "2: the file ends before this event does",
-    ]);
-    expect(problems(`{"process":0,"type":"ok","f":"txn","value":[["r","x",7]]}`)).toEqual([
-      "1: a write w, or a read of a single value, in a history of list-append: one history cannot have both",
-    ]);
+    expect(problems(`${validEvent}\n{"process": 1,`)).toMatchInlineSnapshot(`
+      [
+        "2: the file ends before this event does",
+      ]
+    `);
+    expect(
+      problems(`{"process":0,"type":"ok","f":"txn","value":[["r","x",7]]}`),
+    ).toMatchInlineSnapshot(`
+      [
+        "1: a write w, or a read of a single value, in a history of list-append: one history cannot have both",
+      ]
+    `);
     expect(problems(`{"process":0,"type":"ok","f":"txn","value":[["r","x",[1,}]]}`)).toHaveLength(
       1,
     );
     expect(
       problems(`{"process":0,"type":"invoke","f":"txn","value":[["r","x"],["frob","x",1]]}`),
-    ).toEqual([
-      '1: unknown micro-operation "frob" (expected append, r, scan, rp, w, insert, delete)',
-    ]);
+    ).toMatchInlineSnapshot(`
+      [
+        "1: unknown micro-operation "frob" (expected append, r, scan, rp, w, insert, delete)",
+      ]
+    `);
   });
 
   test("a value written twice", () => {
@@ -234,14 +242,18 @@ describe("input errors are reported with their line, not as anomalies", () => {
         ["append", "y", 1],
       ],
     });
-    expect(problems(`${validEvent}\n${again}`)).toEqual([
-      '2: 1 is appended to key "y" a second time: elements must be unique per key, unless the other append failed or timed out',
-    ]);
+    expect(problems(`${validEvent}\n${again}`)).toMatchInlineSnapshot(`
+      [
+        "2: 1 is appended to key "y" a second time: elements must be unique per key, unless the other append failed or timed out",
+      ]
+    `);
   });
 
   test("micro-operations of another workload", () => {
-    expect(problems(`{"process":0,"type":"invoke","f":"txn","value":[["w","x",1]]}`)[0]).toContain(
-      "in a history of list-append",
+    expect(
+      problems(`{"process":0,"type":"invoke","f":"txn","value":[["w","x",1]]}`)[0],
+    ).toMatchInlineSnapshot(
+      `"1: a write w, or a read of a single value, in a history of list-append: one history cannot have both"`,
     );
   });
 
@@ -253,7 +265,9 @@ describe("input errors are reported with their line, not as anomalies", () => {
       workload: "list-append",
     });
     expect(verdict.status).toBe("unknown");
-    expect(verdict.because).toMatch(/^not a history that can be judged: line 2: /);
+    expect(verdict.because).toMatchInlineSnapshot(
+      `"not a history that can be judged: line 2: 1 is appended to key "x" a second time: elements must be unique per key, unless the other append failed or timed out"`,
+    );
     expect(verdict.details.problemCount).toBeGreaterThan(0);
   });
 });

@@ -153,10 +153,12 @@ describe("list-append: cycles", () => {
       1 invoke append x 1
       1 ok     append x 1`);
     expect(summary(g1c)).toMatchObject({ types: ["G1c-realtime"], not: ["strong-read-committed"] });
-    expect(g1c.details.anomalies[0]?.edges.map(({ because }) => because)).toEqual([
-      "T2 read x with 1 as its last element, which T1 appended",
-      "T2 completed (event 1) 1.000 ms before T1 was invoked (event 2)",
-    ]);
+    expect(g1c.details.anomalies[0]?.edges.map(({ because }) => because)).toMatchInlineSnapshot(`
+      [
+        "T2 read x with 1 as its last element, which T1 appended",
+        "T2 completed (event 1) 1.000 ms before T1 was invoked (event 2)",
+      ]
+    `);
   });
 
   test("an edge of real time can skip other transactions", () => {
@@ -207,7 +209,10 @@ test("without invocations, a transaction follows everything before the previous 
     1 ok append y 1
     1 ok r x
     2 ok r x [1]`).details.anomalies[0]!;
-  expect(anomaly.edges.map(({ because }) => because)).toContain(
-    "T2 completed (event 0) before client 1 completed its transaction before T1 (event 1)",
-  );
+  expect(anomaly.edges.map(({ because }) => because)).toMatchInlineSnapshot(`
+    [
+      "T1 read x as empty, without 1, which T2 appended to it",
+      "T2 completed (event 0) before client 1 completed its transaction before T1 (event 1)",
+    ]
+  `);
 });

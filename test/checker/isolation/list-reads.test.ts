@@ -15,7 +15,9 @@ describe("list-append: anomalies of single reads", () => {
       1 ok     r x [1]`);
     expect(summary(verdict)).toMatchObject({ status: "invalid", not: ["read-committed"] });
     expect(verdict.details.anomalyTypes).toContain("G1a");
-    expect(verdict.because).toContain("T1 read 1 from x, which T2 wrote and aborted");
+    expect(verdict.because).toMatchInlineSnapshot(
+      `"not strict-serializable: G1a. T1 read 1 from x, which T2 wrote and aborted"`,
+    );
     expect(verdict.witness).toEqual([0, 1, 2, 3]);
   });
 
@@ -76,7 +78,9 @@ describe("list-append: anomalies of single reads", () => {
       types: ["garbage-read"],
       not: ["read-committed"],
     });
-    expect(lists(picture).because).toContain("no transaction ever wrote 99 to it");
+    expect(lists(picture).because).toMatchInlineSnapshot(
+      `"not strict-serializable: garbage-read. T1 read x = [1, 99], but no transaction ever wrote 99 to it"`,
+    );
   });
 
   test("an append without a completion may have taken effect", () => {

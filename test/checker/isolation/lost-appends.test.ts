@@ -22,8 +22,8 @@ test("an acknowledged append that is missing in the last read is counted, even i
   );
   expect(status).toBe("valid");
   expect(details.lostAppends).toEqual({ judged: 2, lost: 1, proven: [] });
-  expect(because).toBe(
-    "serializable: an order of all 3 commits explains every read; 1 of 2 acknowledged appends is missing in the last reads",
+  expect(because).toMatchInlineSnapshot(
+    `"serializable: an order of all 3 commits explains every read; 1 of 2 acknowledged appends is missing in the last reads"`,
   );
 });
 

@@ -118,9 +118,10 @@ test.each([
 test("a scan that succeeded without an answer is refused, instead of counting as empty", () => {
   const after = (type: string) =>
     `${inTurn("txn [[:insert :a 2]]")}\n${events("1 invoke txn [[:rp true nil]]", `1 ${type} txn [[:rp true nil]]`)}`;
-  expect(() => judge(after("ok"))).toThrow(
-    "rp true returned null, expected values by key ({} if there are none)",
-  );
+  expect(() => judge(after("ok"))).toThrowErrorMatchingInlineSnapshot(`
+    [Error: invalid history:
+    line 4: rp true returned null, expected values by key ({} if there are none)]
+  `);
   expect(judge(after("info")).status).toBe("valid");
 });
 
@@ -129,8 +130,10 @@ test("rows that were there at first are asked for, and must then be returned", (
     "txn [[:rp true nil] [:w :b 1]] -> [[:rp true {:a 5}] [:w :b 1]]",
     "txn [[:rp true nil]] -> [[:rp true {:b 1}]]",
   );
-  expect(checkHistory(text, { initial: { kind: "observed" } }).verdict.because).toContain(
-    "did not return a",
+  expect(
+    checkHistory(text, { initial: { kind: "observed" } }).verdict.because,
+  ).toMatchInlineSnapshot(
+    `"isolation: not strict-serializable: wrong-row. T1's rp true did not return a, although every version that it can have seen matches"`,
   );
   expect(checkHistory(text.replace("{:b 1}", "{:a 5 :b 1}")).verdict.because).toContain(
     "add --initial",
@@ -285,7 +288,9 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
   test("two such deletes are not accused of a conflict", () => {
     const { status, because } = judgeFile("snapshot-isolation", skew);
     expect(status).toBe("unknown");
-    expect(because).toContain("in SQL a delete of a missing row writes nothing");
+    expect(because).toMatchInlineSnapshot(
+      `"the violation needs a delete that writes, but in SQL a delete of a missing row writes nothing: if deletes always write, record them as ["w", key, null]"`,
+    );
     expect(
       judgeFile("strong-snapshot-isolation", insert, inTurn("txn [[:delete :a]]"), skew).status,
     ).toBe("unknown");

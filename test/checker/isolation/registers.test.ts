@@ -65,8 +65,8 @@ describe("rw-register", () => {
       "strong-monotonic-atomic-view",
       "strong-session-serializable",
     ]);
-    expect(strict.details.anomalies[0]?.edges[0]?.because).toBe(
-      "T1 read x = 1 from T3, which T2 overwrote with 2: T3 completed (event 1) 1.000 ms before T2 was invoked (event 2)",
+    expect(strict.details.anomalies[0]?.edges[0]?.because).toMatchInlineSnapshot(
+      `"T1 read x = 1 from T3, which T2 overwrote with 2: T3 completed (event 1) 1.000 ms before T2 was invoked (event 2)"`,
     );
     expect(registers(picture, { consistency: ["strong-session-serializable"] }).status).toBe(
       "valid",
@@ -131,8 +131,8 @@ describe("rw-register", () => {
       "T2 wr T3",
       "T3 rw T1",
     ]);
-    expect(anomalies[0]?.edges[0]?.because).toBe(
-      "T1 read x = 1 from T4, which T2 overwrote with 2: T4 wrote x = 1, which T2 read",
+    expect(anomalies[0]?.edges[0]?.because).toMatchInlineSnapshot(
+      `"T1 read x = 1 from T4, which T2 overwrote with 2: T4 wrote x = 1, which T2 read"`,
     );
   });
 

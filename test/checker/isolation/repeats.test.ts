@@ -148,14 +148,18 @@ describe("everyday transactions:", () => {
   test("a lost update names the writer of a value that was also written in vain", () => {
     const picture = `9 invoke w x 1\n9 fail w x 1\n${serially("w x 1", "r x 1, w x 2", "r x 1, w x 3")}`;
     const [anomaly] = registers(picture, { consistency: ["snapshot-isolation"] }).details.anomalies;
-    expect(anomaly!.because).toContain("T1 and T2 both read x as 1 from T3");
+    expect(anomaly!.because).toMatchInlineSnapshot(
+      `"T1 and T2 both read x as 1 from T3 and then each overwrote it without seeing the other's write"`,
+    );
     expect(anomaly!.transactions[2]).toMatchObject({ type: "ok", value: [["w", "x", 1]] });
   });
 
   test("a read that contradicts the order of a list is not said to contain what it lacks", () => {
     const picture = `9 invoke append x 3\n${serially("r x [3]", "append x 5, append x 6", "r x [5 6 3]")}`;
     const sentences = lists(picture).details.anomalies.map(({ because }) => because);
-    expect(sentences[0]).toContain("neither is a prefix of the other");
+    expect(sentences[0]).toMatchInlineSnapshot(
+      `"T2 read x = [3] but T3 read x = [5, 6, 3], and neither is a prefix of the other"`,
+    );
     expect(sentences.join()).not.toContain("as [3], with 6");
   });
 
@@ -193,7 +197,9 @@ describe("everyday transactions:", () => {
       consistency: ["read-committed"],
     });
     expect(status).toBe("invalid");
-    expect(because).toContain("T1 read x = 1, but its own earlier operations imply 2");
+    expect(because).toMatchInlineSnapshot(
+      `"not read-committed: internal. T1 read x = 1, but its own earlier operations imply 2"`,
+    );
   });
 });
 

@@ -24,8 +24,8 @@ test("an element that is read before its retry began is that of the first attemp
   const picture =
     "0 invoke append x 1\n0 info append x 1\n2 invoke r x\n2 ok r x [1]\n1 invoke append x 1\n1 ok append x 1";
   expect(lists(picture).status).toBe("valid");
-  expect(lists(`${picture}\n2 invoke r x\n2 ok r x [1]`).because).toContain(
-    "every other order of these appends",
+  expect(lists(`${picture}\n2 invoke r x\n2 ok r x [1]`).because).toMatchInlineSnapshot(
+    `"not strict-serializable: G1c-realtime. T1 precedes T2, because T2 read x with 1 as its last element, which T1 appended; yet T2 precedes T1, because T2 completed (event 3) 1.000 ms before T1 was invoked (event 4). An element was appended again after a timeout, and every other order of these appends has a violation too"`,
   );
 });
 

@@ -66,11 +66,10 @@ describe("linearizable", () => {
 });
 
 describe("not linearizable", () => {
-  test.each<[claim: string, pattern: string, because: string, picture: string]>([
+  test.each<[claim: string, pattern: string, picture: string]>([
     [
       "a read never returns an older value than an earlier read",
       "new-old inversion",
-      "client 1 read 1, and afterwards client 2 read nil, an older value",
       `0: |-------w1-------|
        1:   |-r1-|
        2:          |-r_-|`,
@@ -78,93 +77,81 @@ describe("not linearizable", () => {
     [
       "an overwritten value is not read again",
       "stale read",
-      "client 1 read 1 after client 0's write of 2 had overwritten 1",
       `0: |-w1-| |-w2-|
        1:               |-r1-|`,
     ],
     [
       "an overwritten value is not read again, even if values repeat",
       "stale read",
-      "client 1 read 1 after client 0's write of 2 had overwritten 1",
       `0: |-w1-| |-w2-| |-w1-| |-w2-|
        1:                             |-r1-|`,
     ],
     [
       "an acknowledged write is visible",
       "stale read",
-      "client 1 read nil after client 0's write of 1 had completed",
       `0: |-w1-|
        1:        |-r_-|`,
     ],
     [
       "a read of the initial value is stale, not a lost write, when a later read finds the write",
       "stale read",
-      "client 1 read nil after client 0's write of 1 had completed",
       `0: |-w1-|
        1:        |-r_-| |-r1-|`,
     ],
     [
       "a value that was never written is not read",
       "value never written",
-      "client 1 read 7, but 7 was never written",
       `0: |-w1-|
        1:        |-r7-|`,
     ],
     [
       "the value of a failed write is not read",
       "read of a failed write",
-      "client 1 read 7, but client 0's write of 7 had failed",
       `0: |-w7-!
        1:        |-r7-|`,
     ],
     [
       "a value is not read before its write begins",
       "read from the future",
-      "client 1 read 1 before client 0's write of 1 began",
       `0:         |-w1-|
        1:  |-r1-|`,
     ],
     [
       "a value that was written once is replaced only once",
       "lost update",
-      "client 0's cas from 1 to 2 and client 1's cas from 1 to 3 both succeeded, but 1 was written only once, by client 0",
       `0: |-w1-| |-c1,2-|
        1:         |-c1,3-|`,
     ],
     [
       "the initial value is replaced only once",
       "lost update",
-      "client 0's cas from nil to 2 and client 1's cas from nil to 3 both succeeded, but the initial value nil can be replaced only once",
       `0: |-c_,2-|
        1:  |-c_,3-|`,
     ],
     [
       "a cas does not replace an overwritten value",
       "stale cas",
-      "client 1's cas from 1 to 3 succeeded after client 0's write of 2 had overwritten 1",
       `0: |-w1-| |-w2-|
        1:               |-c1,3-|`,
     ],
     [
       "one crashed write explains one return to its value, not two",
       "no order",
-      "",
       `0: |-w1-?
        1:        |-w2-| |-r2-| |-r1-| |-w3-| |-r3-| |-r1-|`,
     ],
     [
       "two cas cannot both get their values from each other",
       "no order",
-      "the register holds nil, but client 0's cas from 1 to 2 succeeded and client 1's cas from 2 to 1 succeeded",
       `0: |-c1,2-|
        1: |-c2,1-|`,
     ],
-  ])("%s", (_, pattern, because, picture) => {
+  ])("%s", (_, pattern, picture) => {
     const verdict = check(picture);
     expect(verdict.status).toBe("invalid");
     const [found] = verdict.details.counterexamples;
     expect(found?.pattern).toBe(pattern);
-    if (because !== "") expect(found?.because).toBe(because);
+    expect(found?.because).toMatchSnapshot();
   });
 });
 
@@ -174,11 +161,10 @@ describe("the verdict", () => {
 
   test("names only the events that prove it", () => {
     const verdict = check(stale);
-    expect(verdict).toMatchObject({
-      status: "invalid",
-      because: "key a: client 1 read 1 after client 0's write of 2 had overwritten 1",
-      witness: [0, 1, 4, 5, 7, 10],
-    });
+    expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 4, 5, 7, 10] });
+    expect(verdict.because).toMatchInlineSnapshot(
+      `"key a: client 1 read 1 after client 0's write of 2 had overwritten 1"`,
+    );
     expect(verdict.details).toMatchObject({
       keys: 2,
       operations: 7,
@@ -194,15 +180,16 @@ describe("the verdict", () => {
       { stepsMax: 0 },
     );
     expect(verdict.status).toBe("unknown");
-    expect(verdict.because).toContain("1 of 1 keys were not decided within 0 steps");
+    expect(verdict.because).toMatchInlineSnapshot(
+      `"1 of 1 keys were not decided within 0 steps; the object is linearizable up to event 0"`,
+    );
   });
 
   test("is unknown, not invalid, if the model does not support an operation", () => {
     const history = historyOfPicture("0: |-w1-| |-c1,2-|");
-    expect(checkLinearizable(history, { model: "register" })).toMatchObject({
-      status: "unknown",
-      because: "the model register does not support cas (#2)",
-    });
+    const verdict = checkLinearizable(history, { model: "register" });
+    expect(verdict.status).toBe("unknown");
+    expect(verdict.because).toMatchInlineSnapshot(`"the model register does not support cas (#2)"`);
     expect(checkLinearizable(history, { model: "cas-register" }).status).toBe("valid");
   });
 });

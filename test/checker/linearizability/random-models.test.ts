@@ -294,7 +294,9 @@ describe("a model that cannot be trusted is refused:", () => {
       if (f === "add") return set.add(1);
       return set.delete(1) ? set : INCONSISTENT;
     };
-    expect(check({ init: new Set<Json>(), step })).toThrow("changed a state");
+    expect(check({ init: new Set<Json>(), step })).toThrowErrorMatchingInlineSnapshot(
+      `[ModelError: the step function of the model m changed a state: it must return a changed copy]`,
+    );
   });
 
   test("it changes a part that it did not copy", () => {
@@ -302,7 +304,9 @@ describe("a model that cannot be trusted is refused:", () => {
       ...state,
       size: state.list.push(f),
     });
-    expect(check({ init: { list: [] as string[] }, step })).toThrow("changed a state");
+    expect(check({ init: { list: [] as string[] }, step })).toThrowErrorMatchingInlineSnapshot(
+      `[ModelError: the step function of the model m changed a state: it must return a changed copy]`,
+    );
   });
 
   test("it changes a private field", () => {
@@ -314,7 +318,11 @@ describe("a model that cannot be trusted is refused:", () => {
         return this;
       }
     }
-    expect(check({ init: new Bag(), step: (bag, op) => bag.step(op) })).toThrow("changed a state");
+    expect(
+      check({ init: new Bag(), step: (bag, op) => bag.step(op) }),
+    ).toThrowErrorMatchingInlineSnapshot(
+      `[ModelError: the step function of the model m changed a state or depends on something else: it gave two answers for take (#2)]`,
+    );
   });
 
   test("it writes in an operation that it declares readonly", () => {

@@ -93,18 +93,15 @@ test("a run is linearizable exactly if some order explains its refusals too", ()
   expect([...patterns]).toEqual(expect.arrayContaining([undefined, "wrong refusal"]));
 });
 
-test.each([
-  ["cas", /refused client 1's cas from 1/],
-  ["delete", /found nothing for client 1 to delete/],
-] as const)(
+test.each(["cas", "delete"] as const)(
   "a wrong refusal of a %s counts in the file of a run, but not in a history from elsewhere",
-  (f, sentence) => {
+  (f) => {
     const calls = [WRITE, { ...WRITE, f, outcome: "mismatch", from: 1, start: 2 } as const];
     const file = toEvents(calls, true)
       .map((event) => JSON.stringify(event))
       .join("\n");
 
-    expect(checkHistory(file).verdict.because).toMatch(sentence);
+    expect(checkHistory(file).verdict.because).toMatchSnapshot();
     expect(checkLinearizable(pairEvents(toEvents(calls, false))).status).toBe("valid");
   },
 );

@@ -147,25 +147,23 @@ test("a search that runs out of memory is unknown", () => {
   expect(exhausted).toBeGreaterThan(rounds(10));
 });
 
-test.each([
-  [true, "within 1 GB of memory (more steps would not help)"],
-  [false, "within 1000 steps"],
-])("unknown names the limit that was hit: out of memory %s", (isOutOfMemory, limit) => {
-  const result = {
-    key: "x",
-    operations: 9,
-    answer: "unknown",
-    steps: 5,
-    reached: 3,
-    counterexample: null,
-  } as const;
-  const { because } = mergeResults({
-    model: "kv",
-    results: [{ ...result, isOutOfMemory }],
-    stepsMax: 1000,
-    problem: null,
-  });
-  expect(because).toBe(
-    `1 of 1 keys were not decided ${limit}; key x is linearizable up to event 3`,
-  );
-});
+test.each([true, false])(
+  "unknown names the limit that was hit: out of memory %s",
+  (isOutOfMemory) => {
+    const result = {
+      key: "x",
+      operations: 9,
+      answer: "unknown",
+      steps: 5,
+      reached: 3,
+      counterexample: null,
+    } as const;
+    const { because } = mergeResults({
+      model: "kv",
+      results: [{ ...result, isOutOfMemory }],
+      stepsMax: 1000,
+      problem: null,
+    });
+    expect(because).toMatchSnapshot();
+  },
+);

@@ -43,15 +43,19 @@ test("a model that takes the value for the result is told so", () => {
     if (f === "fill") return value;
     return value === level ? level : INCONSISTENT;
   };
-  expect(() => check(step, ["fill", 3, null], ["level", null, 3])).toThrow(
-    "the model tank looks for the result of level in op.value, which is its argument (null): use op.result (3)",
+  expect(() =>
+    check(step, ["fill", 3, null], ["level", null, 3]),
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[ModelError: the model tank looks for the result of level in op.value, which is its argument (null): use op.result (3)]`,
   );
 });
 
 test("so is a model that does this for an operation with an argument", () => {
   const step: Step = (last, { value }) => (value === Number(last) + 1 ? value : INCONSISTENT);
-  expect(() => check(step, ["ticket", "ann", 1], ["ticket", "bob", 2])).toThrow(
-    'the model tank looks for the result of ticket in op.value, which is its argument ("ann"): use op.result (1)',
+  expect(() =>
+    check(step, ["ticket", "ann", 1], ["ticket", "bob", 2]),
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[ModelError: the model tank looks for the result of ticket in op.value, which is its argument ("ann"): use op.result (1)]`,
   );
 });
 
@@ -67,7 +71,9 @@ test("an event with a result is refused, because its completion would have none"
     { ...read, index: 0, type: "invoke" },
     { ...read, index: 1, type: "ok", result: 3 },
   ] as const;
-  expect(() => pairEvents(events)).toThrow('event 1: "result" must be named "value"');
+  expect(() => pairEvents(events)).toThrowErrorMatchingInlineSnapshot(
+    `[Error: event 1: "result" must be named "value" (checkHistory accepts a list of events as in a file, without pairEvents)]`,
+  );
 });
 
 test("a model that uses both the value and the result finds its violation", () => {
@@ -87,8 +93,8 @@ test.each<[string, Step]>([
 ])(
   "a missing result is the mistake of the client, for a model that %s unknown outcomes",
   (_, step) => {
-    expect(() => check(step, ["fill", 3])).toThrow(
-      "the client returned nothing for fill, but the model tank needs a result",
+    expect(() => check(step, ["fill", 3])).toThrowErrorMatchingInlineSnapshot(
+      `[ModelError: the client returned nothing for fill, but the model tank needs a result: return it, or null if there is none]`,
     );
     expect(check(step, ["fill", 3, null]).status).toBe("invalid");
   },
@@ -100,22 +106,24 @@ test("a write without a result neither hides a violation nor prevents a pass", (
 });
 
 test("a built-in model needs the result of a dequeue, and not that of an enqueue", () => {
-  expect(() => check("queue", ["enqueue", 1], ["dequeue", null])).toThrow(
-    "returned nothing for dequeue",
+  expect(() =>
+    check("queue", ["enqueue", 1], ["dequeue", null]),
+  ).toThrowErrorMatchingInlineSnapshot(
+    `[ModelError: the client returned nothing for dequeue, but the model queue needs a result: return it, or null if there is none]`,
   );
   expect(check("queue", ["enqueue", 1], ["dequeue", null, 2]).status).toBe("invalid");
 });
 
-test.each<[unknown, Json, string]>([
-  [3, "3", `the state is 3, but client 0's level returned "3"`],
-  ["3", 3, `the state is "3", but client 0's level returned 3`],
-  [3n, 3, "the state is 3n, but client 0's level returned 3"],
-  [[3n], [3], "the state is [3n], but client 0's level returned [3]"],
-  [Number.NaN, null, "the state is NaN, but client 0's level returned nil"],
+test.each<[unknown, Json]>([
+  [3, "3"],
+  ["3", 3],
+  [3n, 3],
+  [[3n], [3]],
+  [Number.NaN, null],
 ])(
   "a state and a result that differ only in their types are printed differently: %#",
-  (state, result, because) => {
+  (state, result) => {
     const step: Step = (_, op) => (op.f === "fill" ? (state as Json) : INCONSISTENT);
-    expect(check(step, ["fill", 3, null], ["level", null, result]).because).toContain(because);
+    expect(check(step, ["fill", 3, null], ["level", null, result]).because).toMatchSnapshot();
   },
 );

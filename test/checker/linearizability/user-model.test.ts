@@ -85,14 +85,16 @@ test("an operation that the model does not support makes the verdict unknown", (
   const history = pairEvents([
     { index: 0, time: 0, process: 0, type: "invoke", f: "explode", key: null, value: null },
   ]);
-  expect(checkLinearizable(history, { model: maximum })).toMatchObject({
-    status: "unknown",
-    because: "the model maximum does not support explode (#0)",
-  });
-  expect(checkLinearizable(history)).toMatchObject({
-    status: "unknown",
-    because: "no model supports all of these operations: explode; specify a model",
-  });
+  const verdict = checkLinearizable(history, { model: maximum });
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"the model maximum does not support explode (#0)"`,
+  );
+  const judged = checkLinearizable(history);
+  expect(judged.status).toBe("unknown");
+  expect(judged.because).toMatchInlineSnapshot(
+    `"no model supports all of these operations: explode; specify a model"`,
+  );
 });
 
 test("an unknown model name is rejected", () => {

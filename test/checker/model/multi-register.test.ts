@@ -69,19 +69,27 @@ test.each([
 
 test("a violation names --initial only if its proof rests on the initial value", () => {
   const listNotes = (...lines: string[]) => checkHistory(lines.join("\n")).notes;
-  expect(listNotes(read(7), write(7))).toEqual([expect.stringContaining("add --initial 7 if so")]);
+  expect(listNotes(read(7), write(7))).toMatchInlineSnapshot(`
+    [
+      "key y may have held 7 before the history began: add --initial 7 if so, or --initial null if not",
+    ]
+  `);
   expect(listNotes(write(1), read(7), write(7))).toEqual([]);
 });
 
 test("an unwritten value that appears after a write is not explained as a stale initial one", () => {
   const { verdict, notes } = checkHistory([write(1), read(9)].join("\n"));
-  expect(verdict.because).toContain("no transaction ever wrote 9");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"isolation: not strict-serializable: garbage-read. T1 read y = 9, but no transaction ever wrote 9 to it"`,
+  );
   expect(notes).toEqual([]);
 });
 
 test("a proof with guessed initial values says so", () => {
   const { notes } = checkHistory(inTurn("txn [[:r :x 4] [:r :y 5]]", "txn [[:r :y nil]]"));
-  expect(notes.join()).toMatch(/found by key: \{"x":4,"y":5\}.*the proof assumes/);
+  expect(notes.join()).toMatchInlineSnapshot(
+    `"key x may have held 4 before the history began: add --initial observed if so, or --initial null if not (found by key: {"x":4,"y":5}); there is a violation either way, and the proof assumes the more lenient reading"`,
+  );
 });
 
 test("where values repeat, transactions are accused exactly if no initial values explain them", () => {

@@ -47,7 +47,9 @@ test("a counterexample shows every operation, even one that was reduced to a few
   ]);
   expect(status).toBe("invalid");
   const [example] = details.counterexamples;
-  expect(example?.because).toContain("but client 0's read returned [1], and client 1's add of 1");
+  expect(example?.because).toMatchInlineSnapshot(
+    `"the set holds no elements, but client 0's read returned [1], and client 1's add of 1 cannot come before it"`,
+  );
   expect(example?.operations.map(({ process, f }) => [process, f])).toEqual([
     [0, "read"],
     [1, "add"],

@@ -29,7 +29,7 @@ test("a cas from a value to itself is a read", () => {
 });
 
 test("a cas without a pair is reported as a problem", () => {
-  expect(casRegister.problem({ ...op("c1,2"), value: [1] })).toBe(
-    "cas at 0 has the argument [1], expected a pair [from, to]",
+  expect(casRegister.problem({ ...op("c1,2"), value: [1] })).toMatchInlineSnapshot(
+    `"cas at 0 has the argument [1], expected a pair [from, to]"`,
   );
 });

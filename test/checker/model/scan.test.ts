@@ -24,8 +24,8 @@ test("a scan returns the rows from its lower bound up to its upper bound", () =>
   expect(judge(...puts, "scan [:b nil] -> [[:d 3] [:c 2]]").status).toBe("valid");
   expect(judge(...puts, "scan [:b nil] -> [[:c 2] [:c 2]]").status).toBe("invalid");
   expect(judge(...puts, "scan [:b :d] -> {:a 1 :c 2}").status).toBe("invalid");
-  expect(judge(...puts, "scan [:b :d] -> {:c 2 :d 3}").because).toContain(
-    "returned its upper bound",
+  expect(judge(...puts, "scan [:b :d] -> {:c 2 :d 3}").because).toMatchInlineSnapshot(
+    `"undecided whether linearizable: scan at 6: scan ["b","d"] returned its upper bound: if ranges include it, record the key after it as the bound; if it is a count, record {from, limit}"`,
   );
   expect(judge("put [9 1]", "put [10 2]", "put [100 3]", "scan [9 11] -> {9 1 10 2}").status).toBe(
     "valid",
@@ -46,12 +46,14 @@ test("an initial row that a read misses is called missing, and not a value that 
     checkLinearizable(checkHistory(inTurn("init {:b 0}", "put [:a 1]", read)).history);
   for (const read of ["scan [:a :z] -> {:a 1}", "get [:b nil] -> [:b nil]"]) {
     const { because, details } = explain(read);
-    expect(because).toContain("read nil, but the initial value was 0, and nobody deleted it");
+    expect(because).toMatchSnapshot();
     expect(details.counterexamples[0]!.pattern).toBe("missing initial value");
   }
-  expect(explain("scan [:a :z] -> {:a 1 :b 7}").because).toContain("7 was never written");
-  expect(judge("init {:b 0}", "txn [[:w :a 1] [:r :b nil]]").because).toContain(
-    "it had an initial value",
+  expect(explain("scan [:a :z] -> {:a 1 :b 7}").because).toMatchInlineSnapshot(
+    `"key b: client 0 read 7, but 7 was never written; client 0 read it with a scan of ["a","z"]"`,
+  );
+  expect(judge("init {:b 0}", "txn [[:w :a 1] [:r :b nil]]").because).toMatchInlineSnapshot(
+    `"isolation: not strict-serializable: garbage-read. T1 read b = null, but it had an initial value, and no transaction deleted it"`,
   );
 });
 
@@ -88,34 +90,27 @@ describe("after puts of a, b, c and d", () => {
   });
 
   test.each([
-    ["[:a :d 2]", "{:a 1 :b 2 :c 3}", "returned 3 rows, more than its limit of 2"],
-    ["[:a :c]", "[[:a 1] [:a 1] [:b 2]]", "returned key a twice"],
-    ["[:a :c]", "{:a 1 :b 2 :d 4}", "returned key d, which is outside its range"],
-  ])(
-    "scan %s returning %s is wrong because it %s, also in a transaction",
-    (range, rows, reason) => {
-      expect(judge(...puts, `scan ${range} -> ${rows}`).because).toContain(reason);
-      const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
-      expect(
-        judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).because,
-      ).toContain(reason);
-    },
-  );
+    ["[:a :d 2]", "{:a 1 :b 2 :c 3}"],
+    ["[:a :c]", "[[:a 1] [:a 1] [:b 2]]"],
+    ["[:a :c]", "{:a 1 :b 2 :d 4}"],
+  ])("scan %s returning %s is wrong, also in a transaction", (range, rows) => {
+    expect(judge(...puts, `scan ${range} -> ${rows}`).because).toMatchSnapshot();
+    const insert = "txn [[:w :a 1] [:w :b 2] [:w :c 3] [:w :d 4]]";
+    expect(
+      judge(insert, `txn [[:scan ${range} nil]] -> [[:scan ${range} ${rows}]]`).because,
+    ).toMatchSnapshot();
+  });
 
   test.each([
-    [
-      "{:from :a :reverse true :count 1}",
-      "[[:d 4]]",
-      "expected [from, to], [from, to, limit] or {from, to, limit, descending}",
-    ],
-    ['[:c ""]', "[[:c 3] [:d 4]]", "with null for no bound"],
-    ["[:a :z -1]", "[]", "expected [from, to]"],
-    ["[:c nil]", "[[:c 3] [:b 2] [:a 1]]", "if it is descending"],
-    ["[nil :b]", "[[:d 4] [:c 3]]", "if it is descending"],
-  ])("scan %s returning %s accuses nobody, and says how to record it", (range, rows, advice) => {
+    ["{:from :a :reverse true :count 1}", "[[:d 4]]"],
+    ['[:c ""]', "[[:c 3] [:d 4]]"],
+    ["[:a :z -1]", "[]"],
+    ["[:c nil]", "[[:c 3] [:b 2] [:a 1]]"],
+    ["[nil :b]", "[[:d 4] [:c 3]]"],
+  ])("scan %s returning %s accuses nobody, and says how to record it", (range, rows) => {
     const { status, because } = judge(...puts, `scan ${range} -> ${rows}`);
     expect(status).toBe("unknown");
-    expect(because).toContain(advice);
+    expect(because).toMatchSnapshot();
   });
 });
 

@@ -18,7 +18,8 @@ test.each([
   [["txn [[:write :a 1]]"]],
 ])("%j is no pass, because no answer could be wrong", (operations) => {
   const { status, because } = checkHistory(inTurn(...operations)).verdict;
-  expect([status, because]).toEqual(["unknown", "Inconclusive: no read succeeded."]);
+  expect(status).toBe("unknown");
+  expect(because).toMatchInlineSnapshot(`"Inconclusive: no read succeeded."`);
 });
 
 test.each([

@@ -41,7 +41,6 @@ test("replicas with equal contents agree, and the time to agree counts from the 
   expect(verdict).toMatchObject({
     checker: "converges",
     status: "valid",
-    because: "All 2 replicas agree on 1 key, at most 9 ms after the last fault and write.",
     witness: [],
     lostWrites: { count: 0, possibly: 0 },
     details: {
@@ -66,6 +65,9 @@ test("replicas with equal contents agree, and the time to agree counts from the 
       finalState: [{ key: "x", values: { n1: [6], n2: [6] } }],
     },
   });
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"All 2 replicas agree on 1 key, at most 9 ms after the last fault and write."`,
+  );
 });
 
 test("replicas that differ in the last round disagree, and the dumps prove it", () => {
@@ -79,8 +81,8 @@ test("replicas that differ in the last round disagree, and the dumps prove it", 
   );
   expect(verdict.status).toBe("invalid");
   expect(verdict.witness).toEqual([10, 11, 12, 13, 14, 15]);
-  expect(verdict.because).toBe(
-    'The replicas disagree on 2 keys: "x" is 2 on n1 and 1 on n2, n3, 9 ms after the last fault and write.',
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"The replicas disagree on 2 keys: "x" is 2 on n1 and 1 on n2, n3, 9 ms after the last fault and write."`,
   );
   expect(verdict.details).toMatchObject({
     agreed: false,
@@ -118,10 +120,11 @@ test("time to agree counts from the last fault's end when that is later", () => 
 
 test("dumps before the last write or fault are ignored", () => {
   const early = [w(0, 1, 1), dump(2, "n1", { x: [1] }), dump(4, "n2", {})];
-  expect(check(...early, w(6, 7, 2))).toMatchObject({
-    status: "unknown",
-    because: "No replica state was recorded after the last fault and write.",
-  });
+  const verdict = check(...early, w(6, 7, 2));
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"No replica state was recorded after the last fault and write."`,
+  );
   expect(
     check(...early, w(6, 7, 1), dump(8, "n1", { x: [1] }), dump(10, "n2", { x: [1] })).status,
   ).toBe("valid");
@@ -138,7 +141,9 @@ test("siblings are compared as a set", () => {
     "valid",
   );
   const verdict = check(...writes, dump(4, "n1", { x: [1, 2] }), dump(6, "n2", { x: [2] }));
-  expect(verdict.because).toContain('"x" is siblings [1,2] on n1 and 2 on n2');
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"The replicas disagree on 1 key: "x" is siblings [1,2] on n1 and 2 on n2, 3 ms after the last fault and write."`,
+  );
 });
 
 test("a key that holds only null equals a key that was never written", () => {
@@ -149,10 +154,9 @@ test("a key that holds only null equals a key that was never written", () => {
 });
 
 test("without dumps the verdict is unknown", () => {
-  expect(check(w(0, 1, 1), r(2, 3, 1))).toMatchObject({
-    status: "unknown",
-    because: "The state of no replica could be read.",
-  });
+  const verdict = check(w(0, 1, 1), r(2, 3, 1));
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(`"The state of no replica could be read."`);
   expect(check(w(0, 1, 1), dump(2, "n1", null, failed)).status).toBe("unknown");
 });
 
@@ -160,7 +164,9 @@ test("a node without dumps is missing, and the verdict is unknown", () => {
   const verdict = check(w(0, 1, 1, on("n3")), dump(2, "n1", { x: [1] }), dump(4, "n2", { x: [1] }));
   expect(verdict.status).toBe("unknown");
   expect(verdict.details.missingReplicas).toEqual(["n3"]);
-  expect(verdict.because).toBe("The final state of n3 is unknown; the other replicas agree.");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"The final state of n3 is unknown; the other replicas agree."`,
+  );
 });
 
 test("replicas that differ are invalid even when another is missing", () => {
@@ -183,7 +189,9 @@ test("replicas that differ while a fault never ended are unknown, not invalid", 
   const lines = [w(0, 1, 1), dump(4, "n1", { x: [1] }), dump(6, "n2", {})];
   const verdict = checkConvergence(history(lines, [fault(2, "begin")]));
   expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toContain("but the partition at 0.002 s never ended");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"The replicas disagree on 1 key: "x" is 1 on n1 and absent on n2, but the partition at 0.002 s never ended."`,
+  );
 });
 
 test("replicas that differ before the timeout are unknown, not invalid", () => {
@@ -200,12 +208,11 @@ test("an acknowledged write that no replica holds is lost", () => {
     dump(6, "n2", { x: [1] }),
   );
   expect(verdict.details.lost).toEqual([{ key: "x", value: 2, invoked: 2 }]);
-  expect(checkDurability(verdict)).toMatchObject({
-    status: "invalid",
-    witness: [2, 4, 6],
-    because:
-      '1 acknowledged write is lost: 2, written to "x" (#2), was not read back, nor was a later write.',
-  });
+  const judged = checkDurability(verdict);
+  expect(judged).toMatchObject({ status: "invalid", witness: [2, 4, 6] });
+  expect(judged.because).toMatchInlineSnapshot(
+    `"1 acknowledged write is lost: 2, written to "x" (#2), was not read back, nor was a later write."`,
+  );
   // That is no failure to converge.
   expect(verdict.status).toBe("valid");
 });
@@ -272,8 +279,8 @@ test("a value that was never written is a phantom", () => {
     { key: "x", value: 9, node: "n1" },
     { key: "x", value: 9, node: "n2" },
   ]);
-  expect(verdict.because).toBe(
-    'The state of n1 held "x" = 9 (#4), which was never written (and 1 more).',
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"The state of n1 held "x" = 9 (#4), which was never written (and 1 more)."`,
   );
   expect(verdict.witness).toEqual([4, 5, 6, 7]);
 });
@@ -412,6 +419,10 @@ test("a value that only a refused write had sent is not said to be never written
     checkConvergence(
       history([w(0, 1, 1), w(2, 3, 2, { type: "fail" }), dump(4, "n1", { x: [held] })]),
     ).because;
-  expect(check(2)).toContain("which only a refused write had sent");
-  expect(check(3)).toContain("which was never written");
+  expect(check(2)).toMatchInlineSnapshot(
+    `"The state of n1 held "x" = 2 (#4), which only a refused write had sent."`,
+  );
+  expect(check(3)).toMatchInlineSnapshot(
+    `"The state of n1 held "x" = 3 (#4), which was never written."`,
+  );
 });

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
+import { expectStatus } from "../../wording.js";
 import {
   call,
   COMPLETE,
@@ -19,46 +20,34 @@ test("a complete history is valid", () => {
   expect(judge({})).toMatch(/^valid/);
 });
 
-test.each<[string, Partial<typeof COMPLETE>, string]>([
-  [
-    "was interrupted",
-    { end: note("end", { interrupted: true }) },
-    "the run was interrupted after 1.7 s",
-  ],
-  ["has no end", { end: [] }, "its history stops before the end"],
-  ["has no start", { start: [] }, "its history stops before the end"],
+test.each<[string, Partial<typeof COMPLETE>]>([
+  ["was interrupted", { end: note("end", { interrupted: true }) }],
+  ["has no end", { end: [] }],
+  ["has no start", { start: [] }],
   [
     "has no final write",
     { write: call("n1", "read", 1), readN1: [], readN2: call("n2", "read", 1) },
-    "no write succeeded after the last fault",
   ],
   [
     "served writes only after its main phase",
     { early: [...call("n1", "write", 1, "fail")], during: call("n1", "read", null) },
-    "no write succeeded during the trials",
   ],
   [
     "served almost nothing in its main phase",
     { during: Array.from({ length: 40 }, () => call("n1", "read", null, "fail")).flat() },
-    "only 2 of 42 operations succeeded during the trials",
   ],
-  ["has no final reads", { reads: [] }, "the final reads did not succeed"],
+  ["has no final reads", { reads: [] }],
   [
     "ends with a lock that is not free",
     { readN2: [...COMPLETE.readN2, ...call("n1", "acquire", null, "fail")], reads: [] },
-    "the final reads (acquire of k) did not succeed on n1",
   ],
-  [
-    "has a node that served only before",
-    { readN2: call("n2", "read", null, "fail") },
-    'n2 served no operation after the last fault: 1 operation ended with "crash: HTTP 500"',
-  ],
-  ["has no final phase", { final: [] }, "n1, n2 served no operation"],
-])("a run that %s is unknown, even if inconclusive runs are allowed", (_, changes, reason) => {
-  for (const allowUntested of [false, true]) {
-    expect(judge(changes, { allowUntested })).toMatch(/^unknown/);
-    expect(judge(changes, { allowUntested })).toContain(reason);
-  }
+  ["has a node that served only before", { readN2: call("n2", "read", null, "fail") }],
+  ["has no final phase", { final: [] }],
+])("a run that %s is unknown, even if inconclusive runs are allowed", (_, changes) => {
+  const strict = judge(changes, { allowUntested: false });
+  expect(expectStatus("unknown", strict)).toMatchSnapshot();
+  const lenient = judge(changes, { allowUntested: true });
+  expect(expectStatus("unknown", lenient)).toMatchSnapshot("allowed");
 });
 
 test("a violation stays one if the run was interrupted later", () => {
@@ -84,8 +73,8 @@ const lose = (before: readonly Line[] = []) => ({
 });
 
 test("a database that no longer serves what it served in the baseline did not recover", () => {
-  expect(judge(lose())).toMatch(
-    /^invalid: 1 s after the trial "n2 down", n2 serves no write \("HTTP 503"\)/,
+  expect(expectStatus("invalid", judge(lose()))).toMatchInlineSnapshot(
+    `"1 s after the trial "n2 down", n2 serves no write ("HTTP 503"). It did before. That is the default limit. To allow more time, set --recovery-timeout."`,
   );
 });
 
@@ -96,7 +85,9 @@ test("a history that shows the service again is not accused, unless it missed a 
     const start = [...COMPLETE.start, ...note("baseline", { services: [] })];
     return judge({ ...lose(), start, final: [...givenUp, ...COMPLETE.final] });
   };
-  expect(judgeLate(false)).toMatch(/^unknown: .*served again only after kvtest had given up/);
+  expect(expectStatus("unknown", judgeLate(false))).toMatchInlineSnapshot(
+    `"Inconclusive: the database served again only after kvtest had given up waiting for it."`,
+  );
   expect(judgeLate(true)).toMatch(/^invalid: .*n2 serves no read/);
 });
 
@@ -106,14 +97,18 @@ test("one timeout before the first fault does not excuse a database that never r
 });
 
 test("without a baseline, a database that does not recover is not accused, whether there was a fault or not", () => {
-  expect(judge({ ...lose(), start: COMPLETE.start })).toMatch(
-    /^unknown: .*does not record what it served before/,
+  expect(
+    expectStatus("unknown", judge({ ...lose(), start: COMPLETE.start })),
+  ).toMatchInlineSnapshot(
+    `"Inconclusive: 1 s after the trial "n2 down", n2 serves no write ("HTTP 503"), but the history does not record what it served before."`,
   );
   expect(judge({ ...lose(), start: note("start", {}), begin: [], heal: [] })).toMatch(/^unknown/);
 });
 
 test("late timers excuse a missed deadline only if they took most of the wait", () => {
-  expect(judge(lose(note("late", { ms: 600 })))).toMatch(/^unknown: .*too busy to run kvtest/);
+  expect(expectStatus("unknown", judge(lose(note("late", { ms: 600 }))))).toMatchInlineSnapshot(
+    `"Inconclusive: 1 s after the trial "n2 down", n2 serves no write ("HTTP 503"), but the machine was too busy to run kvtest for 1 s of that time; n1 served no operation even without faults (""); if that is intended, add "clientNodes: leader" or "clientNodes: [n2]" to the definition."`,
+  );
   expect(judge(lose(note("late", { ms: 400 })))).toMatch(/^invalid/);
   const earlier = [
     ...note("late", { ms: 60_000 }),
@@ -124,10 +119,12 @@ test("late timers excuse a missed deadline only if they took most of the wait", 
 
 test("a full disk excuses a later crash or missed deadline, but no earlier crash and no contradiction", () => {
   const full = note("unwritable", "the disk of runs/a was full");
-  expect(judge(lose(full))).toMatch(/^unknown: .*the disk of runs.a was full/);
-  expect(judge({ during: [...COMPLETE.during, ...full, ...exit()] })).toMatch(
-    /^unknown: .*the disk of runs.a was full/,
+  expect(expectStatus("unknown", judge(lose(full)))).toMatchInlineSnapshot(
+    `"Inconclusive: 1 s after the trial "n2 down", n2 serves no write ("HTTP 503"), but the disk of runs/a was full; the disk of runs/a was full; n1 served no operation even without faults (""); if that is intended, add "clientNodes: leader" or "clientNodes: [n2]" to the definition."`,
   );
+  expect(
+    expectStatus("unknown", judge({ during: [...COMPLETE.during, ...full, ...exit()] })),
+  ).toMatchInlineSnapshot(`"Inconclusive: the disk of runs/a was full."`);
   expect(judge({ during: [...COMPLETE.during, ...exit(), ...full] })).toMatch(/^invalid/);
   expect(
     judge({ during: [...full, ...note("late", { ms: 60_000 }), ...call("n1", "read", 7)] }),
@@ -136,56 +133,74 @@ test("a full disk excuses a later crash or missed deadline, but no earlier crash
 
 test("a trial whose leader was not found is listed as not tested", () => {
   const trial = note("trial", { name: "leader down", cast: { node: "n1", isConfirmed: false } });
-  expect(judge({ early: [...trial, ...COMPLETE.early] })).toMatch(
-    /^valid: .*Not tested: leader down \(no leader was found/,
+  expect(
+    expectStatus("valid", judge({ early: [...trial, ...COMPLETE.early] })),
+  ).toMatchInlineSnapshot(
+    `"all 6 operations on 1 key are linearizable. Served by: n1 (reads and writes); n2 (reads). Read back: the last write to each of 1 key, of 1 acknowledged write in all. Not tested: leader down (no leader was found, so it may have hit other nodes)."`,
   );
 });
 
 test("a run whose planned trials did not all begin does not pass", () => {
-  expect(judge({ final: [...note("left-out", { faults: ["f2"] }), ...COMPLETE.final] })).toMatch(
-    /^unknown: .*1 planned fault never began/,
-  );
+  expect(
+    expectStatus(
+      "unknown",
+      judge({ final: [...note("left-out", { faults: ["f2"] }), ...COMPLETE.final] }),
+    ),
+  ).toMatchInlineSnapshot(`"Inconclusive: 1 planned fault never began."`);
 });
 
 test("a pass names its trials, what was read back, and what was not tested", () => {
   const untested = [{ what: "deletes", why: "no request" }];
   const start = note("start", { faults: ["f1"], serving: [], untested });
-  expect(judge({ start, early: lose().early })).toContain(
-    "Trials: n2 down. Read back: the last write to each of 1 key, of 1 acknowledged write in all. Not tested: deletes (no request).",
+  expect(expectStatus("valid", judge({ start, early: lose().early }))).toMatchInlineSnapshot(
+    `"all 6 operations on 1 key are linearizable. Served by: n1 (reads and writes); n2 (reads). Trials: n2 down. Read back: the last write to each of 1 key, of 1 acknowledged write in all. Not tested: deletes (no request)."`,
   );
 });
 
 test("a pass names the nodes that served, and what they served", () => {
-  expect(judge({})).toContain("Served by: n1 (reads and writes); n2 (reads).");
+  expect(expectStatus("valid", judge({}))).toMatchInlineSnapshot(
+    `"all 6 operations on 1 key are linearizable. Served by: n1 (reads and writes); n2 (reads). Read back: the last write to each of 1 key, of 1 acknowledged write in all."`,
+  );
   const during = [
     ...COMPLETE.during,
     ...call("n3", "read", null, "fail"),
     ...call("n2", "write", 1, "fail"),
   ];
-  expect(judge({ during })).toContain(
-    "Served by: n1 (reads and writes); n2 (reads); n3 (nothing).",
+  expect(expectStatus("valid", judge({ during }))).toMatchInlineSnapshot(
+    `"all 6 operations on 1 key are linearizable. Served by: n1 (reads and writes); n2 (reads); n3 (nothing). Read back: the last write to each of 1 key, of 1 acknowledged write in all."`,
   );
 });
 
 test("a pass names the files that nodes started with, and nodes that share files never pass", () => {
   const withFiles = (files: Json) => judge({ end: [...COMPLETE.end, ...note("files", files)] });
-  expect(withFiles({ earlier: ["data/wal"], shared: [] })).toMatch(
-    /^valid: .*Files from before the run: data\/wal\.$/,
+  expect(
+    expectStatus("valid", withFiles({ earlier: ["data/wal"], shared: [] })),
+  ).toMatchInlineSnapshot(
+    `"all 6 operations on 1 key are linearizable. Served by: n1 (reads and writes); n2 (reads). Read back: the last write to each of 1 key, of 1 acknowledged write in all. Files from before the run: data/wal."`,
   );
-  expect(withFiles({ earlier: [], shared: ["data/wal"] })).toMatch(
-    /^unknown: .*the nodes share files, such as data\/wal/,
-  );
+  expect(
+    expectStatus("unknown", withFiles({ earlier: [], shared: ["data/wal"] })),
+  ).toMatchInlineSnapshot(`"Inconclusive: the nodes share files, such as data/wal."`);
 });
 
 test("a node that exits by itself or does not start again fails the run", () => {
-  expect(judge({ during: [...COMPLETE.during, ...exit()] })).toBe(
-    "invalid: n2 exited by itself (exit code 2) at 0.8 s. Its log ends with: panic: oops",
+  expect(
+    expectStatus("invalid", judge({ during: [...COMPLETE.during, ...exit()] })),
+  ).toMatchInlineSnapshot(
+    `"n2 exited by itself (exit code 2) at 0.8 s. Its log ends with: panic: oops"`,
   );
-  expect(judge({ during: [...COMPLETE.during, ...exit({ state: "starting" })] })).toMatch(
-    /^invalid: n2 did not start/,
+  expect(
+    expectStatus(
+      "invalid",
+      judge({ during: [...COMPLETE.during, ...exit({ state: "starting" })] }),
+    ),
+  ).toMatchInlineSnapshot(
+    `"n2 did not start again (exit code 2) at 0.8 s. Its log ends with: panic: oops"`,
   );
-  expect(judge({ reads: [...exit({ state: "not-ready" }), ...COMPLETE.reads] })).toMatch(
-    /^invalid: n2 did not start/,
+  expect(
+    expectStatus("invalid", judge({ reads: [...exit({ state: "not-ready" }), ...COMPLETE.reads] })),
+  ).toMatchInlineSnapshot(
+    `"n2 did not start again (exit code 2) at 1.6 s. To allow more time, set --recovery-timeout. Its log ends with: panic: oops"`,
   );
 });
 
@@ -210,16 +225,19 @@ test("a node that got the signal which ended the run is not blamed", () => {
 
 test("if nothing is expected, the verdict is unknown and says what was observed", () => {
   expect(
-    judge({ during: call("n1", "read", null) }, { expectedChecks: [], informational: undefined }),
-  ).toMatch(
-    /^unknown: .*promises nothing.*Observed: not linearizable, stale reads; lost writes: \?/,
+    expectStatus(
+      "unknown",
+      judge({ during: call("n1", "read", null) }, { expectedChecks: [], informational: undefined }),
+    ),
+  ).toMatchInlineSnapshot(
+    `"Inconclusive: the database promises nothing in this test, so say what you expect with --expect. Observed: not linearizable, stale reads; lost writes: ?."`,
   );
 });
 
 test("a violation after damage that the database does not promise to survive is unknown, and never valid", () => {
   const during = [...inject("damage", { damage: { kind: "flip" } }), ...STALE];
-  expect(judge({ during }, UNPROMISED)).toMatch(
-    /^unknown: .*the damage fault at [\d.]+ s changed files.*not linearizable/,
+  expect(expectStatus("unknown", judge({ during }, UNPROMISED))).toMatchInlineSnapshot(
+    `"Inconclusive: the damage fault at 0.600 s changed files, which the database does not promise to survive; require that with --expect. Observed: not linearizable."`,
   );
   expect(judge({ during })).toMatch(/^invalid/);
 });
@@ -261,15 +279,19 @@ test("a logged failure is reported, and fails the run if it is forbidden and not
     judge({ during: [...COMPLETE.during, ...lines.flat()] }, UNPROMISED);
 
   expect(judgeLines(log(false))).toMatch(/^valid: .*n2 logged "panic"\./);
-  expect(judgeLines(log(false), log(true))).toBe('invalid: n2 logged "panic" (and 1 more line).');
+  expect(expectStatus("invalid", judgeLines(log(false), log(true)))).toMatchInlineSnapshot(
+    `"n2 logged "panic" (and 1 more line)."`,
+  );
   expect(judgeLines(log(true), inject("damage"))).toMatch(/^invalid/);
   expect(judgeLines(log(false), inject("damage"), log(true))).toMatch(/^unknown/);
   expect(judgeLines(note("unwritable", "the disk was full"), log(true))).toMatch(/^unknown/);
 });
 
 test("damage excuses neither an earlier crash nor what a checker of the user finds", () => {
-  expect(judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)).toMatch(
-    /^invalid: n2 exited by itself/,
+  expect(
+    expectStatus("invalid", judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)),
+  ).toMatchInlineSnapshot(
+    `"n2 exited by itself (exit code 2) at 0.6 s. Its log ends with: panic: oops"`,
   );
   const checkers = [{ name: "mine", check: () => ({ status: "invalid", because: "no" }) as const }];
   expect(judge({ during: inject("damage") }, { ...UNPROMISED, checkers })).toBe(
@@ -299,8 +321,10 @@ test("a checker of the user replaces only the expectation of its name, and no ev
 
 test("an expectation is checked even if it is not among the informational checks, and is unknown without a checker", () => {
   expect(judge({ during: STALE }, { informational: [] })).toMatch(/^invalid/);
-  expect(judge({}, { expectedChecks: ["linearizable", "bank"] })).toMatch(
-    /^unknown: .*no checker for registers/,
+  expect(
+    expectStatus("unknown", judge({}, { expectedChecks: ["linearizable", "bank"] })),
+  ).toMatchInlineSnapshot(
+    `"undecided whether "bank" holds: no checker for registers decides this check"`,
   );
 });
 
@@ -404,8 +428,8 @@ const FILE = { start: [], begin: [], heal: [], final: [], reads: [], end: [] };
 
 test("a history from elsewhere needs a successful read and write, and the history of a run its end", () => {
   expect(judge(FILE)).toMatch(/^valid/);
-  expect(judge({ ...FILE, early: [], during: [], readN1: [], readN2: [] })).toContain(
-    "no read succeeded",
+  expect(judge({ ...FILE, early: [], during: [], readN1: [], readN2: [] })).toMatchInlineSnapshot(
+    `"unknown: Inconclusive: no read succeeded."`,
   );
   expect(
     judge({
@@ -416,7 +440,7 @@ test("a history from elsewhere needs a successful read and write, and the histor
       readN1: [],
       readN2: [],
     }),
-  ).toContain("no write succeeded");
+  ).toMatchInlineSnapshot(`"unknown: Inconclusive: no write succeeded."`);
   expect(judge(FILE, { isRun: true })).toMatch(/^unknown/);
 });
 
@@ -424,9 +448,9 @@ test("a checker that throws gives unknown", () => {
   const check = (): never => {
     throw new Error("oops");
   };
-  expect(judge({}, { checkers: [{ name: "mine", check }] })).toBe(
-    'unknown: undecided whether "mine" holds: the checker failed: oops',
-  );
+  expect(
+    expectStatus("unknown", judge({}, { checkers: [{ name: "mine", check }] })),
+  ).toMatchInlineSnapshot(`"undecided whether "mine" holds: the checker failed: oops"`);
 });
 
 test("only a start that overlaps another fault is excused, and none after the last fault", () => {
@@ -440,8 +464,10 @@ test("only a start that overlaps another fault is excused, and none after the la
   }
   const during = (...lines: readonly (readonly Line[])[]) =>
     judge({ during: [...COMPLETE.during, ...lines.flat()] });
-  expect(during(fault("f2", "begin"), exit(), fault("f2", "end"))).toMatch(
-    /^invalid: n2 exited by itself/,
+  expect(
+    expectStatus("invalid", during(fault("f2", "begin"), exit(), fault("f2", "end"))),
+  ).toMatchInlineSnapshot(
+    `"n2 exited by itself (exit code 2) at 0.9 s. Its log ends with: panic: oops"`,
   );
   for (const line of ["address is already in use", "listen EADDRINUSE"]) {
     expect(during(exit({ state: "starting", log: ["starting", line] }))).toMatch(/^valid/);

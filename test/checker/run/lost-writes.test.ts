@@ -24,30 +24,19 @@ test("without the final reads, the workload can prove a loss, but not that there
   expect(countLostWrites([found("set", 0)], false)).toBeNull();
 });
 
-test.each<[string, string, LostWrites | null]>([
-  ["? the final state is not known", "unknown", null],
-  ["? no acknowledged write was read back", "unknown", { count: 0, possibly: 0, total: 0 }],
-  ["? the last reads lack 2 writes, but may have been stale", "unknown", { count: 0, possibly: 2 }],
-  ["none of 9 writes that nothing overwrote", "valid", { count: 0, possibly: 0, total: 9 }],
-  [
-    "2 of 9 writes that no surviving write overwrote",
-    "invalid",
-    { count: 2, possibly: 0, total: 9 },
-  ],
-  [
-    "2 or more; the final values do not show each write",
-    "invalid",
-    { count: 2, possibly: 0, invoked: [] },
-  ],
-  ["2 of the acknowledged writes", "invalid", { count: 2, possibly: 0, invoked: [4, 6] }],
-  ["1,204 of the acknowledged writes", "invalid", { count: 1204, possibly: 0 }],
-  [
-    "1 of the acknowledged writes; the last reads lack 2 more writes, but may have been stale",
-    "invalid",
-    { count: 1, possibly: 2 },
-  ],
-])("the row of lost writes says: %s", (text, status, lost) => {
+test.each<[string, LostWrites | null]>([
+  ["unknown", null],
+  ["unknown", { count: 0, possibly: 0, total: 0 }],
+  ["unknown", { count: 0, possibly: 2 }],
+  ["valid", { count: 0, possibly: 0, total: 9 }],
+  ["invalid", { count: 2, possibly: 0, total: 9 }],
+  ["invalid", { count: 2, possibly: 0, invoked: [] }],
+  ["invalid", { count: 2, possibly: 0, invoked: [4, 6] }],
+  ["invalid", { count: 1204, possibly: 0 }],
+  ["invalid", { count: 1, possibly: 2 }],
+])("the row of lost writes is %s for %j", (status, lost) => {
   const row = scoreLostWrites(lost);
 
-  expect([`${formatAnswer(row)} ${row.detail}`, row.status]).toEqual([text, status]);
+  expect(`${formatAnswer(row)} ${row.detail}`).toMatchSnapshot();
+  expect(row.status).toBe(status);
 });

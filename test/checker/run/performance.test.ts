@@ -84,7 +84,9 @@ describe("what a history does not show is not measured", () => {
       longestOutageMs: null,
     };
     expect(measurePerformance(timeless).write).toMatchObject({ ok: 10, ...none });
-    expect(checkPerformance(timeless).because).toBe("Writes: 10 ok; latency not measured.");
+    expect(checkPerformance(timeless).because).toMatchInlineSnapshot(
+      `"Writes: 10 ok; latency not measured."`,
+    );
   });
 
   test("without due times, or with malformed counts", () => {
@@ -176,8 +178,8 @@ describe("an outage", () => {
       expect([write?.duringFaults?.longestOutageMs, write?.outsideFaults?.longestOutageMs]).toEqual(
         [2998, 4],
       );
-      expect(describeService(given)).toMatch(
-        /^Writes were unavailable for 3.00 s \(the partition at 0.999 s\). Reads were always available.$/,
+      expect(describeService(given)).toMatchInlineSnapshot(
+        `"Writes were unavailable for 3.00 s (the partition at 0.999 s). Reads were always available."`,
       );
     }
   });
@@ -313,7 +315,9 @@ test("a wait that the machine explains is no outage, and gets a warning", () => 
   const busy = measurePerformance({ ...run, run: [...run.run!, late] });
   expect(busy.write).toMatchObject({ availability: 1, longestOutageMs: 0 });
   expect(describeUnsent(busy)).toMatch(/^90 operations /);
-  expect(describeLateness(busy)).toMatch(/^This machine was too busy to run kvtest for 800\sms/);
+  expect(describeLateness(busy)).toMatchInlineSnapshot(
+    `"This machine was too busy to run kvtest for 800 ms, which adds to the latencies. Lower --rate, or stop other programs."`,
+  );
 });
 
 test("a delay of kvtest that can change no figure gets no warning", () => {

@@ -24,6 +24,7 @@ import {
   toHistory,
 } from "./complete-run.js";
 import { findDetails } from "../../../checker/details.js";
+import { expectStatus } from "../../wording.js";
 
 type Changes = Partial<typeof COMPLETE>;
 
@@ -54,8 +55,8 @@ test("every node that serves clients must have answered in the baseline, if any 
     plan({}, note("baseline", { services: nodes.map((node) => ({ node, kind: "read" })) }));
   expect(decide(answeredBy("n1", "n2"))).toBe("valid");
   expect(decide(answeredBy())).toBe("valid");
-  expect(judge(answeredBy("n1"))).toMatch(
-    /^unknown: .*n2 served no operation even without faults.*\[n1\]/,
+  expect(expectStatus("unknown", judge(answeredBy("n1")))).toMatchInlineSnapshot(
+    `"Inconclusive: n2 served no operation even without faults (""); if that is intended, add "clientNodes: leader" or "clientNodes: [n1]" to the definition."`,
   );
 });
 
@@ -367,7 +368,9 @@ test("a failed recovery counts also before the first trial", () => {
 });
 
 test("a planned fault has not happened if only its end is recorded", () => {
-  expect(judge({ begin: [] })).toMatch(/^unknown: .*1 planned fault never began/);
+  expect(expectStatus("unknown", judge({ begin: [] }))).toMatchInlineSnapshot(
+    `"Inconclusive: 1 planned fault never began."`,
+  );
 });
 
 test("an operation of the nemesis that kvtest does not know is no fault that must end", () => {

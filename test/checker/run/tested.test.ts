@@ -32,8 +32,7 @@ test("a run with reads, writes and an effective fault has tested enough", () => 
     checker: "tested",
     role: "evidence",
     status: "valid",
-    because:
-      "2 operations succeeded, 0 failed, 0 unknown; 1 operation ran during 1 fault (1 took effect).",
+    because: expect.any(String),
     witness: [],
     details: {
       outcomes: { ok: 2, rejected: 0, fail: 0, info: 0 },
@@ -58,6 +57,9 @@ test("a run with reads, writes and an effective fault has tested enough", () => 
       reasons: [],
     },
   });
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"2 operations succeeded, 0 failed, 0 unknown; 1 operation ran during 1 fault (1 took effect)."`,
+  );
 });
 
 test("a run without planned faults needs no faults", () => {
@@ -78,13 +80,16 @@ test("a cas, or any operation that is neither read nor dump, counts as a write",
 
 test("a run without ok reads or ok writes is inconclusive", () => {
   const failed = r(2, 3, 1, { type: "fail" });
-  expect(checkTested(history([w(0, 1, 1), failed]), { plannedFaults: [] })).toMatchObject({
-    status: "unknown",
-    because: "no read succeeded.",
-  });
+  const verdict = checkTested(history([w(0, 1, 1), failed]), { plannedFaults: [] });
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(`"no read succeeded."`);
   expect(
     checkTested(history([w(0, null, 1), r(2, 3, 1)]), { plannedFaults: [] }).details.reasons,
-  ).toEqual(["no write succeeded"]);
+  ).toMatchInlineSnapshot(`
+    [
+      "no write succeeded",
+    ]
+  `);
   expect(checkTested(history([]), { plannedFaults: [] }).details.reasons).toHaveLength(2);
 });
 
@@ -92,9 +97,9 @@ test("if nothing succeeded, the most frequent error is named", () => {
   const refused = ["reset: gone", "crash: HTTP 500", "crash: HTTP 500"].map((error, i): Line => {
     return { ...r(2 * i, 2 * i + 1, null, { type: "fail" }), error };
   });
-  expect(checkTested(history([w(8, 9, 1), ...refused]), { plannedFaults: [] }).because).toBe(
-    'no read succeeded; 2 operations ended with "crash: HTTP 500".',
-  );
+  expect(
+    checkTested(history([w(8, 9, 1), ...refused]), { plannedFaults: [] }).because,
+  ).toMatchInlineSnapshot(`"no read succeeded; 2 operations ended with "crash: HTTP 500"."`);
 });
 
 test("a planned fault that never began is counted", () => {
@@ -114,7 +119,9 @@ test("a fault without effect is named, with the evidence", () => {
     plannedFaults: ["f1"],
   });
   expect(verdict.status).toBe("unknown");
-  expect(verdict.because).toBe("the partition at 0.002 s had no effect (0 bytes were held).");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"the partition at 0.002 s had no effect (0 bytes were held)."`,
+  );
 });
 
 test("a partition without effect is accepted if another partition took effect, but not if only another kind of fault did", () => {
@@ -132,21 +139,27 @@ test("a partition without effect is accepted if another partition took effect, b
       ),
       { plannedFaults: ["f1", "f2"] },
     );
-  expect(runWith("partition")).toMatchObject({
-    status: "valid",
-    because:
-      "2 operations succeeded, 0 failed, 0 unknown; 1 operation ran during 2 faults (1 took effect, 1 had no effect).",
-  });
-  expect(runWith("kill").details.reasons).toEqual([
-    "the partition at 0.002 s had no effect (0 bytes were held)",
-  ]);
+  const verdict = runWith("partition");
+  expect(verdict.status).toBe("valid");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"2 operations succeeded, 0 failed, 0 unknown; 1 operation ran during 2 faults (1 took effect, 1 had no effect)."`,
+  );
+  expect(runWith("kill").details.reasons).toMatchInlineSnapshot(`
+    [
+      "the partition at 0.002 s had no effect (0 bytes were held)",
+    ]
+  `);
 });
 
 test("a fault that never ended is named", () => {
   const verdict = checkTested(history([w(0, 1, 1), r(3, 4, 1)], [fault(2, "begin")]), {
     plannedFaults: ["f1"],
   });
-  expect(verdict.details.reasons).toEqual(["the partition at 0.002 s never ended"]);
+  expect(verdict.details.reasons).toMatchInlineSnapshot(`
+    [
+      "the partition at 0.002 s never ended",
+    ]
+  `);
 });
 
 test("an end event without recorded effect does not make a run inconclusive", () => {
@@ -164,7 +177,11 @@ test("faults that overlap no operation make a run inconclusive", () => {
   const verdict = checkTested(history([w(0, 1, 1), r(4, 5, 1)], faults), {
     plannedFaults: ["f1"],
   });
-  expect(verdict.details.reasons).toEqual(["no operation overlapped a fault"]);
+  expect(verdict.details.reasons).toMatchInlineSnapshot(`
+    [
+      "no operation overlapped a fault",
+    ]
+  `);
   // An operation that spans the whole fault overlaps it.
   expect(
     checkTested(history([w(0, 10, 1), r(11, 12, 1)], faults), { plannedFaults: ["f1"] }).status,
@@ -243,8 +260,8 @@ const fail = (i: number, changes: object) => ({
 test("a kind of operation that never got an answer was not tested, but a rejection is an answer", () => {
   const judge = (error: string | null) =>
     checkTested(history([...SERVED, fail(0, { f: "cas", value: [0, 2], error })]));
-  expect(judge("connection refused").because).toBe(
-    'no cas was answered (1 sent; the last ended with "connection refused").',
+  expect(judge("connection refused").because).toMatchInlineSnapshot(
+    `"no cas was answered (1 sent; the last ended with "connection refused")."`,
   );
   expect(judge(null).because).toMatch(/succeeded, 1 rejected, 0 failed, 0 unknown/);
 });
@@ -252,13 +269,15 @@ test("a kind of operation that never got an answer was not tested, but a rejecti
 test("a history in which almost everything failed is no test", () => {
   const judge = (length: number) =>
     checkTested(history([...SERVED, ...Array.from({ length }, (_, i) => fail(i, {}))]));
-  expect(judge(100).because).toBe("only 2 of 102 operations succeeded.");
+  expect(judge(100).because).toMatchInlineSnapshot(`"only 2 of 102 operations succeeded."`);
   expect(judge(30).status).toBe("valid");
 });
 
 test("a transaction that fails without a reason was not answered", () => {
   const aborted = fail(0, { f: "txn", value: [["w", "x", 1]], error: null });
-  expect(checkTested(history([...SERVED, aborted])).because).toBe("no txn was answered (1 sent).");
+  expect(checkTested(history([...SERVED, aborted])).because).toMatchInlineSnapshot(
+    `"no txn was answered (1 sent)."`,
+  );
 });
 
 test.each([

@@ -30,8 +30,8 @@ test("a read that overlaps a write may return any value from a safe register, bu
 test("a read of the initial value after a write is neither regular nor safe", () => {
   const verdict = checkWeakRegister(history([w(0, 1, 1), r(2, 3, null)]), "regular");
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3] });
-  expect(verdict.because).toBe(
-    "Client 1 read null (#2), although client 0's write (#0) had overwritten it.",
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Client 1 read null (#2), although client 0's write (#0) had overwritten it."`,
   );
 });
 

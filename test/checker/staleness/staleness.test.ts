@@ -38,9 +38,8 @@ test("a read of an overwritten value is stale from the moment the newer write co
     },
   ]);
   expect(verdict.witness).toEqual([0, 1, 2, 3, 10, 11]);
-  expect(verdict.because).toBe(
-    'Client 2 read key "x" = 1 on n2 (#10) 7.00 ms after client 1\'s write of 2 (#2) had completed ' +
-      "(at least 1 version behind). 1 of 1 read is stale (100 %, 95 % interval 21-100 %).",
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"Client 2 read key "x" = 1 on n2 (#10) 7.00 ms after client 1's write of 2 (#2) had completed (at least 1 version behind). 1 of 1 read is stale (100 %, 95 % interval 21-100 %)."`,
   );
 });
 
@@ -82,7 +81,9 @@ test("a read that missed only what another read had returned is an inversion, an
   for (const acknowledged of [null, 20]) {
     const seen = check(w(0, 1, 1), w(2, acknowledged, 2), r(4, 5, 2), r(10, 11, 1));
     expect(seen).toMatchObject({ status: "valid", details: { stale: 0, inversions: 1 } });
-    expect(seen.because).toContain("1 read missed only a write in progress");
+    expect(seen.because).toMatchInlineSnapshot(
+      `"None of 2 reads is proven stale (95 % confidence: at most 66 % of such reads are). 1 read missed only a write in progress that another read had returned (inversions)."`,
+    );
   }
   const late = check(w(0, 1, 1), w(2, 8, 2), r(4, 5, 2), r(10, 11, 1)).details;
   expect(late).toMatchObject({ stale: 1, inversions: 0, worst: [{ staleForMs: 2 }] });
@@ -105,8 +106,8 @@ test("a successful cas is a read of the old value and a write of the new one", (
   });
   const lost = check(w(0, 1, 1), cas(2, 3, 1, 2), cas(4, 5, 1, 3));
   expect(lost.details.worst[0]).toMatchObject({ invoked: 4, overwrittenBy: 2 });
-  expect(lost.because).toMatch(
-    /^Client 2 read key "x" = 1 \(#4\) 1\.00 ms after client 1's cas to 2 \(#2\) had completed/,
+  expect(lost.because).toMatchInlineSnapshot(
+    `"Client 2 read key "x" = 1 (#4) 1.00 ms after client 1's cas to 2 (#2) had completed (at least 1 version behind). 1 of 2 reads is stale (50 %, 95 % interval 9.5-91 %)."`,
   );
   expect(check(w(0, 1, 1), cas(2, 3, 7, 2, { type: "fail" }), r(4, 5, 1)).status).toBe("valid");
 });
@@ -155,7 +156,9 @@ test("a phantom value is not stale, and makes the verdict unknown", () => {
   const verdict = check(w(0, 1, 1), r(2, 3, 9), r(4, 5, 1));
   expect(verdict.status).toBe("unknown");
   expect(verdict.details).toMatchObject({ reads: 1, unwritten: 1 });
-  expect(verdict.because).toContain('client 1 read key "x" = 9 (#2)');
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"No read is proven stale, but 1 read returned a value that no write can have stored: client 1 read key "x" = 9 (#2)."`,
+  );
 });
 
 test("without ok reads the verdict is unknown", () => {

@@ -22,10 +22,11 @@ test("echo: a reply with another value is invalid, a missing reply is not", () =
     [1, "info", "echo", null],
   ] as const;
   expect(checkEcho(historyOf([...right, ...lost])).status).toBe("valid");
-  expect(checkEcho(historyOf([...right, ...done(2, "echo", "b", "a")]))).toMatchObject({
-    status: "invalid",
-    because: '1 of 2 replies had another value than the request: a node returned "a" for "b"',
-  });
+  const verdict = checkEcho(historyOf([...right, ...done(2, "echo", "b", "a")]));
+  expect(verdict.status).toBe("invalid");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"1 of 2 replies had another value than the request: a node returned "a" for "b""`,
+  );
   expect(checkEcho(historyOf(lost)).status).toBe("unknown");
 });
 

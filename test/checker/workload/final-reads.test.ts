@@ -23,7 +23,9 @@ function judge(writes: readonly string[], answers: readonly (string | null)[], a
 test("replicas whose final reads differ have not converged", () => {
   const { status, because } = judge(["add 1", "add 2"], ["[1 2]", "[2]"]);
   expect(status).toBe("invalid");
-  expect(because).toContain("The final reads differ: n1 returned [1,2] and n2 returned [2].");
+  expect(because).toMatchInlineSnapshot(
+    `"reads diverged: The final reads differ: n1 returned [1,2] and n2 returned [2]."`,
+  );
   expect(judge(["add 1", "add 2"], ["3", null, "2"]).status).toBe("invalid");
   expect(judge(["write [:x 1]", "write [:x 2]"], ["[:x 1]", "[:x 2]"], "[:x nil]").status).toBe(
     "invalid",
@@ -38,7 +40,9 @@ test("replicas whose final reads agree have converged, whatever the order of a s
 });
 
 test("convergence is unknown if a node or a key was not read at the end", () => {
-  expect(judge(["add 1"], ["[1]", "[1]", null]).because).toContain("No final read succeeded at n3");
+  expect(judge(["add 1"], ["[1]", "[1]", null]).because).toMatchInlineSnapshot(
+    `"undecided whether the nodes converge: No final read succeeded at n3 after the last write."`,
+  );
   expect(judge(["add 1"], ["[1]"]).status).toBe("unknown");
   expect(
     judge(["write [:x 1]", "write [:y 2]"], ["[:x 1]", "[:x 1]"], "[:x nil]").because,
@@ -80,7 +84,9 @@ test.each([
 test("a write that timed out excuses a difference only until a read has shown that it took effect", () => {
   const writes = [inTurn("write 1"), timeOut("write 8")];
   const round = [readAt(1, "read nil -> 1"), readAt(2, "read nil -> 8")];
-  expect(check(...writes, ...round).verdict.because).toContain("Wait, and read every node again.");
+  expect(check(...writes, ...round).verdict.because).toMatchInlineSnapshot(
+    `"undecided whether the nodes converge: The final reads differ: n1 returned 1 and n2 returned 8. A write of unknown outcome may have taken effect only then. Wait, and read every node again."`,
+  );
   expect(check(...writes, ...round, ...round).verdict.status).toBe("invalid");
   // The first round may have seen the other write of 8.
   expect(check(inTurn("write 8"), ...writes, ...round, ...round).verdict.status).toBe("unknown");

@@ -55,10 +55,10 @@ test("a log with gaps is valid if all readers see the same order", () => {
       replay(3, [0, 1], [5, 2]),
     ]),
   );
-  expect([verdict.status, verdict.because]).toEqual([
-    "valid",
-    "all readers saw the 2 messages of 1 log in the same order",
-  ]);
+  expect(verdict.status).toBe("valid");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"all readers saw the 2 messages of 1 log in the same order"`,
+  );
 });
 
 test("each kind of error is detected", () => {

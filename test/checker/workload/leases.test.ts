@@ -10,6 +10,7 @@ import { checkLock } from "../../../checker/workload/lock.js";
 import { rounds } from "../../rounds.js";
 import { VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
+import { expectStatus } from "../../wording.js";
 
 /** Times in ms. The lease is 100 ms. */
 interface Call {
@@ -65,8 +66,8 @@ test("the signal of a loss may be a tenth of a lease late, but no later", () => 
       "automatic",
     );
   expect(judge(209).status).toBe("valid");
-  expect(judge(215).because).toBe(
-    "client 2 acquired the lock a while client 0 still held it: 15 ms later its library had not yet reported the lock as lost",
+  expect(judge(215).because).toMatchInlineSnapshot(
+    `"client 2 acquired the lock a while client 0 still held it: 15 ms later its library had not yet reported the lock as lost"`,
   );
 });
 
@@ -187,7 +188,9 @@ const refuse = (f: string, from: number, to?: number): Call => ({
 
 test("a holder may be refused its renewal only when its lease can have run out", () => {
   const judge = (at: number) => judgeLock([[call("acquire", 1), refuse("renew", at)]]);
-  expect(judge(81).because).toMatch(/had lost the lock a, although only 80 ms of its lease/);
+  expect(judge(81).because).toMatchInlineSnapshot(
+    `"client 0 got the answer that it had lost the lock a, although only 80 ms of its lease of 100 ms had passed"`,
+  );
   expect(judge(95).status).not.toBe("invalid");
 });
 
@@ -241,7 +244,9 @@ test("releases that never free their lock are no pass, even if the refusals clai
     [call("acquire", ms), call("release", ms + 10)],
     [call("acquire", ms + 20, ms + 21, "fail")],
   ]);
-  expect(judgeLock(holders).because).toMatch(/^no release freed its lock/);
+  expect(judgeLock(holders).because).toMatchInlineSnapshot(
+    `"no release freed its lock: each was refused until its lease had run out"`,
+  );
 });
 
 const TAKE = { leaseMs: 100, redeliveryMs: 200 };
@@ -272,9 +277,13 @@ test("a job is lost only if the queue was asked for a lease and the time of a re
     return `${status}: ${because}`;
   };
   expect(judge([10, 110, 210, 310])).toMatch(/^invalid: .*1 acknowledged job lost \(2\)/);
-  expect(judge([10, 110, 210])).toMatch(/^unknown: .*did not stay empty/);
+  expect(expectStatus("unknown", judge([10, 110, 210]))).toMatchInlineSnapshot(
+    `"undecided whether "jobs" holds: the queue did not stay empty at the end"`,
+  );
   // kvtest stood still.
-  expect(judge([10, 5000])).toMatch(/^unknown: .*did not stay empty/);
+  expect(expectStatus("unknown", judge([10, 5000]))).toMatchInlineSnapshot(
+    `"undecided whether "jobs" holds: the queue did not stay empty at the end"`,
+  );
 });
 
 test("jobs are invalid exactly if one is lost, was never added, or has two workers", () => {

@@ -7,6 +7,7 @@ import { rounds } from "../../rounds.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
+import { expectStatus } from "../../wording.js";
 
 /** Times in ms: when the lock was asked for, granted, and released. The lease is 100 ms. */
 type Holder = readonly [
@@ -59,32 +60,34 @@ function judge(first: Holder, second: Holder, options?: Options): string {
 }
 
 test("a lock may change hands after a release or a lease, but not before", () => {
-  expect(judge([0, 5, 20, 1], [10, 25, 30, 2])).toBe(
-    "valid: each lock had one holder at a time, with increasing fencing tokens (2 grants, 1 refusal)",
+  expect(expectStatus("valid", judge([0, 5, 20, 1], [10, 25, 30, 2]))).toMatchInlineSnapshot(
+    `"each lock had one holder at a time, with increasing fencing tokens (2 grants, 1 refusal)"`,
   );
   expect(judge([0, 5, null, 1], [80, 95, 99, 2])).toMatch(/^valid/);
-  expect(judge([0, 5, null, 1], [80, 85, 99, 2])).toBe(
-    "invalid: client 1 acquired the lock a while client 0 still held it: only 85 ms of its lease of 100 ms had passed",
+  expect(expectStatus("invalid", judge([0, 5, null, 1], [80, 85, 99, 2]))).toMatchInlineSnapshot(
+    `"client 1 acquired the lock a while client 0 still held it: only 85 ms of its lease of 100 ms had passed"`,
   );
 });
 
 test("a holder that outlasts its lease is a violation only without fencing", () => {
   expect(judge([0, 5, 300, 1], [150, 155, 160, 2])).toMatch(/^valid/);
-  expect(judge([0, 5, 300, 1], [150, 155, 160, 2], { fencing: false })).toMatch(
-    /^invalid: .*155 ms before, and without/,
+  expect(
+    expectStatus("invalid", judge([0, 5, 300, 1], [150, 155, 160, 2], { fencing: false })),
+  ).toMatchInlineSnapshot(
+    `"client 1 acquired the lock a while client 0 still held it: it had asked for a lease of 100 ms 155 ms before, and without fencing nothing stops a holder whose lease has run out"`,
   );
 });
 
 test("tokens must differ and follow the order of the holders, not that of the replies", () => {
   expect(judge([0, 200, 210, 1], [150, 155, 160, 2])).toMatch(/^valid/);
-  expect(judge([0, 5, 10, 2], [20, 25, 30, 1])).toBe(
-    "invalid: client 1 got the fencing token 1 for the lock a, although client 0 had held it before with the greater token 2",
+  expect(expectStatus("invalid", judge([0, 5, 10, 2], [20, 25, 30, 1]))).toMatchInlineSnapshot(
+    `"client 1 got the fencing token 1 for the lock a, although client 0 had held it before with the greater token 2"`,
   );
-  expect(judge([0, 5, 10, 2], [20, 25, 30, 2])).toBe(
-    "invalid: client 0 and client 1 both got the fencing token 2 for the lock a",
+  expect(expectStatus("invalid", judge([0, 5, 10, 2], [20, 25, 30, 2]))).toMatchInlineSnapshot(
+    `"client 0 and client 1 both got the fencing token 2 for the lock a"`,
   );
-  expect(judge([0, 5, 10, null], [20, 25, 30, null])).toMatch(
-    /^valid: .*no fencing tokens checked/,
+  expect(expectStatus("valid", judge([0, 5, 10, null], [20, 25, 30, null]))).toMatchInlineSnapshot(
+    `"each lock had one holder at a time, no fencing tokens checked (2 grants, 1 refusal)"`,
   );
 });
 
@@ -95,11 +98,11 @@ test("a clock fault may end a lease, but excuses no token", () => {
 });
 
 test("a history without competition is no pass", () => {
-  expect(judge([0, 5, 10, 1], [20, 25, 30, 2], { hasRefusal: false })).toMatch(
-    /^unknown: no lock was refused/,
-  );
-  expect(checkLock(pairEvents(eventsOf([[0, 5, 10, 1]]))).because).toBe(
-    "no lock had a second holder",
+  expect(
+    expectStatus("unknown", judge([0, 5, 10, 1], [20, 25, 30, 2], { hasRefusal: false })),
+  ).toMatchInlineSnapshot(`"no lock was refused because it was held"`);
+  expect(checkLock(pairEvents(eventsOf([[0, 5, 10, 1]]))).because).toMatchInlineSnapshot(
+    `"no lock had a second holder"`,
   );
 });
 
@@ -109,10 +112,10 @@ test("the workload is detected in a file", () => {
     [20, 25, 30, 1],
   ]);
   const { verdict } = checkHistory(events.map((event) => JSON.stringify(event)).join("\n"));
-  expect(verdict).toMatchObject({
-    status: "invalid",
-    because: expect.stringContaining("the greater token 2"),
-  });
+  expect(verdict.status).toBe("invalid");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"lock: client 1 got the fencing token 1 for the lock a, although client 0 had held it before with the greater token 2"`,
+  );
 });
 
 /**

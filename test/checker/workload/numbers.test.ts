@@ -104,8 +104,8 @@ test("a counter that only grows must not go down while an addition is open", () 
   const open = [0, "invoke", "add", 2] as const;
   const history = historyOf([open, ...okRows(1, "read", null, 2), ...okRows(2, "read", null, 0)]);
   expect(checkCounter(history)).toMatchObject({ status: "invalid", witness: [1, 2, 3, 4] });
-  expect(checkCounter(history).because).toContain(
-    "the counter went down after client 1 had read 2 (#1)",
+  expect(checkCounter(history).because).toMatchInlineSnapshot(
+    `"1 of 2 reads out of bounds; the worst: client 2 read 0 (#3), expected 2 to 2: the counter went down after client 1 had read 2 (#1)"`,
   );
 });
 
@@ -120,8 +120,8 @@ test("bank: decimal amounts add up as on paper, and a missing cent is found", ()
 });
 
 test("negative amounts are rejected, an untouched counter reads as null, and a counter without reads is unknown", () => {
-  expect(checkCounter(historyOf([...okRows(0, "add", -1, -1)])).because).toContain(
-    "a counter only grows",
+  expect(checkCounter(historyOf([...okRows(0, "add", -1, -1)])).because).toMatchInlineSnapshot(
+    `"not a history that can be judged: event 0: adds -1, but a counter only grows (pn-counter accepts negative amounts)"`,
   );
   expect(checkPnCounter(historyOf([...okRows(0, "read", null, null)])).status).toBe("valid");
   expect(checkPnCounter(historyOf([...okRows(0, "add", -1, -1)])).status).toBe("unknown");
@@ -187,7 +187,9 @@ test("bank: errors are counted by kind, and the worst one is described", () => {
     "negative-balance": 1,
   });
   expect(verdict.because).toContain("6 of 7 reads");
-  expect(verdict.because).toContain("Client 0 read a total of 9, expected 4 (#4)");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"6 of 7 reads returned impossible balances (wrong-total 2 times, negative-balance 1 time, unexpected-account 1 time, missing-balance 1 time, not-balances 1 time). Client 0 read a total of 9, expected 4 (#4)"`,
+  );
   expect(verdict.witness).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13]);
   expect(checkBank(historyOf([...okRows(0, "transfer", {}, {})]), options).status).toBe("unknown");
 });
@@ -224,7 +226,9 @@ test("unique-ids: the witness contains all operations that returned the duplicat
     ]),
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 4, 5] });
-  expect(verdict.because).toBe("1 duplicated id: 7. Client 0 (#0) and client 2 (#4) both got 7");
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"1 duplicated id: 7. Client 0 (#0) and client 2 (#4) both got 7"`,
+  );
 });
 
 test("two requests are the example of an id that many got", () => {

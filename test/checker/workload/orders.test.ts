@@ -129,15 +129,15 @@ test("a long fork names both reads and both writes", () => {
     historyOf([...wrote(0, "x"), ...wrote(1, "y"), ...read(2, 1, null), ...read(3, null, 1)]),
   );
   expect(verdict).toMatchObject({ status: "invalid", witness: [0, 1, 2, 3, 4, 5, 6, 7] });
-  expect(verdict.because).toBe(
-    '1 long fork: client 2 saw the write of key "x" but not that of key "y" (#4), client 3 the reverse (#6)',
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"1 long fork: client 2 saw the write of key "x" but not that of key "y" (#4), client 3 the reverse (#6)"`,
   );
 });
 
 test("a causal reversal names the read and both writes, and is not a long fork", () => {
   const history = historyOf([...wrote(0, "x"), ...wrote(1, "y"), ...read(2, null, 1)]);
-  expect(checkCausalReverse(history).because).toContain(
-    'client 2 saw the write of key "y" (#2) but not that of key "x" (#0)',
+  expect(checkCausalReverse(history).because).toMatchInlineSnapshot(
+    `"1 read saw a later write but missed an earlier one: client 2 saw the write of key "y" (#2) but not that of key "x" (#0), which had completed before the other began"`,
   );
   expect(checkLongFork(history).status).toBe("valid");
 });
@@ -149,10 +149,9 @@ test("reads that saw none or all of their keys prove nothing", () => {
     ...wrote(1, "y"),
     ...read(2, 1, 1),
   ]);
-  expect(checkLongFork(history)).toMatchObject({
-    status: "unknown",
-    because: "none of 2 reads saw only a part of its keys",
-  });
+  const verdict = checkLongFork(history);
+  expect(verdict.status).toBe("unknown");
+  expect(verdict.because).toMatchInlineSnapshot(`"none of 2 reads saw only a part of its keys"`);
   expect(checkCausalReverse(history).status).toBe("unknown");
 });
 
@@ -163,8 +162,8 @@ test("a key written twice, or read and written in one transaction, is not suppor
       ["w", "x", 1],
       ["r", "y", null],
     ];
-    expect(check(historyOf([...ok(0, mixed, mixed)])).because).toContain(
-      "writes only or reads only",
+    expect(check(historyOf([...ok(0, mixed, mixed)])).because).toMatchInlineSnapshot(
+      `"not a history that can be judged: event 0: [["w","x",1],["r","y",null]]: expected writes only or reads only"`,
     );
   }
 });
@@ -267,10 +266,12 @@ test("monotonic: a cycle is described step by step, and negative amounts are rej
     { realTime: false },
   );
   expect(verdict.status).toBe("invalid");
-  expect(verdict.details.cycle.map(({ because }) => because).toSorted()).toEqual([
-    'client 1 read key "y" = nil (#4) before client 2 read 1 (#6)',
-    'client 2 read key "x" = nil (#6) before client 1 read 1 (#4)',
-  ]);
+  expect(verdict.details.cycle.map(({ because }) => because).toSorted()).toMatchInlineSnapshot(`
+    [
+      "client 1 read key "y" = nil (#4) before client 2 read 1 (#6)",
+      "client 2 read key "x" = nil (#6) before client 1 read 1 (#4)",
+    ]
+  `);
   expect(checkMonotonic(historyOf([...ok(0, [["add", "x", -1]], [["add", "x", -1]])])).status).toBe(
     "unknown",
   );

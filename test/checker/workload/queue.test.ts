@@ -97,8 +97,8 @@ test("two elements dequeued in the wrong order are proven by both enqueues and b
   expect(verdict.status).toBe("invalid");
   expect(verdict.details.counterexamples[0]!.pattern).toBe("overtaken in the queue");
   expect(verdict.witness).toEqual([0, 1, 2, 3, 4, 5, 6, 7]);
-  expect(verdict.because).toContain(
-    'returned "b", but "a", enqueued before it, was dequeued later',
+  expect(verdict.because).toMatchInlineSnapshot(
+    `"not a FIFO queue: client 1's dequeue returned "b", but "a", enqueued before it, was dequeued later, by client 1"`,
   );
   expect(checkTotalQueue(history).status).toBe("valid");
 });

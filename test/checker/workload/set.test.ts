@@ -159,7 +159,9 @@ test("an element that was never added is a phantom, even if only an earlier read
     ...row(1, "read", [1]),
   ]);
   expect(checkSetFull(history)).toMatchObject({ status: "invalid", details: { phantoms: [9] } });
-  expect(checkSetFull(history).because).toContain("Client 1 read 9 (#2), which had not been added");
+  expect(checkSetFull(history).because).toMatchInlineSnapshot(
+    `"1 element never added (9). Client 1 read 9 (#2), which had not been added"`,
+  );
   expect(checkSet(history).status).toBe("valid");
 });
 
@@ -191,10 +193,12 @@ test("without reads, without additions or with malformed reads the verdict is un
   expect(checkSetFull(historyOf([...row(0, "add", 1)])).status).toBe("unknown");
   expect(checkSetFull(historyOf([...row(0, "read", [])])).status).toBe("unknown");
   const odd = historyOf([...row(0, "add", 1), ...row(0, "read", 7)]);
-  expect([checkSet(odd).because, checkSetFull(odd).because]).toEqual([
-    "not a history that can be judged: event 2: read 7, expected a list",
-    "not a history that can be judged: event 2: read 7, expected a list",
-  ]);
+  expect(checkSet(odd).because).toMatchInlineSnapshot(
+    `"not a history that can be judged: event 2: read 7, expected a list"`,
+  );
+  expect(checkSetFull(odd).because).toMatchInlineSnapshot(
+    `"not a history that can be judged: event 2: read 7, expected a list"`,
+  );
 });
 
 test.each([
@@ -211,7 +215,9 @@ test.each(["add", "broadcast"])(
   (f) => {
     const { history } = checkHistory(inTurn(`${f} 1`, "read nil -> []", "read nil -> []"));
     const { because, example } = checkSetFull(history);
-    expect(because).toContain("did not read 1 (#2) after client 0 had added it (#0)");
+    expect(because).toMatchInlineSnapshot(
+      `"1 element lost (1). Client 0 did not read 1 (#2) after client 0 had added it (#0), nor did any later read"`,
+    );
     expect(example).toEqual([0, 2]);
   },
 );

@@ -8,6 +8,7 @@ import { rounds } from "../../rounds.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
 import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
+import { expectStatus } from "../../wording.js";
 
 /** An operation from one time to another, by a client of its own. */
 type Row = readonly [
@@ -51,23 +52,37 @@ function judge(...rows: readonly Row[]): string {
 const START = [write(1, 2, 1), write(3, 4, 2), write(5, 6, 3), watch(0, 0, "new")];
 
 test("a subscriber that receives every write passes, also across a reconnect", () => {
-  expect(judge(...START, watch(7, 0, "open", 1), watch(8, 0, "resumed", 2, 3))).toBe(
-    "valid: 1 subscriber received each change once and in order (3 writes, 1 reconnect)",
+  expect(
+    expectStatus("valid", judge(...START, watch(7, 0, "open", 1), watch(8, 0, "resumed", 2, 3))),
+  ).toMatchInlineSnapshot(
+    `"1 subscriber received each change once and in order (3 writes, 1 reconnect)"`,
   );
 });
 
 test("each violation names the subscriber and the writes", () => {
-  expect(judge(...START, watch(7, 0, "open", 1, 2), watch(8, 0, "resumed", 2, 3))).toBe(
-    "invalid: subscriber 0 received k = 2 twice, although client 1 wrote it once",
+  expect(
+    expectStatus(
+      "invalid",
+      judge(...START, watch(7, 0, "open", 1, 2), watch(8, 0, "resumed", 2, 3)),
+    ),
+  ).toMatchInlineSnapshot(`"subscriber 0 received k = 2 twice, although client 1 wrote it once"`);
+  expect(
+    expectStatus("invalid", judge(...START, watch(7, 0, "open", 1), watch(8, 0, "resumed", 3))),
+  ).toMatchInlineSnapshot(
+    `"subscriber 0 never received k = 2, which client 1 wrote after it had subscribed, but it received the later write k = 3"`,
   );
-  expect(judge(...START, watch(7, 0, "open", 1), watch(8, 0, "resumed", 3))).toBe(
-    "invalid: subscriber 0 never received k = 2, which client 1 wrote after it had subscribed, but it received the later write k = 3",
+  expect(
+    expectStatus("invalid", judge(...START, watch(7, 0, "open", 1, 3, 2))),
+  ).toMatchInlineSnapshot(
+    `"subscriber 0 received k = 3 before k = 2, although the write of k = 2 had completed before the other began"`,
   );
-  expect(judge(...START, watch(7, 0, "open", 1, 3, 2))).toBe(
-    "invalid: subscriber 0 received k = 3 before k = 2, although the write of k = 2 had completed before the other began",
-  );
-  expect(judge(...START, write(6.1, 6.2, 4, "fail"), watch(7, 0, "open", 1, 2, 3, 4, 5))).toBe(
-    "invalid: subscriber 0 received k = 4, although client 4's write of it had failed (in all: 2 phantom)",
+  expect(
+    expectStatus(
+      "invalid",
+      judge(...START, write(6.1, 6.2, 4, "fail"), watch(7, 0, "open", 1, 2, 3, 4, 5)),
+    ),
+  ).toMatchInlineSnapshot(
+    `"subscriber 0 received k = 4, although client 4's write of it had failed (in all: 2 phantom)"`,
   );
 });
 
@@ -83,42 +98,55 @@ test("all subscribers must agree on a write with an unknown outcome", () => {
   expect(judge(...start, watch(7, 0, "open", 1, 3, 2), watch(8, 1, "open", 1, 3, 2))).toMatch(
     /^valid/,
   );
-  expect(judge(...start, watch(7, 0, "open", 1, 2, 3), watch(8, 1, "open", 1, 3))).toBe(
-    "invalid: subscriber 0 received k = 1 and next k = 2, but subscriber 1 received k = 1 and next k = 3",
+  expect(
+    expectStatus(
+      "invalid",
+      judge(...start, watch(7, 0, "open", 1, 2, 3), watch(8, 1, "open", 1, 3)),
+    ),
+  ).toMatchInlineSnapshot(
+    `"subscriber 0 received k = 1 and next k = 2, but subscriber 1 received k = 1 and next k = 3"`,
   );
 });
 
 test("a subscriber that received nothing, or stopped receiving, is no pass", () => {
   const first = [...START, watch(7, 0, "open", 1, 2, 3), watch(0.5, 1, "new")];
-  expect(judge(...first)).toBe("unknown: subscriber 1 received no change since it subscribed");
-  expect(judge(...first, watch(8, 1, "open", 1))).toBe(
-    "unknown: subscriber 1 did not catch up: it lacks 2 acknowledged writes, from k = 2 on",
+  expect(expectStatus("unknown", judge(...first))).toMatchInlineSnapshot(
+    `"subscriber 1 received no change since it subscribed"`,
+  );
+  expect(expectStatus("unknown", judge(...first, watch(8, 1, "open", 1)))).toMatchInlineSnapshot(
+    `"subscriber 1 did not catch up: it lacks 2 acknowledged writes, from k = 2 on"`,
   );
   expect(judge(write(1, 2, 1))).toBe("unknown: nobody subscribed");
 });
 
 test("a new subscription after a compaction owes only later writes, and must receive one", () => {
   const renewed = [...START, watch(2.5, 0, "open", 1), watch(4.5, 0, "new")];
-  expect(judge(...renewed, watch(7, 0, "resumed", 3))).toMatch(
-    /^valid: .*apart from 1 gap due to compaction$/,
+  expect(expectStatus("valid", judge(...renewed, watch(7, 0, "resumed", 3)))).toMatchInlineSnapshot(
+    `"1 subscriber received each change once and in order (3 writes, 1 reconnect), apart from 1 gap due to compaction"`,
   );
-  expect(judge(...renewed, watch(7, 0, "open", 3))).toMatch(/^unknown: no stream was resumed/);
+  expect(expectStatus("unknown", judge(...renewed, watch(7, 0, "open", 3)))).toMatchInlineSnapshot(
+    `"no stream was resumed: the history was compacted every time"`,
+  );
   expect(judge(...START, watch(2.5, 0, "open", 1), watch(7, 0, "new"))).toMatch(/^unknown/);
 });
 
 test("streams that have only the last changes are no pass", () => {
   const writes = [1, 2, 3, 4, 5].map((value) => write(2 * value, 2 * value + 1, value));
   const end = [watch(9.5, 0, "new"), watch(12, 0, "resumed", 5)];
-  expect(judge(...writes, ...end)).toMatch(
-    /^unknown: .*only 20.0.% of the changes: they subscribed late/,
+  expect(expectStatus("unknown", judge(...writes, ...end))).toMatchInlineSnapshot(
+    `"the subscribers received only 20.0 % of the changes: they subscribed late"`,
   );
-  expect(judge(...writes, watch(0, 0, "new"), watch(3.5, 0, "open", 1), ...end)).toMatch(
-    /^unknown: .*only 40.0.% of the changes: compaction left 1 gap/,
+  expect(
+    expectStatus("unknown", judge(...writes, watch(0, 0, "new"), watch(3.5, 0, "open", 1), ...end)),
+  ).toMatchInlineSnapshot(
+    `"the subscribers received only 40.0 % of the changes: compaction left 1 gap"`,
   );
 });
 
 test("a history with repeated values or another format is not judged", () => {
-  expect(judge(...START, write(7, 8, 1))).toMatch(/^unknown: .*k = 1 is written twice/);
+  expect(expectStatus("unknown", judge(...START, write(7, 8, 1)))).toMatchInlineSnapshot(
+    `"not a history that can be judged: event 8: k = 1 is written twice"`,
+  );
   expect(judge([0, 1, "ok", "watch", null, [1]])).toMatch(/^unknown: .*expected watch/);
 });
 

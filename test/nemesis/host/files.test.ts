@@ -34,7 +34,7 @@ const preallocated = Buffer.concat([Buffer.from("first\nsecond\n"), Buffer.alloc
 
 test("truncating a preallocated file removes data, not only its unused end", () => {
   const [description, left] = damage(preallocated, { kind: "truncate", bytes: 7 });
-  expect(description).toBe("truncated the last 7 of 13 used bytes");
+  expect(description).toMatchInlineSnapshot(`"truncated the last 7 of 13 used bytes"`);
   expect(left.toString()).toBe("first\n");
 });
 

@@ -67,29 +67,33 @@ test("the missing capability is reported", () => {
   };
   const grudge = { a: ["b"] };
   expect(why(system, { f: "kill", who: ["a"] })).toBeNull();
-  expect(why(system, { f: "kill", who: "leader" })).toBe("the system does not report its leader");
-  expect(why(system, { f: "kill", who: ["a"], signal: "SIGTERM" })).toBe(
-    "no way to terminate a node with SIGTERM",
+  expect(why(system, { f: "kill", who: "leader" })).toMatchInlineSnapshot(
+    `"the system does not report its leader"`,
   );
-  expect(why(system, { f: "pause", who: ["a"] })).toBe("no way to pause a node");
-  expect(why(system, { f: "clock", who: ["a"], skew: { kind: "rate", rate: 2 } })).toBe(
-    "no way to set the clock of a node",
+  expect(why(system, { f: "kill", who: ["a"], signal: "SIGTERM" })).toMatchInlineSnapshot(
+    `"no way to terminate a node with SIGTERM"`,
   );
+  expect(why(system, { f: "pause", who: ["a"] })).toMatchInlineSnapshot(`"no way to pause a node"`);
+  expect(
+    why(system, { f: "clock", who: ["a"], skew: { kind: "rate", rate: 2 } }),
+  ).toMatchInlineSnapshot(`"no way to set the clock of a node"`);
   expect(why(system, { f: "partition", pattern: "one", grudge, mode: "reset" })).toBeNull();
   const onlyDrops = { ...system, network: { cut: never, heal: never, counters: never } };
-  expect(why(onlyDrops, { f: "partition", pattern: "one", grudge, mode: "reset" })).toBe(
-    'the network does not support cut mode "reset"',
+  expect(
+    why(onlyDrops, { f: "partition", pattern: "one", grudge, mode: "reset" }),
+  ).toMatchInlineSnapshot(`"the network does not support cut mode "reset""`);
+  expect(
+    why(system, { f: "partition", pattern: "leader", grudge: "isolate-leader" }),
+  ).toMatchInlineSnapshot(`"the system does not report its leader"`);
+  expect(why(system, { f: "bandwidth", links: [], bytesPerSecond: 1 })).toMatchInlineSnapshot(
+    `"the network does not support this fault"`,
   );
-  expect(why(system, { f: "partition", pattern: "leader", grudge: "isolate-leader" })).toBe(
-    "the system does not report its leader",
+  expect(why(system, { f: "promote", who: ["a"] })).toMatchInlineSnapshot(
+    `"the system cannot change its leader"`,
   );
-  expect(why(system, { f: "bandwidth", links: [], bytesPerSecond: 1 })).toBe(
-    "the network does not support this fault",
-  );
-  expect(why(system, { f: "promote", who: ["a"] })).toBe("the system cannot change its leader");
-  expect(why({ targets: [] }, { f: "bandwidth", links: [], bytesPerSecond: 1 })).toBe(
-    "the system has no network to inject faults into",
-  );
+  expect(
+    why({ targets: [] }, { f: "bandwidth", links: [], bytesPerSecond: 1 }),
+  ).toMatchInlineSnapshot(`"the system has no network to inject faults into"`);
 });
 
 test("an unsupported distribution is reported with the supported ones", () => {
@@ -102,8 +106,10 @@ test("an unsupported distribution is reported with the supported ones", () => {
   } as const;
   const delay = { f: "delay", links: [], latencyMs: 5, jitterMs: 1 } as const;
   expect(why({ targets: [], network }, delay)).toBeNull();
-  expect(why({ targets: [], network }, { ...delay, distribution: "exponential" })).toBe(
-    "unsupported delay distribution: exponential (supported: constant, uniform)",
+  expect(
+    why({ targets: [], network }, { ...delay, distribution: "exponential" }),
+  ).toMatchInlineSnapshot(
+    `"unsupported delay distribution: exponential (supported: constant, uniform)"`,
   );
 });
 
@@ -119,11 +125,13 @@ test("an unsupported option is reported with the supported ones", () => {
     why({ targets: [whole, part] }, { f: "disk", who: ["a"], failure: { kind: "full" } }),
   ).toBeNull();
   expect(why({ targets: [whole] }, slow)).toBeNull();
-  expect(why({ targets: [whole, part] }, slow)).toBe(
-    "unsupported disk failure: slow (supported: full)",
+  expect(why({ targets: [whole, part] }, slow)).toMatchInlineSnapshot(
+    `"unsupported disk failure: slow (supported: full)"`,
   );
   const damage = (kind: "torn" | "lose-unsynced") =>
     why({ targets: [part] }, { f: "damage", who: ["a"], damage: { kind } });
   expect(damage("torn")).toBeNull();
-  expect(damage("lose-unsynced")).toBe("unsupported damage: lose-unsynced (supported: torn)");
+  expect(damage("lose-unsynced")).toMatchInlineSnapshot(
+    `"unsupported damage: lose-unsynced (supported: torn)"`,
+  );
 });

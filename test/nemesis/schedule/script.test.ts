@@ -60,8 +60,16 @@ test("a promotion needs no end, and heal does not apply to it", () => {
     { id: "f1", atMs: 3_000, forMs: 0, fault: { f: "promote", who: ["n2"] } },
     { id: "f2", atMs: 4_000, forMs: 1_000, fault: { f: "kill", who: ["n1"] } },
   ]);
-  expect(problemsOf("at 3s promote n9")).toEqual(["1: n9: expected some of n1, n2, n3"]);
-  expect(problemsOf("at 3s promote leader")).toEqual(['1: who: "leader" is not a non-empty list']);
+  expect(problemsOf("at 3s promote n9")).toMatchInlineSnapshot(`
+    [
+      "1: n9: expected some of n1, n2, n3",
+    ]
+  `);
+  expect(problemsOf("at 3s promote leader")).toMatchInlineSnapshot(`
+    [
+      "1: who: "leader" is not a non-empty list",
+    ]
+  `);
 });
 
 test("start and resume end faults on the named nodes, heal ends a kind or everything", () => {
@@ -81,9 +89,11 @@ test("k and M multiply a number, also one with a fraction", () => {
   const bytesOf = (text: string) => faultsOf(read(`at 0s damage n1 truncate=${text}`))[0]!.fault;
   expect(bytesOf("1.5k")).toEqual(bytesOf("1500"));
   expect(bytesOf("2.5M")).toEqual(bytesOf("2500000"));
-  expect(problemsOf("at 0s damage n1 truncate=k")).toEqual([
-    expect.stringContaining("expected a number"),
-  ]);
+  expect(problemsOf("at 0s damage n1 truncate=k")).toMatchInlineSnapshot(`
+    [
+      "1: truncate=k: expected a number",
+    ]
+  `);
 });
 
 test("every kind of fault can be written as a statement", () => {
@@ -162,9 +172,19 @@ test("a fault can wait for an election", () => {
     { atMs: 1_000, forMs: 2_000, after: "election" },
   ]);
   expect(faultsOf(read("at 1s after write kill n1 for 2s"))).toMatchObject([{ after: "write" }]);
-  expect(read("at 1s after lunch kill n1 for 2s")).toMatchObject({
-    problems: [{ text: 'unknown event "lunch" (expected after election or after write)' }],
-  });
+  const result = read("at 1s after lunch kill n1 for 2s");
+  expect(result).toMatchObject({ problems: [{}] });
+  expect(result).toMatchInlineSnapshot(`
+    {
+      "ok": false,
+      "problems": [
+        {
+          "line": 1,
+          "text": "unknown event "lunch" (expected after election or after write)",
+        },
+      ],
+    }
+  `);
   expect(faultsOf(read("- { at: 1s, after: election, kill: leader, for: 2s }"))).toMatchObject([
     { after: "election" },
   ]);
@@ -182,21 +202,21 @@ kill n1
 at 1s partition n1,n2
 at 1s disk n1 full torn
 at 1s starve n1 share=3 for 1s`),
-  ).toEqual([
-    "1: n9: expected some of n1, n2, n3",
-    '2: invalid time "soon" (expected a duration such as 2s, 500ms or 1m)',
-    expect.stringMatching(
-      /^4: unknown fault "explode" \(expected one of partition, .*kill, .*heal\)$/,
-    ),
-    "4: latency=fast: expected a time such as 50ms or 2s",
-    '5: unknown parameter "colour" (expected signal)',
-    '5: "heal" has no effect: no such fault is active then',
-    "6: begins at 30000 ms, after the end of the run (20000 ms)",
-    expect.stringMatching(/^7: "kill n1": expected at TIME FAULT/),
-    expect.stringMatching(/^8: "partition n1,n2": expected groups such as/),
-    '9: unknown parameter "torn" (expected full, read-only, errors, slow)',
-    "10: cpuShare: 3 is not a number from 0.001 to 0.999",
-  ]);
+  ).toMatchInlineSnapshot(`
+    [
+      "1: n9: expected some of n1, n2, n3",
+      "2: invalid time "soon" (expected a duration such as 2s, 500ms or 1m)",
+      "4: unknown fault "explode" (expected one of partition, isolate, cut, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, maintenance, custom, heal)",
+      "4: latency=fast: expected a time such as 50ms or 2s",
+      "5: unknown parameter "colour" (expected signal)",
+      "5: "heal" has no effect: no such fault is active then",
+      "6: begins at 30000 ms, after the end of the run (20000 ms)",
+      "7: "kill n1": expected at TIME FAULT, such as "at 2s kill leader for 1s"",
+      "8: "partition n1,n2": expected groups such as n1 | n2,n3, or a pattern: one, halves, majority, minority, majorities-ring, bridge, one-way, leader, minority-third, clients",
+      "9: unknown parameter "torn" (expected full, read-only, errors, slow)",
+      "10: cpuShare: 3 is not a number from 0.001 to 0.999",
+    ]
+  `);
 });
 
 test("problems in YAML and in saved faults have the line of the field", () => {
@@ -214,19 +234,33 @@ test("problems in YAML and in saved faults have the line of the field", () => {
   - { at: 1s, kill: n1, pause: n2 }
   - 7
 `),
-  ).toEqual([
-    "2: n9: expected some of n1, n2, n3",
-    '10: fault.who[1]: "n7" is not one of n1, n2, n3',
-    "11: expected one fault besides at and for, got kill, pause",
-    '12: expected "at 2s kill leader", or { at: 2s, kill: leader }',
-  ]);
+  ).toMatchInlineSnapshot(`
+    [
+      "2: n9: expected some of n1, n2, n3",
+      "10: fault.who[1]: "n7" is not one of n1, n2, n3",
+      "11: expected one fault besides at and for, got kill, pause",
+      "12: expected "at 2s kill leader", or { at: 2s, kill: leader }",
+    ]
+  `);
   expect(problemsOf('faults:\n  - at: "2s\n')).toEqual([expect.stringMatching(/^[23]: /)]);
-  expect(problemsOf("7")).toEqual([expect.stringMatching(/^1: expected statements such as/)]);
+  expect(problemsOf("7")).toMatchInlineSnapshot(`
+    [
+      "1: expected statements such as "at 2s kill leader", a list of faults, or { faults: [...] }",
+    ]
+  `);
   const endless = readScript("at 1s kill n1", { nodes });
-  expect(endless).toEqual({
-    ok: false,
-    problems: [{ line: 1, text: 'kill has no end; add "for 2s" or a later heal' }],
-  });
+  expect(endless).toEqual({ ok: false, problems: [{ line: 1, text: expect.any(String) }] });
+  expect(endless).toMatchInlineSnapshot(`
+    {
+      "ok": false,
+      "problems": [
+        {
+          "line": 1,
+          "text": "kill has no end; add "for 2s" or a later heal",
+        },
+      ],
+    }
+  `);
 });
 
 test("drawn and saved schedules are read unchanged", () => {

@@ -1,6 +1,4 @@
 import { expect, test } from "vitest";
-import { FAULT_KINDS } from "../../../nemesis/fault.js";
-import { PARTITION_PATTERNS } from "../../../nemesis/schedule/grudge.js";
 import { validateSchedule } from "../../../nemesis/schedule/validate-schedule.js";
 import { FIVE_NODES as nodes } from "../draw-schedule.js";
 
@@ -31,23 +29,28 @@ test("every problem of a file is reported with its location", () => {
     ],
     nodes,
   );
-  expect(read.ok ? [] : read.problems).toEqual([
-    "faults[0]: 7 is not an object",
-    "faults[1].atMs: -1 is not a number of at least 0 ms",
-    'faults[1].forMs: "x" is not a number of at least 0 ms',
-    `faults[1].fault.f: "flood" is not one of ${FAULT_KINDS.join(", ")}`,
-    "faults[2].fault.who: [] is not a non-empty list",
-    'faults[3].fault.who[0]: "n9" is not one of n1, n2, n3, n4, n5',
-    `faults[4].fault.pattern: "star" is not one of ${PARTITION_PATTERNS.join(", ")}, by-hand`,
-    "faults[4].fault.grudge.n1: a node always hears itself",
-    'faults[5].fault.links[0]: "n1" has no link to itself',
-  ]);
+  expect(read.ok ? [] : read.problems).toMatchInlineSnapshot(`
+    [
+      "faults[0]: 7 is not an object",
+      "faults[1].atMs: -1 is not a number of at least 0 ms",
+      "faults[1].forMs: "x" is not a number of at least 0 ms",
+      "faults[1].fault.f: "flood" is not one of partition, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, maintenance, custom",
+      "faults[2].fault.who: [] is not a non-empty list",
+      "faults[3].fault.who[0]: "n9" is not one of n1, n2, n3, n4, n5",
+      "faults[4].fault.pattern: "star" is not one of one, halves, majority, minority, majorities-ring, bridge, one-way, leader, minority-third, clients, by-hand",
+      "faults[4].fault.grudge.n1: a node always hears itself",
+      "faults[5].fault.links[0]: "n1" has no link to itself",
+    ]
+  `);
   expect(validateSchedule("faults").ok).toBe(false);
   const twice = { id: "a", atMs: 0, forMs: 1, fault: { f: "kill", who: ["n1"] } };
-  expect(validateSchedule([twice, twice])).toEqual({
-    ok: false,
-    problems: ['id: duplicate id "a"'],
-  });
+  const result = validateSchedule([twice, twice]);
+  expect(result).toEqual({ ok: false, problems: expect.any(Array) });
+  expect(result.ok ? [] : result.problems).toMatchInlineSnapshot(`
+    [
+      "id: duplicate id "a"",
+    ]
+  `);
 });
 
 test("each kind of problem is reported with its location, unknown fields included", () => {
@@ -71,15 +74,17 @@ test("each kind of problem is reported with its location, unknown fields include
     bad.map((fault) => ({ atMs: 0, forMs: 1, fault })),
     nodes,
   );
-  expect(read.ok ? [] : read.problems).toEqual([
-    "faults[0].fault.bytesPerSecond: 0 is not a number of at least 1 bytes a second",
-    "faults[1].fault.effects.loss: 2 is not a number from 0 to 1",
-    "faults[2].fault.skew.offsetMs: missing (expected a number of ms)",
-    'faults[3].fault.failure.on: "read" is not one of write, fsync',
-    'faults[4].fault.damage.kind: "burn" is not one of lose-unsynced, torn, flip, truncate',
-    "faults[5].fault.cpuShare: 1 is not a number from 0.001 to 0.999",
-    "faults[6].fault.for: unknown field",
-    'faults[7].fault.mode: "bend" is not one of drop, reset, hold',
-    "faults[7].fault.flap.onMs: 0 is not a number of at least 1 ms",
-  ]);
+  expect(read.ok ? [] : read.problems).toMatchInlineSnapshot(`
+    [
+      "faults[0].fault.bytesPerSecond: 0 is not a number of at least 1 bytes a second",
+      "faults[1].fault.effects.loss: 2 is not a number from 0 to 1",
+      "faults[2].fault.skew.offsetMs: missing (expected a number of ms)",
+      "faults[3].fault.failure.on: "read" is not one of write, fsync",
+      "faults[4].fault.damage.kind: "burn" is not one of lose-unsynced, torn, flip, truncate",
+      "faults[5].fault.cpuShare: 1 is not a number from 0.001 to 0.999",
+      "faults[6].fault.for: unknown field",
+      "faults[7].fault.mode: "bend" is not one of drop, reset, hold",
+      "faults[7].fault.flap.onMs: 0 is not a number of at least 1 ms",
+    ]
+  `);
 });

@@ -147,8 +147,18 @@ describe("TCP", () => {
     c.socket.write("x".repeat(2 * 1024 * 1024));
     await once(c.socket, "end");
     expect(c.stray).toEqual([
-      { id: -1, ok: false, error: "bad-request", message: "the line is too long" },
+      { id: -1, ok: false, error: "bad-request", message: expect.any(String) },
     ]);
+    expect(c.stray).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "bad-request",
+          "id": -1,
+          "message": "the line is too long",
+          "ok": false,
+        },
+      ]
+    `);
   });
 
   test("an unknown node cannot connect as a peer", async () => {
@@ -157,10 +167,15 @@ describe("TCP", () => {
       '{"peer":"n9"}\n{"kind":"replicate","entries":[{"key":"forged","version":99,"value":1}]}\n',
     );
     await once(c.socket, "end");
-    expect(c.stray[0]).toMatchObject({
-      error: "bad-request",
-      message: '"n9" is not a peer of this node',
-    });
+    expect(c.stray[0]).toMatchObject({ error: "bad-request" });
+    expect(c.stray[0]).toMatchInlineSnapshot(`
+      {
+        "error": "bad-request",
+        "id": -1,
+        "message": ""n9" is not a peer of this node",
+        "ok": false,
+      }
+    `);
     expect(await connectClient().read("forged")).toEqual({ ok: true, value: null });
   });
 
@@ -233,10 +248,21 @@ describe("HTTP", () => {
         ],
       },
     });
-    expect(await node.http("POST", "/txn", '{"ops":[["w","t",0],["add","n",-4,0]]}')).toEqual({
+    const result = await node.http("POST", "/txn", '{"ops":[["w","t",0],["add","n",-4,0]]}');
+    expect(result).toEqual({
       status: 409,
-      json: { ok: false, error: "mismatch", message: "n would become -1, less than 0" },
+      json: { ok: false, error: "mismatch", message: expect.any(String) },
     });
+    expect(result).toMatchInlineSnapshot(`
+      {
+        "json": {
+          "error": "mismatch",
+          "message": "n would become -1, less than 0",
+          "ok": false,
+        },
+        "status": 409,
+      }
+    `);
     expect(await node.http("GET", "/read?key=t")).toEqual({
       status: 200,
       json: { ok: true, value: ["a"] },

@@ -5,6 +5,7 @@ import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { Log, DamagedLogError, encodeRecord } from "../../../src/reference/server/log.js";
 import type { Json } from "../../../src/reference/server/protocol/wire.js";
+import { catchMessage, hideFolders } from "../../wording.js";
 
 let folder: string;
 let file: string;
@@ -118,8 +119,8 @@ describe("damage before a complete record", () => {
     write("first", "second", "third");
     const text = fs.readFileSync(file, "utf8");
     fs.writeFileSync(file, text.replace("second", "zecond"));
-    expect(() => open()).toThrow(
-      /log: record 3 at byte \d+ is damaged, but a valid record follows at byte \d+\. .*Restore/,
+    expect(hideFolders(catchMessage(() => open()))).toMatchInlineSnapshot(
+      `"<dir>/log: record 3 at byte 89 is damaged, but a valid record follows at byte 116. A crash cannot cause this, so acknowledged writes are lost. Restore the file, or delete the data folder to start empty."`,
     );
   });
 });
@@ -140,19 +141,19 @@ test("a compacted log without some records of its snapshot is an error, and an i
   expect(open()).toEqual({ entries: ["a", "b", "c"], cutBytes: later - 1 });
   for (let missing = 1; missing <= encodeRecord("c").length + encodeRecord("b").length; missing++) {
     fs.truncateSync(file, completeSize - later - missing);
-    expect(() => open()).toThrow(
-      /found [12] valid records, expected at least the 3 of the latest compaction/,
-    );
+    expect(hideFolders(catchMessage(() => open()))).toMatchSnapshot();
   }
 });
 
 test("a log with another format cannot be opened", () => {
   write(1);
-  expect(() => openLog({ ...options, format: "other" })).toThrow(
-    /the format of this log is "test", expected "other"/,
-  );
+  expect(
+    hideFolders(catchMessage(() => openLog({ ...options, format: "other" }))),
+  ).toMatchInlineSnapshot(`"<dir>/log: the format of this log is "test", expected "other""`);
   fs.writeFileSync(file, encodeRecord({ some: "thing" }));
-  expect(() => open()).toThrow(/not a kvtest replica log/);
+  expect(hideFolders(catchMessage(() => open()))).toMatchInlineSnapshot(
+    `"<dir>/log: not a kvtest replica log"`,
+  );
 });
 
 test("a truncated file contains a prefix of the entries", () => {

@@ -38,14 +38,22 @@ test("empty lines and comments are ignored", () => {
 });
 
 test("invalid lines are explained", () => {
-  expect(commandOf("gte x")).toMatch(/^gte: unknown command \(expected one of get, /);
+  expect(commandOf("gte x")).toMatchInlineSnapshot(
+    `"gte: unknown command (expected one of get, put, cas, del, dump, nodes, at, partition, heal, latency, kill, start, pause, resume, promote, delay, help, quit)"`,
+  );
   expect(commandOf("get")).toBe("expected: get k");
   expect(commandOf("get x y")).toBe("expected: get k");
-  expect(commandOf("cas x 1")).toBe("expected: cas k a b");
-  expect(commandOf("kill n9")).toBe("n9: unknown node (expected one of n1, n2, n3)");
-  expect(commandOf("partition n1 | n1")).toBe("a node can be in one group only");
-  expect(commandOf("partition n1,n2,n3")).toMatch(/^this cuts no link/);
-  expect(commandOf("delay soon")).toBe("delay soon: expected 0 to 600000 ms, such as 500 or 2s");
+  expect(commandOf("cas x 1")).toMatchInlineSnapshot(`"expected: cas k a b"`);
+  expect(commandOf("kill n9")).toMatchInlineSnapshot(
+    `"n9: unknown node (expected one of n1, n2, n3)"`,
+  );
+  expect(commandOf("partition n1 | n1")).toMatchInlineSnapshot(`"a node can be in one group only"`);
+  expect(commandOf("partition n1,n2,n3")).toMatchInlineSnapshot(
+    `"this cuts no link: all nodes are in the same group"`,
+  );
+  expect(commandOf("delay soon")).toMatchInlineSnapshot(
+    `"delay soon: expected 0 to 600000 ms, such as 500 or 2s"`,
+  );
   expect(commandOf("delay 1s")).toEqual({ kind: "delay", ms: 1000 });
   expect(commandOf("constructor")).toMatch(/^constructor: unknown command/);
 });

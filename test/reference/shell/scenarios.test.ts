@@ -7,5 +7,8 @@ test("without a name the scenarios are listed, and an unknown name is rejected",
   for (const { name, title } of SCENARIOS) expect(stdout).toContain(`${name.padEnd(20)}${title}`);
   const wrong = await kvtestHere(["demo", "no-such-scenario"]);
   expect(wrong.exitCode).toBe(254);
-  expect(wrong.stderr).toContain("no-such-scenario: expected one of strong, ");
+  expect(wrong.stderr).toMatchInlineSnapshot(`
+    "kvtest: unknown demonstration:
+      no-such-scenario: expected one of strong, eventual, concurrent-updates, basic-quorum, conflict, partition, read-repair, hinted-handoff, split-brain"
+  `);
 });

@@ -56,10 +56,12 @@ test("the table marks promises that hold, lists violated ones, and counts violat
   expect(matrix.broken).toEqual([
     "a store: linearizable, partition, in 1: because of 0 (runs/r1-0)",
   ]);
-  expect(matrix.neverViolated).toEqual([
-    "a store: session guarantees (no fault, partition, kill, pause, delay)",
-    "a store: acknowledged writes survive (partition, kill, pause, delay)",
-  ]);
+  expect(matrix.neverViolated).toMatchInlineSnapshot(`
+    [
+      "a store: session guarantees (no fault, partition, kill, pause, delay)",
+      "a store: acknowledged writes survive (partition, kill, pause, delay)",
+    ]
+  `);
   expect(matrix.missing).toBe(0);
 });
 

@@ -42,9 +42,17 @@ describe("a write", () => {
   test("with strong propagation is partial if not all replicas confirm it, and remains stored", () => {
     const n1 = new SingleNode(gossipConfig({ propagation: "strong" }));
     n1.write("k", 7);
-    expect(replies(n1.fireTimer("deadline", 100))).toEqual([
-      { ok: false, error: "partial", message: "held by 1 of 3 replicas in time" },
-    ]);
+    const answers = replies(n1.fireTimer("deadline", 100));
+    expect(answers).toEqual([{ ok: false, error: "partial", message: expect.any(String) }]);
+    expect(answers).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "partial",
+          "message": "held by 1 of 3 replicas in time",
+          "ok": false,
+        },
+      ]
+    `);
     expect(replies(n1.read("k"))).toEqual([{ ok: true, value: 7 }]);
   });
 

@@ -25,9 +25,17 @@ describe("an included element", () => {
     leader.request({ op: "txn", ops: [include(1), include(2), include(1), ["r", "l", null]] });
     expect(finish(leader)).toEqual([ok(include(1), include(2), include(1), ["r", "l", [1, 2]])]);
     leader.request({ op: "txn", ops: [["w", "l", 5], include(1)] });
-    expect(finish(leader)).toEqual([
-      { ok: false, error: "mismatch", message: "l is 5, not a list" },
-    ]);
+    const result = finish(leader);
+    expect(result).toEqual([{ ok: false, error: "mismatch", message: expect.any(String) }]);
+    expect(result).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "mismatch",
+          "message": "l is 5, not a list",
+          "ok": false,
+        },
+      ]
+    `);
   });
 
   test("can be lost at read-committed and below if another one is included concurrently", () => {

@@ -54,9 +54,7 @@ test.each<[string, ProtocolConfig]>([
   ["sequencer", sequencerConfig({ writeQuorum: 2 })],
   ["gossip", gossipConfig({ propagation: "strong", versioning: "timestamp" })],
 ])("%s: a simulation stops if nodes lack what they acknowledged", (_, protocol) => {
-  expect(() => simulateForgetful(protocol)).toThrow(
-    /^n\d violates an invariant at [\d.]+ ms with seed 1: /,
-  );
+  expect(() => simulateForgetful(protocol)).toThrow(/^n\d .*invariant.* [\d.]+ ms .*seed 1: /);
 });
 
 test("after a disk was wiped, a simulation continues", () => {

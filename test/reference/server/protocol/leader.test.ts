@@ -57,13 +57,17 @@ describe("a write at the leader", () => {
     const leader = new SingleNode(leaderConfig({ writeQuorum: 2, quorumTimeoutMs: 100 }));
     leader.write("k", 7);
     leader.receive("n2", ack("k", 1));
-    expect(replies(leader.fireTimer("write-deadline", 100))).toEqual([
-      {
-        ok: false,
-        error: "partial",
-        message: "stored at the leader and at 1 of 2 followers in time",
-      },
-    ]);
+    const answers = replies(leader.fireTimer("write-deadline", 100));
+    expect(answers).toEqual([{ ok: false, error: "partial", message: expect.any(String) }]);
+    expect(answers).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "partial",
+          "message": "stored at the leader and at 1 of 2 followers in time",
+          "ok": false,
+        },
+      ]
+    `);
     expect(replies(leader.read("k"))).toEqual([{ ok: true, value: 7 }]);
     expect(replies(leader.receive("n3", ack("k", 1)))).toEqual([]);
   });
@@ -318,9 +322,17 @@ describe("a quorum read", () => {
   test("fails with no-quorum if too few replicas reply in time", () => {
     const n2 = new SingleNode(config, "n2");
     n2.read("k");
-    expect(replies(n2.fireTimer("read-deadline", 100))).toEqual([
-      { ok: false, error: "no-quorum", message: "1 of 3 replicas answered in time" },
-    ]);
+    const answers = replies(n2.fireTimer("read-deadline", 100));
+    expect(answers).toEqual([{ ok: false, error: "no-quorum", message: expect.any(String) }]);
+    expect(answers).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "no-quorum",
+          "message": "1 of 3 replicas answered in time",
+          "ok": false,
+        },
+      ]
+    `);
   });
 
   test("with R = 1 returns the node's own state", () => {

@@ -298,10 +298,15 @@ describe("a change of the ring", () => {
     const coordinator = createNode("n1");
     const requestChange = (change: "add" | "remove", node: string) =>
       replies(coordinator.request({ op: "voters", change, node }))[0];
-    expect(requestChange("remove", "n9")).toMatchObject({
-      error: "bad-request",
-      message: "n9 is not a node of this cluster",
-    });
+    const result = requestChange("remove", "n9");
+    expect(result).toMatchObject({ error: "bad-request" });
+    expect(result).toMatchInlineSnapshot(`
+      {
+        "error": "bad-request",
+        "message": "n9 is not a node of this cluster",
+        "ok": false,
+      }
+    `);
     expect(requestChange("add", "n2")).toEqual({ ok: true, value: FIVE });
     expect(requestChange("remove", leaver)).toBeUndefined();
     expect(requestChange("remove", "n4")).toMatchObject({ error: "conflict" });

@@ -176,13 +176,17 @@ describe("a commit", () => {
     ]);
     leader.begin(w("x", 2));
     leader.finish();
-    expect(replies(leader.fireTimer("write-deadline", leader.nowMs + 100))).toEqual([
-      {
-        ok: false,
-        error: "partial",
-        message: "stored at the leader and at 0 of 1 followers in time",
-      },
-    ]);
+    const answers = replies(leader.fireTimer("write-deadline", leader.nowMs + 100));
+    expect(answers).toEqual([{ ok: false, error: "partial", message: expect.any(String) }]);
+    expect(answers).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "partial",
+          "message": "stored at the leader and at 0 of 1 followers in time",
+          "ok": false,
+        },
+      ]
+    `);
     expect(replies(leader.read("x"))).toEqual([{ ok: true, value: 2 }]);
   });
 
@@ -265,10 +269,25 @@ describe("snapshot-isolation", () => {
     const leader = new Leader("snapshot-isolation");
     leader.begin(r("x"), append("x", 1));
     leader.begin(append("x", 2));
-    expect(leader.finish()).toEqual([
-      ok(append("x", 2)),
-      conflict("x was written since the transaction began"),
-    ]);
+    expect(leader.finish()).toMatchInlineSnapshot(`
+      [
+        {
+          "ok": true,
+          "value": [
+            [
+              "append",
+              "x",
+              2,
+            ],
+          ],
+        },
+        {
+          "error": "conflict",
+          "message": "x was written since the transaction began",
+          "ok": false,
+        },
+      ]
+    `);
     expect(replies(leader.read("x"))).toEqual([{ ok: true, value: [2] }]);
   });
 
@@ -357,10 +376,19 @@ describe("scans", () => {
   test("a single write aborts a serializable transaction that has scanned its key", () => {
     const leader = new Leader("serializable");
     leader.begin(scan, scan);
-    expect(replies(leader.request({ op: "write", key: "c", value: 1 }))).toEqual([
-      conflict("c was written after a scan"),
-      OK,
-    ]);
+    expect(replies(leader.request({ op: "write", key: "c", value: 1 }))).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "conflict",
+          "message": "c was written after a scan",
+          "ok": false,
+        },
+        {
+          "ok": true,
+          "value": null,
+        },
+      ]
+    `);
   });
 });
 

@@ -56,9 +56,17 @@ describe("a write", () => {
   test("fails as partial if it misses its quorum, and remains stored", () => {
     const n1 = new SingleNode(quorumConfig({ writeQuorum: 3, readQuorum: 1 }));
     n1.receive("n2", stored(opOf(n1.write("k", 7))));
-    expect(replies(n1.fireTimer("deadline", 100))).toEqual([
-      { ok: false, error: "partial", message: "stored at 2 of 3 replicas in time" },
-    ]);
+    const answers = replies(n1.fireTimer("deadline", 100));
+    expect(answers).toEqual([{ ok: false, error: "partial", message: expect.any(String) }]);
+    expect(answers).toMatchInlineSnapshot(`
+      [
+        {
+          "error": "partial",
+          "message": "stored at 2 of 3 replicas in time",
+          "ok": false,
+        },
+      ]
+    `);
     expect(replies(n1.read("k"))).toEqual([{ ok: true, value: 7 }]);
   });
 });
