@@ -15,7 +15,7 @@ import type { Parsed } from "./fields.js";
 import type { Guarantees } from "./guarantees.js";
 import type { NetworkKind } from "./network.js";
 import type { Log } from "./log.js";
-import type { RunObserver } from "./observer.js";
+import type { Learned, RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
 import type { FaultNeeds, Trial } from "./trial.js";
@@ -286,6 +286,8 @@ export interface StartContext {
   readonly failedEdgeCases?: readonly string[];
   /** The edge cases to use without trying them first, because an earlier cluster has done so. */
   readonly intactEdgeCases?: readonly string[];
+  /** How that cluster has returned them. */
+  readonly replyForms?: Learned["replyForms"];
   /** Set by callers that run the smoke test of a definition themselves. */
   readonly skipsSmokeTest?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
@@ -302,6 +304,7 @@ export interface StartedDatabase {
    * and values exactly as the history has them.
    */
   readonly data?: DataCoverage;
+  readonly replyForms?: Learned["replyForms"];
   /**
    * Makes the clients of another run on this cluster. They see none of the earlier keys. Only with
    * `canReconnect`.

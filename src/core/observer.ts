@@ -13,6 +13,8 @@ export interface Learned {
   readonly baseline?: Pick<Baseline, "rate" | "leader">;
   /** The edge cases that the database has kept intact, so that they need not be tried again. */
   readonly edgeCases?: readonly string[];
+  /** The forms in which it returned them and other values, each with its kind of value. */
+  readonly replyForms?: readonly (readonly [kind: string, form: string])[];
   /**
    * The edge cases that the database was reported to change, or to be harmed by.
    * While a run looks for the edge case that did harm, all edge cases are listed.

@@ -353,6 +353,8 @@ export async function connectClients(
     key.startsWith(PROBE_PREFIX),
   );
   const forms = survey?.forms ?? new ReplyForms();
+  // An edge case may have a form of its own: the empty text, for one, is its own base64.
+  for (const [kind, form] of context.replyForms ?? []) forms.add(kind, form);
   forms.isLearning = false;
   const direct = {
     ...describeClients(context, cluster, { definition, cwd, encoding, forms }),
@@ -387,7 +389,9 @@ export async function connectClients(
     replyAdvice: adviseOnReplies(definition),
   };
 
-  if (test.workload.check?.name !== "watch") return { cluster, exits, data, clients, harm };
+  const started = { cluster, exits, data, clients, harm, replyForms: forms.list() };
+  if (test.workload.check?.name !== "watch") return started;
+
   // A subscriber takes no program from the pools, because only its exit ends its stream.
   const open = (node: string) =>
     createDatabaseClient(definition, node, {
@@ -396,10 +400,7 @@ export async function connectClients(
       boundary: cluster.boundary,
     });
   return {
-    cluster,
-    exits,
-    data,
-    harm,
+    ...started,
     clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }),
   };
 }

@@ -18,6 +18,17 @@ export class ReplyForms {
   /** The keys and values that a delete or a compare-and-set may have left, as JSON. */
   readonly #otherwiseStored = new Set<string>();
 
+  /** Lists the accepted forms, so that another cluster of the store can `add` them. */
+  list(): readonly (readonly [kind: string, form: string])[] {
+    return [...this.#forms].flatMap(([kind, forms]) =>
+      [...forms].map((form) => [kind, form] as const),
+    );
+  }
+
+  add(kind: string, form: string): void {
+    this.#forms.set(kind, (this.#forms.get(kind) ?? new Set<string>()).add(form));
+  }
+
   /**
    * Notes a delete, whose value is null, or a compare-and-set. A tombstone may look different from
    * a key that never existed, and a compare-and-set may send its value differently from a write.
@@ -39,10 +50,8 @@ export class ReplyForms {
     if (isOther && !this.#forms.has(usualKind)) return true;
 
     const kind = isOther ? `other ${usualKind}` : usualKind;
-    const forms = this.#forms.get(kind) ?? new Set([form]);
-    this.#forms.set(kind, forms);
-    if (this.isLearning) forms.add(form);
-    return forms.has(form);
+    if (this.isLearning || !this.#forms.has(kind)) this.add(kind, form);
+    return this.#forms.get(kind)!.has(form);
   }
 }
 

@@ -137,6 +137,7 @@ async function runInDirectory(
       signal,
       cancelStart: options.cancelStart,
       intactEdgeCases: options.learned?.edgeCases,
+      replyForms: options.learned?.replyForms,
       failedEdgeCases: options.learned?.failedEdgeCases,
     });
     observer.cluster(started.cluster);
@@ -218,7 +219,7 @@ async function record(
     if (failFast) refuted.abort();
   };
 
-  observer.learned({ edgeCases: data?.edgeCases });
+  observer.learned({ edgeCases: data?.edgeCases, replyForms: recording.replyForms });
   const failedEdgeCases = [...(data?.harmful ?? []), ...(data?.changed ?? [])];
   if (failedEdgeCases[0] !== undefined) {
     const known = options.learned?.failedEdgeCases ?? [];

@@ -12,7 +12,7 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/plan.js";
 import type { StartContext } from "../../src/core/database.js";
-import { completeObserver, type RunObserver } from "../../src/core/observer.js";
+import { completeObserver, type Learned, type RunObserver } from "../../src/core/observer.js";
 import { nameNodes } from "../../src/core/test-spec.js";
 import type { Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
@@ -40,6 +40,9 @@ interface Circumstances {
   /** Default: the trials that the options ask for. */
   readonly trials?: readonly Trial[];
   readonly failFast?: boolean;
+  readonly learned?: Learned;
+  /** Further fields of the definition. */
+  readonly fields?: object;
   readonly signal?: AbortSignal;
   readonly restartNodes?: (signal: AbortSignal, time: Time) => Promise<readonly string[]>;
   readonly observer?: Partial<RunObserver>;
@@ -48,7 +51,16 @@ interface Circumstances {
 export async function runService(
   client: (library: Library) => DatabaseClient,
   options: GivenOptions,
-  { stall = [0, 0], trials, failFast, signal, observer, restartNodes }: Circumstances = {},
+  {
+    stall = [0, 0],
+    trials,
+    failFast,
+    signal,
+    learned,
+    fields,
+    observer,
+    restartNodes,
+  }: Circumstances = {},
 ) {
   const virtual = new VirtualTime();
   const time: Time = {
@@ -112,7 +124,14 @@ export async function runService(
     });
   const out = freshDir();
   const loaded = await loadDatabase(
-    { name: "library", start: { command: "node" }, network: "proxies", client: open, scans: true },
+    {
+      name: "library",
+      start: { command: "node" },
+      network: "proxies",
+      client: open,
+      scans: true,
+      ...fields,
+    },
     out,
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("\n"));
@@ -131,6 +150,7 @@ export async function runService(
     {
       out,
       failFast,
+      learned,
       allowUntested: false,
       command: "kvtest run",
       signal: signal ?? new AbortController().signal,

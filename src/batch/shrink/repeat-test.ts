@@ -178,9 +178,10 @@ class Repeater {
       mayShareCluster: this.#options.trialsPerCluster !== undefined,
       runsPerCluster: isAboutData ? 1 : Math.floor(trialsPerCluster / series.length),
       onLateness: (ms) => running.has(id) && running.set(id, ms),
-      onLearned: ({ edgeCases, baseline }) => {
+      onLearned: ({ edgeCases, replyForms, baseline }) => {
         this.#learned = {
           edgeCases: this.#learned.edgeCases ?? edgeCases,
+          replyForms: this.#learned.replyForms ?? replyForms,
           baseline: this.#learned.baseline ?? baseline,
         };
       },
