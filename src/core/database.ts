@@ -3,6 +3,7 @@
  * implement this.
  */
 
+import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import * as z from "zod";
 import type { Checker, CheckName } from "../../checker/judge.js";
 import type { DataCoverage, NodeExit, Failover } from "../../checker/run/run-record.js";
@@ -338,10 +339,10 @@ export interface ClusterClients {
    */
   readonly openDirect?: ClusterClients["open"];
   /**
-   * Called when nodes are cut off from the majority, so that both sides keep their clients. Returns
-   * the function to call before the cut ends.
+   * Called when an outage begins, so that both sides of a partition keep their clients, and a node
+   * that is silent is not taken for a leader. Returns the function to call before the outage ends.
    */
-  readonly noteCut?: (nodes: readonly string[]) => () => void;
+  readonly noteOutage?: (outage: AbsentNodes) => () => void;
   /** Nodes that must each accept writes. Default: one node is enough. */
   readonly writing?: readonly string[];
   /** Nodes whose answers to reads mean nothing, unless they are among the homes. Default: none. */

@@ -7,6 +7,7 @@
 
 import { listKinds } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/tested.js";
+import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import type { Time } from "../../nemesis/time.js";
 import { type Client, type Completion, overrideClient, UNKNOWN_NODE } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
@@ -19,6 +20,10 @@ import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
 import { OPERATIONS } from "./templates/template.js";
+
+interface Outage extends AbsentNodes {
+  readonly isOver: boolean;
+}
 
 interface RoutingOptions {
   readonly definition: DatabaseDefinition;
@@ -69,10 +74,10 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
     writeNodes === "leader"
       ? follow((node) => succeeds("write", node))
       : routeAmong(writeNodes, test.nodes);
-  const cutOff: string[] = [];
+  const outages: Outage[] = [];
   const leads =
     clientNodes === "leader" && (operations.includes("write") || operations.includes("transact"))
-      ? createLeaderCheck(homes, { ...options, cutOff }, (node) =>
+      ? createLeaderCheck(homes, { ...options, outages }, (node) =>
           probe("write", node, options.openAt),
         )
       : null;
@@ -88,11 +93,10 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   return {
     ...clients,
     openDirect: open,
-    noteCut(nodes) {
-      cutOff.push(...nodes);
-      return () => {
-        for (const node of nodes) cutOff.splice(cutOff.indexOf(node), 1);
-      };
+    noteOutage(absent) {
+      const outage = { ...absent, isOver: false };
+      outages.push(outage);
+      return () => void (outage.isOver = true);
     },
     ...(writeNodes !== "leader" && writeNodes.length > 1 && { writing: writeNodes }),
     open: (home, mapping, name) =>
@@ -178,10 +182,15 @@ function createLeaderCheck(
     writers,
     findLeader,
     warn,
-    cutOff,
-  }: RoutingOptions & { readonly cutOff: readonly string[] },
+    outages,
+  }: RoutingOptions & { readonly outages: readonly Outage[] },
   write: (node: string) => Promise<Completion>,
 ): (node: string) => Promise<boolean> {
+  const findLatest = (node: string, how: Outage["how"]): Outage | undefined =>
+    outages.findLast((outage) => outage.how === how && outage.nodes.includes(node));
+  const isCutOff = (node: string): boolean =>
+    outages.some((one) => !one.isOver && one.how === "cut off" && one.nodes.includes(node));
+
   // Followers that forward writes accept them too, so a write cannot tell them from the leader.
   const allAccept = nodes.length > 1 && writers.length === nodes.length;
   if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept)) {
@@ -189,9 +198,9 @@ function createLeaderCheck(
     const wasLeader = new Map<string, boolean>();
     return async (node) => {
       const isReported = (await findLeader().catch(() => null)) === node;
-      if (isReported || !cutOff.includes(node)) wasLeader.set(node, isReported);
+      if (isReported || !isCutOff(node)) wasLeader.set(node, isReported);
       if (isReported || wasLeader.get(node) !== true) return isReported;
-      return (await write(node)).type === "ok" && cutOff.includes(node);
+      return (await write(node)).type === "ok" && isCutOff(node);
     };
   }
 
@@ -204,22 +213,31 @@ function createLeaderCheck(
   };
   if (allAccept) void warnIfAllLead();
 
-  const leading = new Set<string>();
+  // Each node that leads, with its latest crash before that. A further crash ends its term.
+  const leading = new Map<string, Outage | undefined>();
   const hasLed = new Set<string>();
   let followersAnswer = false;
   return async (node) => {
     if (hasLed.has(node) && !followersAnswer) return true;
 
+    const crash = findLatest(node, "down");
+    const pause = findLatest(node, "paused");
+    const beganPaused = pause?.isOver === false;
     const { type, error = "" } = await write(node);
     const name = error.split(":")[0]!;
     if (type === "ok" || name === "unsupported") {
-      leading.add(node);
+      leading.set(node, crash);
       hasLed.add(node);
-    } else if (!UNDECIDED.includes(name)) {
+      return true;
+    }
+    if (!UNDECIDED.includes(name)) {
       leading.delete(node);
       followersAnswer ||= !DISCONNECTED.includes(name);
     }
-    return leading.has(node);
+
+    // A follower would have refused the write, unless it was paused.
+    const wasPaused = beganPaused || findLatest(node, "paused") !== pause;
+    return !wasPaused && leading.has(node) && leading.get(node) === findLatest(node, "down");
   };
 }
 

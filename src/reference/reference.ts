@@ -300,7 +300,8 @@ export function describeClients(test: ClientConfig, cluster: Reachable): Cluster
   return {
     homes: nodes,
     serving: "routed",
-    noteCut() {
+    noteOutage({ how }) {
+      if (how !== "cut off") return () => undefined;
       cuts++;
       return () => void cuts--;
     },

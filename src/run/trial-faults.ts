@@ -119,10 +119,10 @@ export class TrialFaults {
     if (isOutage) {
       history.record("away", { fault, nodes, how, isAfterWrite: value["after"] === "write" });
     }
-    const endCut = isOutage && how === "cut off" ? clients.noteCut?.(nodes) : undefined;
+    const endOutage = isOutage ? clients.noteOutage?.({ how, nodes }) : undefined;
 
     return () => {
-      endCut?.();
+      endOutage?.();
       if (isOutage) history.record("back", { fault });
     };
   }
