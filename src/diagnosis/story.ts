@@ -159,10 +159,15 @@ function chooseNoted(ofKey: readonly ShownOperation[], proof: readonly number[])
   }
 
   const [last, previous = -1] = proof.toSorted((a, b) => b - a);
-  return ofKey
-    .filter(({ f, type }) => f === "read" && type === "ok")
-    .filter(({ invoked, completed }) => previous < invoked && completed! < last!)
-    .slice(-1);
+  const between = ofKey.filter(
+    ({ type, invoked, completed }) => type === "ok" && previous < invoked && completed! < last!,
+  );
+  const read = between.findLast(({ f }) => f === "read");
+
+  // Without the write before it, that read would seem to return a value from nowhere.
+  const write =
+    read && between.findLast(({ f, invoked }) => f !== "read" && invoked < read.invoked);
+  return [write, read].filter((op) => op !== undefined);
 }
 
 /** When kvtest began to revert a fault. A killed node is ready only some time after that. */
