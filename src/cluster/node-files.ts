@@ -230,6 +230,9 @@ export class NodeFiles {
   explainFailure(output: string): string | null {
     if (this.obstacle !== null) return null;
     if (READ_ONLY.test(output)) return READ_ONLY_ADVICE;
+    if (/value too large for defined data type|\bEOVERFLOW\b/i.test(output)) {
+      return "without root, a node can change only files and folders that belong to your user and your group; check the owner of the project";
+    }
 
     const { dir, project } = this.#options;
     const share = (path: string): string => {
