@@ -394,12 +394,13 @@ class ActionInterpreter {
       const isWarm = until === "writes" && tracker.succeeded.writes > 0;
       return limitMs ?? Math.min(chooseRecoveryPatience(run), isWarm ? WARM_UP_MAX_MS : Infinity);
     };
-    if (until === "takeover" && !baseline.canProbeKeys && this.#load.requests === "none") {
+    const needsProbes = until === "takeover" || until === "recovery";
+    if (needsProbes && !baseline.canProbeKeys && this.#load.requests === "none") {
       const to = run.test.nodes.filter((node) => !timeline.isAway(node));
       await this.#repeat({ repeat: "write", to, limitMs: chooseLimit() });
       return;
     }
-    if ((until !== "takeover" && until !== "recovery") || !baseline.canProbeKeys) {
+    if (!needsProbes || !baseline.canProbeKeys) {
       return this.#awaitClients({ until, count }, chooseLimit);
     }
 

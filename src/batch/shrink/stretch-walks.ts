@@ -7,12 +7,15 @@
 
 import { listFaultNames } from "../../config/choose-plan.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import { createCast } from "../../plan/cast.js";
+import type { Action } from "../../core/trial.js";
+import { awaitWrites, createCast } from "../../plan/cast.js";
 import { measureFailover } from "../../plan/scripts.js";
-import { readWalk } from "../../plan/walk.js";
+import { buildWalk, readWalk } from "../../plan/walk.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import { changeWalks, type Series } from "./fewer-trials.js";
 import { planRerun } from "./repeat-test.js";
+
+const FEW: Action = { load: { requests: "few" } };
 
 const listHolds = (series: Series, planned: PlannedTest): readonly number[] =>
   series.flatMap((trial) => readWalk(trial, planned)?.holdMs ?? []);
@@ -25,7 +28,18 @@ export function planMeasurement(series: Series, planned: PlannedTest): PlannedTe
 
   const kinds = listFaultNames(series);
   const trial = measureFailover({ ...cast, failover: undefined }, kinds, recoveryTimeoutMs);
-  return trial && planRerun({ ...planned, written: [createNumbering()(trial)] }, seed);
+  if (trial === null) return null;
+
+  // The outages have no load, as in the walk. A store may pass its walks and be swamped by the load.
+  // Probes are no part of the history, so each outage ends with a write, which a pass needs.
+  const write: Action = { repeat: "write", to: planned.test.nodes, limitMs: cast.limitMs };
+  const outages = trial.actions.flatMap((action) => {
+    if (!("until" in action) || action.until === "recovery") return [action];
+    return action.until === "takeover" ? [action, write] : [];
+  });
+  const { actions: opening } = buildWalk(planned, { holdMs: cast.holdMs, steps: [] });
+  const quiet = { ...trial, actions: [...opening, ...outages, FEW, awaitWrites(1)] };
+  return planRerun({ ...planned, written: [createNumbering()(quiet)] }, seed);
 }
 
 /** Returns the series itself if its steps outlast the failover, and else one with longer steps. */
