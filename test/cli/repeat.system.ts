@@ -76,7 +76,7 @@ test("a gate prints its failure, and then shrinks the walk in the time that it h
 
   expect(ci.exitCode, ci.output).toBe(1);
   expect(ci.output).toMatch(
-    /FAIL .* reproduce: .* With [1-4] steps? and \d+ requests, it showed in/,
+    /FAIL .* reproduce: .* With [1-4] outages? and \d+ planned requests, it showed in/,
   );
   expect(existsSync(join(dir, "runs/latest/shrunk.json"))).toBe(true);
 });

@@ -99,7 +99,8 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
 
   const kept: Rerun[] = [];
   const result = await withRunner({ label: dir, signal, observer }, async (runner) => {
-    const adapted = before && (await adaptWalks(before, rerunnable, { runner, out, command }));
+    const adapted =
+      before && (await adaptWalks(before, rerunnable, { runner, observer, out, command }));
     const repeat = createRerunLoop(rerunnable, {
       runner,
       violation,
@@ -156,15 +157,15 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
 function formatShortest({ series, tally, hit }: Shortest, planned: PlannedTest): readonly string[] {
   const describe = (trials: readonly Trial[]): string => {
     const { steps, requests } = measureSeries(trials, planned);
-    return `${formatCount(steps, "step")} and ${formatCount(requests, "request")}`;
+    return `${formatCount(steps, "outage")} and ${formatCount(requests, "planned request")}`;
   };
   const turns = readWalk(series[0]!, planned)?.isForEachNode
-    ? ["In each rerun, the nodes took turns in the parts of this walk."]
+    ? ["Each rerun tried it once for each node, so the names of the nodes vary."]
     : [];
   return [
     `With ${describe(series)}, it showed in ${tally.same} of ${formatCount(tally.counted, "rerun")}.`,
     ...turns,
-    `The walk that failed first had ${describe(planned.written!.slice(-1))}.`,
+    `The whole walk that failed first had ${describe(planned.written!.slice(-1))}.`,
     "",
     ...formatFound(hit.finding!),
   ];
@@ -177,7 +178,11 @@ function formatShortest({ series, tally, hit }: Shortest, planned: PlannedTest):
 async function adaptWalks(
   rate: MeasuredRate,
   planned: PlannedTest,
-  { runner, ...kept }: Pick<RepetitionOptions, "out" | "command"> & { readonly runner: Runner },
+  {
+    runner,
+    observer,
+    ...kept
+  }: Pick<RepetitionOptions, "out" | "command" | "observer"> & { readonly runner: Runner },
 ): Promise<{ readonly rate: MeasuredRate | null; readonly violated?: Rerun }> {
   const test = planMeasurement(rate.trials, planned);
   if (test === null) return { rate };
@@ -192,9 +197,16 @@ async function adaptWalks(
     text === undefined
       ? undefined
       : ({ result: "other", text, seed: test.test.seed, dir: ended!.dir } as const);
+  if (failover === undefined || failover.ms === null) {
+    const why = failover?.blocked ?? ended?.result?.because ?? ended?.error;
+    if (why) {
+      observer.warning(
+        `no failover was measured, so these reruns can confirm no fix: ${why} (${ended?.dir ?? kept.out})`,
+      );
+    }
+    return { rate: null, violated };
+  }
   if (ended !== null && violated === undefined) removeFolders([ended]);
-
-  if (failover === undefined || failover.ms === null) return { rate: null, violated };
 
   const trials = stretchWalks(rate.trials, planned, failover.ms);
   return { rate: { ...rate, trials }, violated };
