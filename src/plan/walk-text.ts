@@ -19,7 +19,7 @@ const WAY_NAMES = [
   "cut off from one",
 ] as const;
 
-const SERVED_ENDS = ["write", "read", "every key"] as const;
+const SERVED_ENDS = ["write", "read", "every key", "many writes"] as const;
 const COUNTED_ENDS = ["messages after a silence", "messages after a write"] as const;
 const END_NAMES = [...SERVED_ENDS, ...COUNTED_ENDS];
 

@@ -89,6 +89,10 @@ const ANSWERS = 0.15;
 /** Within this time a request has reached its node. */
 const ARRIVAL = 0.01;
 
+/** The writes of a step that ends after many. They cost as much as all requests of a usual walk. */
+const MANY_WRITES = 100;
+const WRITES_AT_ONCE = 10;
+
 const ENDS: Record<Step["until"], End> = {
   write: {
     weight: 3,
@@ -105,6 +109,25 @@ const ENDS: Record<Step["until"], End> = {
     weight: 1,
     quickWeight: 0,
     actions: (_, { limitMs }) => [{ until: "takeover", limitMs }],
+  },
+  // A store that compacts its log early must now send a snapshot. The first requests to the absent
+  // nodes have timed out meanwhile, so they get another, which is open when they return.
+  "many writes": {
+    weight: 2,
+    quickWeight: 2,
+    actions: ({ away, present }, { holdMs, limitMs }) => [
+      { repeat: "write", to: present, limitMs },
+      ...Array.from(
+        { length: MANY_WRITES / WRITES_AT_ONCE },
+        (): Action => ({
+          send: "write",
+          to: present,
+          count: WRITES_AT_ONCE,
+          limitMs: Math.ceil(ANSWERS * holdMs),
+        }),
+      ),
+      { send: "write", to: away, count: away.length },
+    ],
   },
   // The first messages after a silence are those of a timeout, such as a request for a vote.
   "messages after a silence": {
@@ -240,7 +263,7 @@ function describeSteps(
   { failover }: Cast,
   prefersQuick: boolean,
 ): fc.Arbitrary<readonly Step[]> {
-  const { nodes } = input.test;
+  const { nodes, nemesis, simulated } = input.test;
   const kinds = listWalkKinds(input);
   const minority = Math.max(1, nodes.length - majorityOf(nodes.length));
 
@@ -249,11 +272,16 @@ function describeSteps(
     kinds.includes("partition") && input.database.support.faults.countsMessages === true;
   const hasFailover = failover?.ms !== null;
   const isQuick = prefersQuick && canCount && hasFailover;
+  // A campaign draws settings, which may make snapshots frequent, and has the time for them.
+  const { writesUntilSnapshot = Infinity } = input.database.tolerance;
+  const mayCompactEarly =
+    !simulated && (nemesis.random === true || writesUntilSnapshot <= MANY_WRITES);
 
   const ways = listByWeight(WAYS, ({ faults, weight }) =>
     faults({ away: [], present: [] }).every(({ f }) => kinds.includes(f)) ? weight : 0,
   );
   const ends = listByWeight(ENDS, (end) => {
+    if (end === ENDS["many writes"] && !mayCompactEarly) return 0;
     if (isQuick) return end.quickWeight;
     const isPossible = end === ENDS["every key"] ? hasFailover : !end.countsMessages || canCount;
     return isPossible ? end.weight : 0;

@@ -64,6 +64,14 @@ test("most further walks are quick ones, which stop no process", async () => {
   expect(stopping.length).toBeLessThanOrEqual(further.length / 3);
 });
 
+test.each([
+  [50, true],
+  [1000, false],
+])("with a snapshot after %d writes, some steps have enough for one: %s", async (writes, has) => {
+  const walks = drawWalks(await planStore({ writesUntilSnapshot: writes }));
+  expect(walks.some(({ lines }) => lines!.join().includes("until many writes"))).toBe(has);
+});
+
 test("of five nodes, a step takes one or two away", async () => {
   const walks = drawWalks(await planStore({}, { nodes: 5, nemesis: "pause", trials: "all" }));
   const sizes = listFaults(walks).map(({ fault }) => ("who" in fault ? fault.who.length : 0));
