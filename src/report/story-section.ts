@@ -32,8 +32,9 @@ interface Row {
 export function renderStoryLanes(payload: Payload, chosen: number): Html {
   const { nodes, lanes, violations, traces, messages } = payload;
   const trace = traces[chosen];
+  const { steps } = violations[chosen]!.story!;
   const rows: readonly Row[] = [
-    ...violations[chosen]!.story!.steps.flatMap(({ time, faults, events, omitted }, i) => [
+    ...steps.flatMap(({ time, faults, events, omitted }, i) => [
       { time, kind: "step", content: html`<b>${i + 1}.</b> ${renderSentence(faults)}` },
       ...(omitted > 0 ? [{ time, kind: "note", content: describeOmitted(omitted) }] : []),
       ...events.map((event) => ({ ...event, content: renderEvent(event) })),
@@ -46,7 +47,7 @@ export function renderStoryLanes(payload: Payload, chosen: number): Html {
         content: html`<code>→ ${to}: ${label} <b>${delivery}</b></code>`,
       }),
     ),
-    ...(trace ? listTraceRows(trace) : []),
+    ...(trace ? listTraceRows(trace, steps[1]?.time ?? -Infinity) : []),
   ];
 
   const renderRow = ({ time, node, kind, content }: Row): Html => {
@@ -80,13 +81,14 @@ const renderEvent = ({ operation, text }: StoryEvent): Content =>
     ? text
     : html`<button type="button" data-operation="${operation}">${text}</button>`;
 
-/** A trace with at most this many lines is shown whole. */
+/** A trace with at most this many lines is shown whole from the first fault on. */
 const UNFOLDED_MAX = 80;
 
-const listTraceRows = (trace: Trace): readonly Row[] =>
+const listTraceRows = (trace: Trace, faultTime: number): readonly Row[] =>
   trace.lines.map(({ time, node, kind, source, text }) => ({
     time,
     node,
-    kind: kind === "other" && trace.lines.length <= UNFOLDED_MAX ? "log" : kind,
+    kind:
+      kind === "other" && trace.lines.length <= UNFOLDED_MAX && time >= faultTime ? "log" : kind,
     content: html`<code><b>${source}</b> ${highlightNames(text, trace)}</code>`,
   }));
