@@ -90,7 +90,9 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
 /** Formats the shortest walk of a test, whose failure has been printed before. */
 export function formatShrunk({ story, dir }: NonNullable<Attempt["shrunk"]>): string {
   const report = dir === null ? [] : [`report: ${relative(".", join(dir, RUN_FILES.report))}`];
-  return ["", ...story, ...report].map((line) => line && INDENT + line).join("\n");
+  return ["", "The first finding, shrunk:", ...story, ...report]
+    .map((line) => line && INDENT + line)
+    .join("\n");
 }
 
 function describeOutline({ expected, outcome }: TestResult, { title, reason }: Outline): string {
