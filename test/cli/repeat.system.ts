@@ -108,4 +108,7 @@ test("an election that outlasts the steps of a walk is no fix", async () => {
     ELECT_MS: "4500",
   });
   expect(regression.exitCode, regression.output).toBe(1);
+
+  const fixed = await runInProject(dir, ["ci", "--quiet"], { ELECT_MS: "500" });
+  expect(fixed.exitCode, fixed.output).toBe(0);
 });
