@@ -99,6 +99,7 @@ export function listProcesses(dir: string): readonly string[] {
     maxBuffer: 64 * 1024 * 1024,
   })
     .replaceAll(SOCKET_COVERS, "")
+    .replaceAll(MOUNT_TABLE, "$1 $2")
     .split("\n")
     .filter(
       (line) => line.includes(dir) && !/^\s*\d+\s+[ZX]/.test(line) && !line.includes("ps -ww"),
@@ -107,6 +108,8 @@ export function listProcesses(dir: string): readonly string[] {
 
 /** A sandbox hides the sockets of folders beside its own, and so names those of other tests. */
 const SOCKET_COVERS = /kvtest table\/machine\S* overlay \S+/g;
+/** Its other mounts may name them too. Its own folder and its command still show whose it is. */
+const MOUNT_TABLE = /(kvtest-files \S+) .* (--wd=)/g;
 
 /** Attempts with real clusters before an expected result counts as missing. */
 const RUNS_MAX = 4;
