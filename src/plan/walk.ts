@@ -254,8 +254,8 @@ const listByWeight = <Name extends string, Entry>(
 /**
  * The steps of all walks that this test allows.
  *
- * A quick walk only cuts nodes off, mostly between two messages. It waits for no start and for few
- * elections to end, so it tries more orders of outages in the same time. Each absent
+ * A quick walk stops no process, and mostly cuts nodes off between two messages. It waits for no
+ * start and for few elections to end, so it tries more orders of outages in the same time. Each absent
  * node gets writes, so that the logs differ. Without elections, the other walks are quick anyway.
  */
 function describeSteps(
