@@ -30,12 +30,14 @@ export interface Finding {
   readonly kind: string;
   readonly because: string;
   readonly proof: readonly Operation[];
+  /** Lists what connects these operations. That may be much, so only the finding that is shown is asked. */
+  readonly listRest?: () => readonly Operation[];
 }
 
 /** How many violations there are of each kind, and the first ones. */
 export interface FindingDetails {
   readonly counts: { readonly [kind: string]: number };
-  readonly errors: readonly Omit<Finding, "proof">[];
+  readonly errors: readonly Pick<Finding, "kind" | "because">[];
 }
 
 export const summarizeFindings = (findings: readonly Finding[]): FindingDetails => ({
@@ -65,13 +67,15 @@ export function reportFindings<Details>(
     }))
     .sort((a, b) => a.provenAt - b.provenAt);
   const found = summarizeFindings(sorted);
-  const { because, proof } = sorted[0]!;
+  const { because, proof, listRest } = sorted[0]!;
+  const whole = [...new Set([...proof, ...(listRest?.() ?? [])])];
+  const wholeProof = locateLongProof(whole);
   return {
     status: "invalid",
     checker,
     because: sorted.length === 1 ? because : `${because} (in all: ${formatCounts(found)})`,
-    witness: collectWitness(proof),
-    wholeProof: locateLongProof(proof),
+    witness: collectWitness(wholeProof === undefined ? whole : proof),
+    wholeProof,
     pattern: WRONGLY_REFUSED in found.counts ? "wrong refusal" : undefined,
     details: { ...details, ...found },
   };

@@ -137,6 +137,8 @@ interface Holder extends Extent {
   readonly acquire: Operation;
   /** The operation that last prolonged the hold. */
   readonly last: Operation;
+  /** The renewals that have kept the hold unbroken. */
+  readonly renewals: readonly Operation[];
   readonly release: Operation | null;
   /** The renewal or release that was refused although the lease was certain. */
   readonly earlyLoss: Operation | null;
@@ -220,6 +222,7 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
           earlyLoss: isLostEarly ? stop : null,
           acquire: period.grant,
           last: period.last,
+          renewals: period.renewals,
           release: ownerOperations.find(({ f }) => f === "release") ?? null,
           leaseMs,
           isAutomatic,
@@ -255,6 +258,7 @@ interface Period {
   readonly grant: Operation;
   /** The latest operation that has prolonged it. */
   readonly last: Operation;
+  readonly renewals: Operation[];
   readonly untilNs: number | null;
 }
 
@@ -267,8 +271,15 @@ function listLeases(
   const periods: (Period & { readonly untilNs: number })[] = [];
   for (const op of [acquire, ...later.filter(({ f }) => f === "renew")]) {
     const isInTime = op.completedTime! < (periods.at(-1)?.untilNs ?? -Infinity);
-    const grant = isInTime ? periods.pop()!.grant : op;
-    periods.push({ grant, last: op, untilNs: op.invokedTime + CERTAIN_SHARE * leaseMs * 1e6 });
+    const prolonged = isInTime ? periods.pop() : undefined;
+    prolonged?.renewals.push(op);
+    const { grant = op, renewals = [] } = prolonged ?? {};
+    periods.push({
+      grant,
+      last: op,
+      renewals,
+      untilNs: op.invokedTime + CERTAIN_SHARE * leaseMs * 1e6,
+    });
   }
   return periods;
 }
@@ -281,7 +292,7 @@ function findPeriodBeforeLoss(
 ): Period {
   const last = later.findLast(({ f }) => f === "check-lock") ?? grant;
   const untilNs = last.invokedTime - LEASE_MARGIN * leaseMs * 1e6;
-  return { grant, last, untilNs: untilNs > grant.completedTime! ? untilNs : null };
+  return { grant, last, renewals: [], untilNs: untilNs > grant.completedTime! ? untilNs : null };
 }
 
 /**
@@ -398,6 +409,7 @@ function describeOverlap([first, second]: readonly [Holder, Holder], noun = "loc
     kind: "overlapping",
     because: `${nameClient(second)} ${verb} ${nameLock(second, noun)} while ${nameClient(first)} still held it: ${explainHolding(first, second)}`,
     proof: [...new Set(proof.filter((op) => op !== null))],
+    listRest: () => first.renewals,
   };
 }
 

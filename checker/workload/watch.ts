@@ -80,9 +80,10 @@ export function checkWatch({ operations }: History): Verdict<object | null> {
     let subscription = before?.subscription;
     if (op.type === "ok") {
       if (subscription === undefined || poll.stream === "new") {
-        subscription = { subscriber: poll.subscriber, start: op, received: new Map() };
+        subscription = { subscriber: poll.subscriber, start: op, polls: [], received: new Map() };
         subscriptions.push(subscription);
       }
+      subscription.polls.push(op);
       if (poll.stream === "resumed") resumed++;
       for (const name of poll.changes) {
         findings.push(...receive(subscription, op, name, writes.get(name)));
@@ -100,7 +101,12 @@ export function checkWatch({ operations }: History): Verdict<object | null> {
     subscriptions.flatMap((one) => findMissed(one, findOwed(one))),
   );
   const found =
-    deliveryFindings.length > 0 ? deliveryFindings : findDisorder(subscriptions, acknowledged);
+    deliveryFindings.length > 0
+      ? deliveryFindings
+      : findDisorder(subscriptions, acknowledged).map(({ changes, ...finding }) => ({
+          ...finding,
+          listRest: () => subscriptions.flatMap((one) => listDeliveries(one, changes.flat())),
+        }));
 
   const renewed =
     subscriptions.length - new Set(subscriptions.map(({ subscriber }) => subscriber)).size;
@@ -155,6 +161,8 @@ interface Write {
 interface Subscription {
   readonly subscriber: string;
   readonly start: Operation;
+  /** Its successful polls, from `start` on. */
+  readonly polls: Operation[];
   /** The changes in the order of their arrival, each with the `watch` that returned it. */
   readonly received: Map<Write, Operation>;
 }
@@ -220,7 +228,7 @@ function receive(
  * completion has.
  */
 function findMissed(
-  { subscriber, start, received }: Subscription,
+  { subscriber, start, polls, received }: Subscription,
   owed: readonly Write[],
 ): readonly Finding[] {
   const arrivals = [...received.keys()];
@@ -234,8 +242,34 @@ function findMissed(
       const later = arrivals[countAtMost(latestInvoked, endOf(op))]!;
       const poll = received.get(later)!;
       const because = `${nameAt(subscriber, poll)} never received ${name}, which client ${clientOf(op)} wrote after it had subscribed, but it received the later write ${later.name}`;
-      return { kind: "missed", because, proof: [start, op, later.op, poll] };
+      // Any poll since the write could have brought it.
+      const listRest = () =>
+        polls.filter((one) => op.invoked < completionOf(one) && one.invoked < poll.invoked);
+      return { kind: "missed", because, proof: [start, op, later.op, poll], listRest };
     });
+}
+
+/** A violation of the order. */
+interface Disorder extends Finding {
+  /** The series of changes whose order of arrival it rests on. */
+  readonly changes: readonly (readonly Write[])[];
+}
+
+/**
+ * The polls that show in which order a subscription got these changes, and that nothing came between
+ * them. If one of them is its very first change, the polls begin with the subscription.
+ */
+function listDeliveries(
+  { start, polls, received }: Subscription,
+  changes: readonly Write[],
+): readonly Operation[] {
+  const wanted = new Set(changes);
+  const arrivals = [...received].filter(([write]) => wanted.has(write));
+  if (arrivals.length === 0) return [];
+
+  const [firstChange] = received.keys();
+  const from = wanted.has(firstChange!) ? start : arrivals[0]![1];
+  return polls.slice(polls.indexOf(from), polls.indexOf(arrivals.at(-1)![1]) + 1);
 }
 
 /** Two changes that a subscriber received directly after each other. */
@@ -255,12 +289,12 @@ interface Link {
 function findDisorder(
   subscriptions: readonly Subscription[],
   acknowledged: readonly Write[],
-): readonly Finding[] {
+): readonly Disorder[] {
   // A write has one successor and one predecessor, whichever subscriber received them.
   const outgoing = new Map<Write, Link>();
   const incoming = new Map<Write, Link>();
-  const forks: Finding[] = [];
-  const inversions: Finding[] = [];
+  const forks: Disorder[] = [];
+  const inversions: Disorder[] = [];
   for (const { subscriber, received } of subscriptions) {
     let from: Write | null = null;
     for (const [to, poll] of received) {
@@ -300,7 +334,14 @@ function findDisorder(
   const circular = [...outgoing.values()].filter(({ from }) => !chained.has(from));
   if (circular.length > 0) {
     const because = `the orders in which the subscribers received ${circular[0]!.from.name} and other changes form a cycle`;
-    return [{ kind: "out of order", because, proof: circular.map(({ poll }) => poll) }];
+    return [
+      {
+        kind: "out of order",
+        because,
+        proof: circular.map(({ poll }) => poll),
+        changes: [circular.map(({ from }) => from)],
+      },
+    ];
   }
 
   return [
@@ -311,21 +352,23 @@ function findDisorder(
       kind: "missed",
       because: `${a.first.name} precedes ${b.last.name}, and ${b.first.name} precedes ${a.last.name}, but the subscribers received ${listEnds(a)} and ${listEnds(b)} with none of the others between them`,
       proof: [a, b].flatMap(({ first, last }) => [first.op, first.doneIn, last.op]),
+      changes: [a.chain, b.chain],
     })),
   ];
 }
 
-const describeFork = (a: Link, b: Link): Finding => ({
+const describeFork = (a: Link, b: Link): Disorder => ({
   kind: "in different orders",
   because: `${a.who} received ${a.from.name} and next ${a.to.name}, but ${b.who} received ${b.from.name} and next ${b.to.name}`,
   proof: [a.poll, b.poll, ...[a.from, a.to, b.from, b.to].map(({ op }) => op)],
+  changes: [a, b].map(({ from, to }) => [from, to]),
 });
 
 /** Finds the first write of a sequence that was done before an earlier one in it was invoked. */
 function findInversion(
   sequence: readonly Write[],
   receiverOf: (write: Write) => readonly [subscriber: string, poll: Operation],
-): readonly Finding[] {
+): readonly Disorder[] {
   let latest = sequence[0];
   for (const write of sequence.slice(1)) {
     if (write.doneBy < latest!.op.invoked) {
@@ -335,7 +378,9 @@ function findInversion(
           ? `the write of ${write.name} had completed before the other began`
           : `another subscriber, which was listening before ${latest!.name} was written, received ${write.name} without it`;
       const because = `${nameAt(subscriber, poll)} received ${latest!.name} before ${write.name}, although ${why}`;
-      return [{ kind: "out of order", because, proof: [write.op, write.doneIn, latest!.op, poll] }];
+      const proof = [write.op, write.doneIn, latest!.op, poll];
+      const between = sequence.slice(sequence.indexOf(latest!), sequence.indexOf(write) + 1);
+      return [{ kind: "out of order", because, proof, changes: [between] }];
     }
     if (write.op.invoked > latest!.op.invoked) latest = write;
   }
@@ -349,7 +394,7 @@ function findInversion(
 function measureChain(chain: readonly Write[]) {
   const first = chain.reduce((a, b) => (b.doneBy < a.doneBy ? b : a));
   const last = chain.reduce((a, b) => (b.op.invoked > a.op.invoked ? b : a));
-  return { first, last, begunBy: first.doneBy, lastsUntil: last.op.invoked };
+  return { chain, first, last, begunBy: first.doneBy, lastsUntil: last.op.invoked };
 }
 
 const listEnds = ({ first, last }: ReturnType<typeof measureChain>): string =>

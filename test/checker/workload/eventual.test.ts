@@ -5,9 +5,10 @@ import { checkEcho } from "../../../checker/workload/echo.js";
 import { checkEventualCounter } from "../../../checker/workload/eventual-counter.js";
 import { checkEventualSet } from "../../../checker/workload/eventual-set.js";
 import { call, type Line, note, toHistory } from "../run/complete-run.js";
-import { historyOf, VerdictCounts } from "./random-history.js";
+import { generateHistory, historyOf, VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 const done = (process: number, f: string, value: Json, result: Json) =>
   [
@@ -28,6 +29,28 @@ test("echo: a reply with another value is invalid, a missing reply is not", () =
     `"1 of 2 replies had another value than the request: a node returned "a" for "b""`,
   );
   expect(checkEcho(historyOf(lost)).status).toBe("unknown");
+});
+
+test("echo: invalid exactly if some reply differs, and such a reply is shown", () => {
+  const histories = drawn((draws, shorten) =>
+    generateHistory({
+      draws,
+      operations: shorten(6),
+      request: (value) => ({ f: "echo", value }),
+      apply: ({ value }) => (draws() < 0.15 ? -1 : value),
+    }),
+  );
+  const isEchoed = ({ operations }: History): boolean =>
+    operations.every(({ type, value, result }) => type !== "ok" || value === result);
+
+  const answers = new VerdictCounts();
+  forAll(histories, rounds(2000), (history) => {
+    const { status } = checkEcho(history);
+    answers.add(status);
+    expect(status === "invalid").toBe(!isEchoed(history));
+    if (status === "invalid") expectCompleteProof(history, { name: "echo" }, isEchoed);
+  });
+  expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(200));
 });
 
 test("eventual-set: stale reads are valid, a node that never catches up is not", () => {

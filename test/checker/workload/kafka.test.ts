@@ -8,6 +8,7 @@ import { events, inTurn } from "../history/in-turn.js";
 import { VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 type Row = readonly [process: number, f: string, key: string | null, value: Json, result: Json];
 
@@ -123,7 +124,8 @@ const LOGS = drawn((draws, shorten) => {
  * Whether there is a log that is consistent with all sends, and of which every poll returns a
  * contiguous part.
  */
-const isOneLog = ({ operations }: History): boolean => {
+const isOneLog = (history: History): boolean => {
+  const operations = history.operations.filter(({ type }) => type === "ok");
   const log = new Map<number, Json>();
   const put = (offset: number, message: Json): boolean => {
     const free = !log.has(offset) && ![...log.values()].includes(message);
@@ -160,6 +162,7 @@ test("invalid exactly if no log explains all sends and polls", () => {
     const { status } = checkKafka(history);
     answers.add(status);
     expect(status === "invalid").toBe(!isOneLog(history));
+    if (status === "invalid") expectCompleteProof(history, { name: "kafka" }, isOneLog);
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });

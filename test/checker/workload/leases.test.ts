@@ -8,6 +8,7 @@ import { pairEvents } from "../../../checker/history/pair.js";
 import { checkJobs } from "../../../checker/workload/jobs.js";
 import { checkLock } from "../../../checker/workload/lock.js";
 import { rounds } from "../../rounds.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 import { VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { expectStatus } from "../../wording.js";
@@ -313,11 +314,31 @@ test("jobs are invalid exactly if one is lost, was never added, or has two worke
         haveConflict(workers) || (added === "ok" && !mayBeDone) || (added === "fail" && mayBeDone)
       );
     });
-    const { status } = checkJobs(
-      pairEvents(eventsOf([...calls, ...pollEmpty([5000, 5100, 5200, 5300])], null)),
-    );
+    const all = [...calls, ...pollEmpty([5000, 5100, 5200, 5300])];
+    const history = pairEvents(eventsOf(all, null));
+    const { status } = checkJobs(history);
     expect(status === "invalid").toBe(isWrong);
     counts.add(status);
+    if (!isWrong) return;
+
+    expectCompleteProof(history, { name: "jobs" }, ({ operations }) => {
+      const shown = operations
+        .filter(({ type }) => type === "ok")
+        .map(({ process }) => all[process]!);
+      const isShown = (one: Call): boolean => shown.some(({ from }) => from === one.from);
+      return jobs.every(({ job, added, workers }) => {
+        // Whatever ends a claim counts even if it is not shown, since it can only excuse a worker.
+        const isKnown = (one: Call) => isShown(one) || one.type !== "ok" || one.f === "complete";
+        const claims = workers
+          .map((own) => own.filter(isKnown))
+          .filter(([first]) => first && isShown(first) && first.f !== "complete");
+        const ends = workers.flat().filter(({ f, type }) => f === "complete" && type !== "fail");
+        const isLost = isShown(enqueue(job)) && isShown(all.at(-1)!) && ends.length === 0;
+        const isInvented =
+          added === "fail" && ends.some((one) => isShown(one) || one.type === "info");
+        return !haveConflict(claims) && !isLost && !isInvented;
+      });
+    });
   });
   expect(counts.least("valid", "invalid")).toBeGreaterThan(rounds(600));
 });

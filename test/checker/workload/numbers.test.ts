@@ -10,6 +10,7 @@ import { okRows } from "./ok-rows.js";
 import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 const counters = (signs: boolean, maxErrorRate: number) =>
   drawn((draws, shorten) => {
@@ -213,6 +214,12 @@ test("unique-ids: invalid exactly if two clients got the same id", () => {
     answers.add(status);
     const withoutDuplicate = got.length === 0 ? "unknown" : "valid";
     expect(status).toBe(twice ? "invalid" : withoutDuplicate);
+    if (!twice) return;
+
+    expectCompleteProof(history, { name: "unique-ids" }, ({ operations }) => {
+      const ids = operations.filter(({ type }) => type === "ok").map(({ result }) => result);
+      return new Set(ids).size === ids.length;
+    });
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(750));
 });

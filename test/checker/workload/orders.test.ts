@@ -9,6 +9,7 @@ import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./ran
 import { permutations } from "./permutations.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 type Mop = readonly [f: string, key: Json, value: Json];
 const mopsOf = (value: Json): readonly Mop[] => value as readonly Mop[];
@@ -68,18 +69,40 @@ const phantomIn = (history: History, read: Operation): boolean =>
     return value !== null && (value !== 1 || write === undefined || write.invoked > endOf(read));
   });
 
+function hasNoFork(history: History): boolean {
+  const reads = history.operations.filter(isRead);
+  return (
+    !reads.some((read) => phantomIn(history, read)) &&
+    permutations(writesOf(history)).some((order) =>
+      reads.every((read) => isPrefix(order, seenIn(read))),
+    )
+  );
+}
+
+function hasNoReversal(history: History): boolean {
+  const orders = permutations(writesOf(history)).filter((order) =>
+    order.every((op, i) => order.slice(i + 1).every((later) => endOf(later) > op.invoked)),
+  );
+  return history.operations.filter(isRead).every((read) => {
+    const seen = seenIn(read);
+    // A write of unknown outcome that was not read may not have taken effect.
+    const explained = orders.some((order) =>
+      isPrefix(
+        order.filter((op) => op.type === "ok" || seen.includes(keyOf(op))),
+        seen,
+      ),
+    );
+    return !phantomIn(history, read) && explained;
+  });
+}
+
 test("long fork: invalid exactly if no order of the writes explains all reads", () => {
   const answers = new VerdictCounts();
   forAll(histories(0.3), rounds(4000), (history) => {
-    const reads = history.operations.filter(isRead);
     const { status } = checkLongFork(history);
-    const right =
-      !reads.some((read) => phantomIn(history, read)) &&
-      permutations(writesOf(history)).some((order) =>
-        reads.every((read) => isPrefix(order, seenIn(read))),
-      );
     answers.add(status);
-    expect(status === "invalid").toBe(!right);
+    expect(status === "invalid").toBe(!hasNoFork(history));
+    if (status === "invalid") expectCompleteProof(history, { name: "long-fork" }, hasNoFork);
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });
@@ -87,24 +110,11 @@ test("long fork: invalid exactly if no order of the writes explains all reads", 
 test("causal reverse: invalid exactly if some read is not a prefix of any order of the writes that respects real time", () => {
   const answers = new VerdictCounts();
   forAll(histories(0.3), rounds(4000), (history) => {
-    const orders = permutations(writesOf(history)).filter((order) =>
-      order.every((op, i) => order.slice(i + 1).every((later) => endOf(later) > op.invoked)),
-    );
-    const reads = history.operations.filter(isRead);
     const { status } = checkCausalReverse(history);
-    const right = reads.every((read) => {
-      const seen = seenIn(read);
-      // A write of unknown outcome that was not read may not have taken effect.
-      const explained = orders.some((order) =>
-        isPrefix(
-          order.filter((op) => op.type === "ok" || seen.includes(keyOf(op))),
-          seen,
-        ),
-      );
-      return !phantomIn(history, read) && explained;
-    });
     answers.add(status);
-    expect(status === "invalid").toBe(!right);
+    expect(status === "invalid").toBe(!hasNoReversal(history));
+    if (status !== "invalid") return;
+    expectCompleteProof(history, { name: "causal-reverse" }, hasNoReversal);
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(400));
 });
@@ -224,13 +234,12 @@ const growing = (maxErrorRate: number, same: number) =>
 for (const realTime of [false, true]) {
   test(`monotonic: invalid exactly if every order${realTime ? " that respects real time" : ""} decreases some key`, () => {
     const answers = new VerdictCounts();
-    forAll(realTime ? growing(0.3, 0.3) : growing(1, 0), rounds(3000), (history) => {
-      const { status } = checkMonotonic(history, { realTime });
+    const neverDecreases = (history: History): boolean => {
       const operations = history.operations
         .filter(({ type }) => type === "ok")
         .map((op) => (realTime ? op : { ...op, invoked: op.invoked - history.events }));
       const start: Readonly<Record<string, number>> = {};
-      const right = isLinearizable({ ...history, operations }, start, (levels, op) => {
+      return isLinearizable({ ...history, operations }, start, (levels, op) => {
         const after = { ...levels };
         for (const [f, name, value] of mopsOf(op.result)) {
           if (f !== "r") continue;
@@ -241,8 +250,13 @@ for (const realTime of [false, true]) {
         }
         return [after];
       });
+    };
+    forAll(realTime ? growing(0.3, 0.3) : growing(1, 0), rounds(3000), (history) => {
+      const { status } = checkMonotonic(history, { realTime });
       answers.add(status);
-      expect(status === "invalid").toBe(!right);
+      expect(status === "invalid").toBe(!neverDecreases(history));
+      if (status !== "invalid") return;
+      expectCompleteProof(history, { name: "monotonic", realTime }, neverDecreases);
     });
     expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(100));
   });

@@ -5,6 +5,7 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkWatch } from "../../../checker/workload/watch.js";
 import { rounds } from "../../rounds.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
 import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
@@ -160,7 +161,10 @@ test("the workload is detected in a file", () => {
   });
 });
 
-/** Tries every order of every possible set of writes. Each subscriber has one subscription. */
+/**
+ * Tries every order of every possible set of writes. Each subscriber has one subscription. A poll
+ * with an unknown outcome may have received anything.
+ */
 function isPossible({ operations }: History): boolean {
   const writes = operations.filter(({ f, type }) => f === "write" && type !== "fail");
   const polls = operations.filter(({ f }) => f === "watch");
@@ -172,16 +176,23 @@ function isPossible({ operations }: History): boolean {
       const own = polls.filter(
         ({ value }) => (value as { subscriber: number }).subscriber === subscriber,
       );
-      const received = own.flatMap((poll) => valuesOf(poll).map((value) => ({ value, poll })));
-      return [...order.keys(), order.length].some(
-        (start) =>
-          order.slice(0, start).every(({ invoked }) => invoked < own[0]!.completed!) &&
-          received.every(
-            ({ value, poll }, i) =>
-              order[start + i]?.value === value &&
-              order.slice(0, start + i + 1).every(({ invoked }) => invoked < poll.completed!),
-          ),
-      );
+      const places = [...order.keys(), order.length];
+      const areWritten = (count: number, { completed }: Operation): boolean =>
+        order.slice(0, count).every(({ invoked }) => invoked < completed!);
+
+      // These are the places in the order at which the subscriber can be after each poll.
+      let reached = places.filter((start) => own[0]!.type !== "ok" || areWritten(start, own[0]!));
+      for (const poll of own) {
+        const advance = (start: number): readonly number[] => {
+          if (poll.type !== "ok") return places.slice(start);
+          const values = valuesOf(poll);
+          return values.every((value, i) => order[start + i]?.value === value)
+            ? [start + values.length]
+            : [];
+        };
+        reached = [...new Set(reached.flatMap(advance))].filter((end) => areWritten(end, poll));
+      }
+      return reached.length > 0;
     });
   return Array.from({ length: 2 ** writes.length }, (_, bits) =>
     writes.filter((_op, i) => (bits >> i) % 2 === 1),
@@ -244,6 +255,7 @@ test("a history is invalid exactly if no order of the writes explains it, and a 
     expect(status === "invalid").toBe(slips > 0 && !isPossible(history));
     expect(witness.length > 0).toBe(status === "invalid");
     counts.add(status);
+    if (status === "invalid") expectCompleteProof(history, { name: "watch" }, isPossible);
   });
   expect(counts.least("valid", "invalid", "unknown")).toBeGreaterThan(rounds(200));
 });

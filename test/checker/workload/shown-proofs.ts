@@ -1,0 +1,31 @@
+/** What kvtest shows of a violation, so that a slow checker can be asked about that alone. */
+
+import { expect } from "vitest";
+import type { History, Operation } from "../../../checker/history/operation.js";
+import { judgeHistory } from "../../../checker/judge.js";
+import { type CheckableWorkload, checkerForWorkload } from "../../../checker/workload/workload.js";
+import { formatFindings } from "../../../src/diagnosis/diagnosis-text.js";
+import { diagnose } from "../../../src/diagnosis/violations.js";
+
+/**
+ * Asserts that `isAllowed` rejects the counterexample of an invalid history.
+ *
+ * All operations that are not shown get an unknown outcome, unless they have failed. Without them,
+ * a read would be rejected just because nobody wrote its value.
+ */
+export function expectCompleteProof(
+  history: History,
+  workload: CheckableWorkload,
+  isAllowed: (shown: History) => boolean,
+): void {
+  const expectedChecks = [checkerForWorkload(workload.name)!];
+  const verdict = judgeHistory(history, { workload, expectedChecks, statistics: false });
+  const { violations } = diagnose({ history, verdict });
+  expect(violations).toHaveLength(1);
+
+  const shown = violations[0]!.violation.operations;
+  const hide = (op: Operation): Operation =>
+    op.type !== "ok" || shown.includes(op.invoked) ? op : { ...op, type: "info", result: null };
+  const text = formatFindings(violations, 100).join("\n");
+  expect(isAllowed({ ...history, operations: history.operations.map(hide) }), text).toBe(false);
+}
