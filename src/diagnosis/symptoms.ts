@@ -7,7 +7,7 @@
  * matched with it.
  */
 
-import { sameJson } from "../../checker/base/json.js";
+import { type Json, sameJson } from "../../checker/base/json.js";
 import { addTo, countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import { completeWitness } from "../../checker/consistency/session.js";
@@ -61,7 +61,7 @@ import { toShownOperation, truncate } from "./format.js";
 import { endOfHistory, type RecordedFault } from "./spans.js";
 import { findPattern } from "./patterns.js";
 import { findDetails, hasComparedDumps } from "../../checker/details.js";
-import type { Disagreement } from "../../checker/run/convergence-details.js";
+import type { Disagreement, Phantom } from "../../checker/run/convergence-details.js";
 import { completionOf } from "../../checker/workload/evidence.js";
 
 /** One kind of violation, as often as it occurred. */
@@ -432,17 +432,17 @@ function addFailedWrite(example: Counterexample, history: History): Counterexamp
   const read = findOperation(history, example.operations.at(-1)!.invoked);
   if (example.pattern !== "read of a failed write" || read === null) return example;
 
-  const failed = history.operations.find(
-    (op) =>
-      op.type === "fail" &&
-      op.f !== "read" &&
-      op.key === read.key &&
-      sameJson(valueWritten(op), valueRead(read)),
-  );
+  const failed = findFailedWrite(read.key, valueRead(read), history);
   return failed === undefined
     ? example
     : { ...example, operations: [toShownOperation(failed), ...example.operations] };
 }
+
+const findFailedWrite = (key: string | null, value: Json, { operations }: History) =>
+  operations.find(
+    (op) =>
+      op.type === "fail" && op.f !== "read" && op.key === key && sameJson(valueWritten(op), value),
+  );
 
 /** The reply that kvtest took for a refusal, and what to do if it was not a refusal. */
 function quoteRefusal(operations: readonly ShownOperation[], history: History): Sentence {
@@ -631,10 +631,11 @@ function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
       keyPhrase(key, ` = ${formatShort(value)}`),
       `, which ${describePhantom(phantom)}.`,
     ];
-    return [
-      wasRefused ? "read of a failed write" : "value never written",
-      locateKey(key, () => what, []),
-    ];
+    const occurrence = locateKey(key, () => what, []);
+    const pattern = wasRefused ? "read of a failed write" : "value never written";
+    const proof = proveRefused(phantom, history);
+    if (proof === null) return [pattern, occurrence];
+    return [pattern, { ...occurrence, ...locate(proof), show: () => drawOperations(what, proof) }];
   });
 
   const isComplete = disagreements.length === disagreementCount;
@@ -651,6 +652,25 @@ function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
     },
     ...groupByPattern("converges", invented),
   ];
+}
+
+/** The refused write of a value, and the first read-back that found it. Null without such a write. */
+function proveRefused(
+  { key, value, node }: Phantom,
+  history: History,
+): readonly ShownOperation[] | null {
+  const write = findFailedWrite(key, value, history);
+  const holdsValue = (op: Operation) =>
+    parseDump(op)
+      ?.state.get(key)
+      ?.values.some((held) => sameJson(held, value));
+  const dump =
+    write &&
+    history.dumps?.find((op) => op.node === node && endOf(op) > write.invoked && holdsValue(op));
+  if (write === undefined || dump === undefined) return null;
+
+  const read = toShownOperation({ ...dump, f: "read", key, result: value });
+  return [toShownOperation(write), { ...read, isReadBack: true }];
 }
 
 type Replicas = Extract<Picture, { readonly kind: "replicas" }>["replicas"];

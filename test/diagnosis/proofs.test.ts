@@ -204,6 +204,22 @@ test.each(["dump", "reads"])("only a dump supports words about replicas: %s", (s
   expect(claims, texts.join("\n")).toEqual(Array(3).fill(source === "dump"));
 });
 
+test("a refused write that only the read-back finds is shown with that read-back", () => {
+  const write = { process: 0, f: "write", key: "x", value: 7, index: 0, time: 0 };
+  const history = addDump(
+    [
+      { ...write, type: "invoke" },
+      { ...write, type: "fail" },
+    ],
+    7,
+  );
+  const [proof] = listProofs(judge(history, { expectedChecks: ["converges"] }));
+  expect(proof!.operations).toMatchObject([
+    { f: "write", type: "fail" },
+    { f: "read", result: 7 },
+  ]);
+});
+
 test("the page does not call a proof minimal, since it may be an excerpt", () => {
   const [heading] = describeExample({ kind: "intervals", operations: [] });
   expect(heading).toMatchInlineSnapshot(`"Counterexample"`);
