@@ -183,6 +183,12 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
     ...ended,
     ...listUnfinished().map((test) => describeFailure(INTERRUPTED, test.name, command(test))),
   ];
+  // A test asks for several runs so that its defect shows once. More would only repeat its story.
+  const dropFurtherRuns = ({ index }: TestResult): void => {
+    const count = runs.slice(ended.length).filter((run) => run.index === index).length;
+    runs.splice(ended.length, count);
+    remaining.splice(ended.length, count);
+  };
   // If kvtest is killed, the JUnit file must not still show an earlier pass.
   const writeUnfinishedJunit = (): void =>
     writeJunit(listAsInterrupted(), file, flags, listRemainingTrials());
@@ -228,6 +234,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
         end: (result) => {
           if (!shutdown.signal.aborted) remaining[ended.length] = [];
           ended.push(result);
+          if (result.outcome === "fail" && repeat === 1) dropFurtherRuns(result);
           writeUnfinishedJunit();
           if (flags.json !== true) {
             process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);

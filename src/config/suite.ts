@@ -53,7 +53,7 @@ const testFields = {
     .optional(),
   /** "invalid": the test passes when a check fails or a limit is missed. Default: valid. */
   expected: z.enum(["valid", "invalid"]).optional(),
-  /** How often `kvtest ci` runs it, for a defect that does not show every time. Default: 1. */
+  /** How often `kvtest ci` runs it unless it fails, for a defect that does not show every time. Default: 1. */
   runs: z.int().min(1).max(1000).optional(),
 };
 

@@ -245,3 +245,14 @@ tests: [{ name: followers, run: { trials: [isolated, all nodes killed] }, expect
   expect(stdout).toMatch(/1\. Reads returned old values[^]*\n +trial +[^]*follower isolated/);
   expect(stdout).not.toMatch(/^ +leader isolated/m);
 });
+
+test("a test with several runs ends at its first failure, and the next test has all its runs", async () => {
+  const dir = project(`
+run: { simulate: true, time-limit: 1s, nodes: 3 }
+tests:
+  - { name: followers, runs: 3, run: { read-from: any, write-quorum: 0, replication-delay: 50..100 }, expect: fresh }
+  - { name: leader, runs: 2 }
+`);
+  const { stdout } = await kvtestHere(["ci", "--json", "--seed", "1"], dir);
+  expect(JSON.parse(stdout)).toMatchObject({ failed: 1, passed: 2, skipped: 0 });
+});
