@@ -105,6 +105,8 @@ export interface Violation extends Readonly<z.output<typeof violationSchema>> {
 export interface IllustratedViolation {
   readonly violation: Violation;
   readonly picture: Picture;
+  /** Set if the pattern is "split brain": the pattern by which that showed. */
+  readonly symptom?: string;
   /** Set if the violation showed in a walk. The steps name the faults, so this `why` does not. */
   readonly story?: { readonly steps: readonly StoryStep[]; readonly why: Sentence };
 }
@@ -374,6 +376,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   return {
     violation,
     picture: (hasPath ? drawPath(miss) : null) ?? picture,
+    symptom: isSplit ? symptom.pattern : undefined,
     story: steps === null ? undefined : { steps, why: reasons },
   };
 }

@@ -26,6 +26,7 @@ import {
 } from "../../diagnosis/outline.js";
 import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
+import type { IllustratedViolation } from "../../diagnosis/violations.js";
 import { updateLatestLink } from "../../directory/create-run.js";
 import type { RunResult } from "../../run/result.js";
 import { readRun } from "../evaluations.js";
@@ -73,6 +74,7 @@ export interface SelectedTest extends Pick<Sharing, "isWanted"> {
 }
 
 interface RunSuiteOptions extends Pick<Sharing, "jobs" | "forMs" | "onProgress"> {
+  /** Tests that have not begun may be taken out of this list meanwhile. */
   readonly tests: readonly SelectedTest[];
   /** The suite file as the user named it. */
   readonly file: string;
@@ -324,12 +326,11 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
   const worst = selectDeciding(runs).toSorted((a, b) => Number(hasStory(b)) - Number(hasStory(a)));
   const { dir, config, verdict } = worst[0]!;
   const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
+  const nameDefect = ({ symptom, violation }: IllustratedViolation): string =>
+    symptom ?? violation.pattern;
   const violations = worst
     .flatMap((run) => run.violations)
-    .filter(
-      (one, i, all) =>
-        all.findIndex(({ violation }) => violation.pattern === one.violation.pattern) === i,
-    );
+    .filter((one, i, all) => all.findIndex((other) => nameDefect(other) === nameDefect(one)) === i);
   const table = joinTables(runs.map((run) => run.table));
   const outlines = worst.map((run) => outlineVerdict({ ...run, violations }));
 
