@@ -90,7 +90,7 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
 /** Formats the shortest walk of a test, whose failure has been printed before. */
 export function formatShrunk({ story, dir }: NonNullable<Attempt["shrunk"]>): string {
   const report = dir === null ? [] : [`report: ${relative(".", join(dir, RUN_FILES.report))}`];
-  return ["", "The first finding, shrunk:", ...story, ...report]
+  return ["", "The shortest walk that showed the first finding again:", ...story, ...report]
     .map((line) => line && INDENT + line)
     .join("\n");
 }

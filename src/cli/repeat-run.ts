@@ -28,7 +28,7 @@ import { describeReruns } from "./progress-text.js";
 import { readWalk } from "../plan/walk.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
-import { paint, readTerminalStyle } from "./verdict-text.js";
+import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 
 export interface RepeatFlags {
   readonly like: string;
@@ -159,9 +159,21 @@ function formatResult(result: Result): string {
     ...(tally.unknown === 0 ? [] : describeUncounted("unknown", "unknown")),
     ...field("what now", describeNextStep(result)),
     `  reproduce  ${command}`,
+    ...formatLikelier(result, style),
     ...formatRegressionTest(result),
     "",
   ].join("\n");
+}
+
+/** One defect often has several symptoms, and its fix is confirmed soonest by the commonest. */
+function formatLikelier({ tally, kept, planned }: Result, style: Style): readonly string[] {
+  const dir = kept.find(({ result }) => result === "other")?.dir;
+  if (tally.other <= tally.same || !dir) return [];
+
+  const advice =
+    "Other violations were more frequent, and may have the same cause. This line goes on with the first:";
+  const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
+  return [...formatField("or", [advice], style), `             ${command}`];
 }
 
 /** Says whether the reruns confirm a fix and, if they do not, what the user can do next. */
@@ -202,8 +214,9 @@ function describeNextStep({ status, tally, before, measured, lacksFailover }: Re
     : "This confirms no fix, because the reruns that were left out may be those that would have shown the violation.";
 }
 
-function formatRegressionTest({ status, tally, regression, dir }: Result): readonly string[] {
-  if (status !== "valid" && tally.same === 0) return [];
+function formatRegressionTest(result: Result): readonly string[] {
+  const { status, tally, regression, dir, measured, before } = result;
+  if ((status !== "valid" && tally.same === 0) || (measured ?? before) === null) return [];
   if (regression === null) {
     return ["", "This test has options that kvtest cannot write down as a test of a suite."];
   }

@@ -5,7 +5,7 @@
  */
 
 import { join } from "node:path";
-import { errorMessage, formatCount } from "../../../checker/base/text.js";
+import { errorMessage, formatCount, formatDuration } from "../../../checker/base/text.js";
 import { type Failover, readRunRecord } from "../../../checker/run/run-record.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import type { RunObserver } from "../../core/observer.js";
@@ -209,6 +209,11 @@ async function adaptWalks(
   if (ended !== null && violated === undefined) removeFolders([ended]);
 
   const trials = stretchWalks(rate.trials, planned, failover.ms);
+  if (trials !== rate.trials) {
+    observer.note?.(
+      `A failover now takes ${formatDuration(failover.ms)}, so the walk gets longer steps.`,
+    );
+  }
   return { rate: { ...rate, trials }, violated };
 }
 
