@@ -49,7 +49,7 @@ import { checkCompletion, checkRecovery } from "./run/completion.js";
 import { checkLogs } from "./run/logs.js";
 import { nameFaults } from "./run/fault-names.js";
 import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
-import { isReadAtRest, readRunRecord } from "./run/run-record.js";
+import { fieldsOf, isReadAtRest, readRunRecord, textOf } from "./run/run-record.js";
 import { checkRobustness, checkSurvival } from "./run/survival.js";
 import { findDetails, hasAllowedExits, hasComparedDumps } from "./details.js";
 
@@ -421,9 +421,12 @@ function excuseDestruction(
   );
   if (destroyed === undefined || excused.length === 0) return { excused: [], excuse: [] };
 
-  const because =
-    `${nameFaults(history).get(destroyed.fault)} changed files, which the database does not promise to survive; ` +
-    `require that with --expect. Observed: ${excused.map(describeVerdict).join(", ")}.`;
+  const { evidence } = fieldsOf(destroyed.value);
+  const what =
+    destroyed.phase === "end"
+      ? `may not have been undone (${textOf(evidence)})`
+      : "changed files, which the database does not promise to survive; require that with --expect";
+  const because = `${nameFaults(history).get(destroyed.fault)} ${what}. Observed: ${excused.map(describeVerdict).join(", ")}.`;
   const excuse: Result = { ...undecided("expected", because), role: "evidence" };
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
 }
@@ -571,9 +574,13 @@ export function findEarlyViolation(
   return judged.verdicts.find(isFinding) ?? null;
 }
 
-/** The first fault that destroyed data which the database does not promise to keep. */
+/**
+ * The first fault that destroyed data which the database does not promise to keep, or the end of an
+ * action that may not have been undone.
+ */
 const findDestruction = ({ faults }: History, { unpromised = [], expectedChecks }: JudgeOptions) =>
   faults.find(({ f, fault, phase, value }) => {
+    if (phase === "end") return isObject(value) && value["mayRemain"] === true;
     if (
       phase !== "begin" ||
       expectedChecks.length === 0 ||

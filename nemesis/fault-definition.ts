@@ -80,7 +80,7 @@ export interface StatementOptions {
 
 /** What is known when a fault is drawn. */
 export interface DrawContext extends Draws {
-  /** The kind of the fault, or the name of a user's fault. */
+  /** The kind of the fault, or the name of an action. */
   readonly name: string;
   /** The seed of the run. */
   readonly seed: number;

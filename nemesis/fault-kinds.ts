@@ -20,14 +20,13 @@ export const BUILT_IN_KINDS = [
   "remove",
   "add",
   "promote",
-  "maintenance",
 ] as const;
 
 /** A kind of fault that users need not write. */
 export type BuiltInKind = (typeof BUILT_IN_KINDS)[number];
 
 /** All kinds of faults. */
-export const FAULT_KINDS = [...BUILT_IN_KINDS, "custom"] as const;
+export const FAULT_KINDS = [...BUILT_IN_KINDS, "action"] as const;
 
 /** One of `FAULT_KINDS`. */
 export type FaultKind = (typeof FAULT_KINDS)[number];

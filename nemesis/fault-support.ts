@@ -26,8 +26,10 @@ export interface FaultLimits {
   readonly signals?: readonly Signal[];
   readonly diskFailures?: readonly DiskFailure["kind"][];
   readonly damages?: readonly Damage["kind"][];
-  /** The names of the user's faults. Default: none. */
-  readonly own?: readonly string[];
+  /** The names of the actions of operators. Default: none. */
+  readonly actions?: readonly string[];
+  /** Those that have an undo. Until then, their node counts as lost. Default: none. */
+  readonly undoable?: readonly string[];
   /** Why a disk failure or a damage is missing from its list. */
   readonly optionReasons?: { readonly [kind in DiskFailure["kind"] | Damage["kind"]]?: string };
 }
@@ -48,7 +50,7 @@ export interface FaultSupport extends FaultLimits {
 }
 
 export function describeLimits(system: System): FaultLimits {
-  const { targets, network, custom } = system;
+  const { targets, network, actions } = system;
   const { cutModes, distributions, packetEffects, shapesClients } = network ?? {};
   const diskFailures = intersect(targets.map((target) => target.diskFailures));
   const damages = intersect(targets.map((target) => target.damages));
@@ -61,7 +63,10 @@ export function describeLimits(system: System): FaultLimits {
     ...(targets.some((target) => target.terminate === undefined) && { signals: ["SIGKILL"] }),
     ...(diskFailures && { diskFailures }),
     ...(damages && { damages }),
-    ...(custom && { own: Object.keys(custom) }),
+    ...(actions && {
+      actions: Object.keys(actions),
+      undoable: Object.keys(actions).filter((name) => actions[name]!.undo),
+    }),
   };
 }
 

@@ -7,13 +7,12 @@
 
 import type { FaultDefinition } from "./fault-definition.js";
 import { FAULT_KINDS, type FaultKind } from "./fault-kinds.js";
+import { ACTION } from "./faults/action.js";
 import { CLOCK } from "./faults/clock.js";
-import { CUSTOM } from "./faults/custom.js";
 import { DAMAGE, WIPE } from "./faults/damage.js";
 import { DISK } from "./faults/disk.js";
 import { KILL } from "./faults/kill.js";
 import { BANDWIDTH, DELAY, PACKET } from "./faults/links.js";
-import { MAINTENANCE } from "./faults/maintenance.js";
 import { ADD, REMOVE } from "./faults/membership.js";
 import { PARTITION } from "./faults/partition.js";
 import { PAUSE } from "./faults/pause.js";
@@ -43,8 +42,7 @@ const DEFINITIONS = {
   remove: REMOVE,
   add: ADD,
   promote: PROMOTE,
-  maintenance: MAINTENANCE,
-  custom: CUSTOM,
+  action: ACTION,
 } satisfies { readonly [kind in FaultKind]: object };
 
 export const definitionOf = (kind: FaultKind): FaultDefinition => DEFINITIONS[kind];
@@ -63,7 +61,7 @@ type Fields = { readonly [kind in FaultKind]: (typeof DEFINITIONS)[kind]["fields
 /** A fault as plain data: `f` is its kind, which determines the other fields. */
 export type Fault = { [kind in FaultKind]: { readonly f: kind } & Values<Fields[kind]> }[FaultKind];
 
-/** The kind of a fault, or its name if it is a user's. */
+/** The kind of a fault, or its name if it is an action. */
 export const nameFault = (fault: Fault): string => ("name" in fault ? fault.name : fault.f);
 
 /** The single clients that a fault hits. */

@@ -34,7 +34,7 @@ export { drawFaults, type DrawOptions } from "./schedule/draw-faults.js";
 export { readScript } from "./schedule/script.js";
 export { validateSchedule } from "./schedule/validate-schedule.js";
 export {
-  type CustomFault,
+  type OperatorAction,
   type NodeName,
   CLIENTS,
   type Target,

@@ -16,7 +16,7 @@ import { errorMessage } from "../checker/base/text.js";
 import { stopsNodes } from "./schedule/draw-faults.js";
 
 /**
- * Each fault has a begin and an end event. A fault that stops nodes, or a custom one, begins before
+ * Each fault has a begin and an end event. A fault that stops nodes, or an action, begins before
  * it acts.
  *
  * The `value` of a begin event says what is actually done, and has `after` if the fault followed

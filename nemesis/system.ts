@@ -114,6 +114,8 @@ export interface Target {
   damage?(damage: Damage): Promise<DamageResult>;
   /** Deletes all data of the node, which must be down. Resolves to the number of bytes deleted. */
   wipe?(): Promise<number>;
+  /** Like `wipe`, but it never replaces the member, because an action does that. */
+  deleteData?(): Promise<number>;
 }
 
 /**
@@ -222,12 +224,7 @@ export interface BypassWatch {
 
 /** What faults act on. A fault is supported if the members that it needs are present. */
 export interface System {
-  /** Faults of the user, by name. Each is injected into the given nodes. */
-  readonly custom?: {
-    readonly [name: string]: (
-      nodes: readonly NodeName[],
-    ) => Promise<{ undo(): Promise<void>; evidence: () => Promise<FaultEvidence> }>;
-  };
+  readonly actions?: { readonly [name: string]: OperatorAction };
   readonly targets: readonly Target[];
   /** Single clients that are processes, so that they can be paused. */
   readonly clients?: readonly Target[];
@@ -242,11 +239,6 @@ export interface System {
   add?(node: NodeName): Promise<void>;
   /** Current members as reported by the system. */
   members?(): Promise<readonly NodeName[]>;
-  /**
-   * Runs maintenance such as compaction on this node. Resolves to what it did, or to null if there
-   * was nothing to do.
-   */
-  maintain?(node: NodeName): Promise<string | null>;
   /** Makes this node the leader through the system's own interface; resolves when it leads. */
   promote?(node: NodeName): Promise<void>;
 }
@@ -265,6 +257,8 @@ export interface FaultEvidence {
   readonly bypassed?: boolean;
   /** Whether the fault could not be undone, so that it stayed active until the end of the run. */
   readonly stuck?: boolean;
+  /** Whether it is unknown what the fault has left behind. Later violations then do not count. */
+  readonly mayRemain?: boolean;
 }
 
 /** What an injection did, or why it did nothing. */
@@ -282,37 +276,14 @@ export type InjectionResult =
   /** Injection failed. Changes already made were reverted, or will be by `revertAll`. */
   | { readonly kind: "failed"; readonly why: string };
 
-/**
- * A fault of your own. It is drawn like the others, on one node at a time; a schedule names it as
- * `custom NAME n1`. If kvtest is killed, the fault is not reverted.
- *
- * @example
- * const flush: CustomFault = {
- *   name: "flush",
- *   async inject({ nodes: [node], addressOf }) {
- *     const { host, port } = addressOf(node!);
- *     return { effective: (await fetch(`http://${host}:${port}/flush`, { method: "POST" })).ok };
- *   },
- * };
- */
-export interface CustomFault {
-  readonly name: string;
-  /**
-   * Injects the fault into `nodes`. `addressOf` returns where a node listens, past any partition.
-   * `system` is what the other faults act on.
-   */
-  inject(context: {
-    readonly nodes: readonly NodeName[];
-    readonly addressOf: (node: NodeName) => { readonly host: string; readonly port: number };
-    readonly system: System;
-  }): Promise<{
-    /** Whether the fault changed anything. If it never does, the verdict of the run is unknown. */
-    readonly effective: boolean;
-    /** How you know that, for the report. */
-    readonly evidence?: string;
-    /** Called when the fault ends. */
-    readonly undo?: () => unknown;
-  }>;
+/** Something that an operator does to a node. A schedule names it as `action NAME n1`. */
+export interface OperatorAction {
+  /** Resolves with what it did, or with null if there was nothing to do. Rejects if it fails. */
+  readonly run: (node: NodeName) => Promise<string | null>;
+  /** Called when the fault ends. Default: `run` is repeated until then. */
+  readonly undo?: OperatorAction["run"];
+  /** Whether the node is killed and loses its data before `undo`, and starts after it. Default: no. */
+  readonly wipes?: boolean;
 }
 
 /** Damage that a node finds on its disk after a crash. */

@@ -67,4 +67,3 @@ export * as gen from "./workload/gen.js";
 export type { Op } from "./workload/generate-ops.js";
 export type { Generator } from "./workload/generator.js";
 export type { Checker } from "../checker/judge.js";
-export type { CustomFault } from "../nemesis/index.js";

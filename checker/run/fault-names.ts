@@ -3,24 +3,26 @@
  * reader.
  */
 
-import { isObject } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { FaultEvent } from "../history/event.js";
 import type { History } from "../history/operation.js";
-import { listTrials } from "./run-record.js";
+import { fieldsOf, listTrials } from "./run-record.js";
 
 /** These kinds are nouns. The others need the word "fault" after them, as in "the clock fault". */
-const NOUNS = ["partition", "kill", "shutdown", "pause", "delay"];
+const NOUNS = ["partition", "kill", "shutdown", "pause", "delay", "action"];
 
 /** A kill with SIGTERM lets the node shut down, so its defects lie in other code than a crash's. */
-const findKind = ({ f, value }: FaultEvent): string =>
-  f === "kill" && isObject(value) && value["signal"] === "SIGTERM" ? "shutdown" : f;
+function findKind({ f, value }: FaultEvent): string {
+  const { signal, action } = fieldsOf(value);
+  if (action === f) return `action ${f}`;
+  return f === "kill" && signal === "SIGTERM" ? "shutdown" : f;
+}
 
 function nameKind(kind: string): string {
   // Jepsen's oldest nemeses only say "start" and "stop".
   if (kind === "start") return "the fault";
-  return `the ${kind}${NOUNS.includes(kind) ? "" : " fault"}`;
+  return `the ${kind}${NOUNS.includes(kind.split(" ")[0]!) ? "" : " fault"}`;
 }
 
 /** Such as `the partition at 3.204 s`. */
@@ -58,7 +60,7 @@ export const nameFaults = memoize((history: History): ReadonlyMap<string, string
 
     for (const [kind, ofKind] of byKind) {
       // A randomly drawn trial is named after its kind of fault, which would add nothing.
-      const isNamedByTrial = ofKind.length === 1 && name !== "" && name !== kind;
+      const isNamedByTrial = ofKind.length === 1 && name !== "" && name !== ofKind[0]!.f;
       if (isNamedByTrial) names.set(ofKind[0]!.fault, `${nameKind(kind)} "${name}"`);
     }
   }

@@ -74,6 +74,8 @@ export class InjectionContext {
   readonly journal: UndoJournal;
   readonly operationTimeoutMs: number;
   readonly time: Time;
+  /** The name of the action of an operator that is in progress. */
+  runningAction: string | null = null;
   readonly #leaderTimeoutMs: number;
   readonly #nodes = new Map<NodeName, SharedFault<NodeFault>>();
   readonly #sharedFaults = new Map<string, SharedFault<unknown>>();

@@ -34,7 +34,7 @@ export class Injector {
   /**
    * Injects a fault, and never throws. Returns `unsupported` if the fault is impossible, and
    * `failed`, with changes reverted as far as possible, if an operation failed. Faults that stop
-   * nodes, and those of users, call `begin` just before they do.
+   * nodes, and actions, call `begin` just before they do.
    */
   async inject(fault: Fault, begin: Begin = () => undefined): Promise<InjectionResult> {
     try {

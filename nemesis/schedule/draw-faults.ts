@@ -32,10 +32,10 @@ export interface DrawOptions extends Omit<DrawContext, "pick" | "name" | "stoppe
 }
 
 /**
- * The record that draws a fault with this name. Any name that is not a built-in kind is that of a
- * user's fault.
+ * The record that draws a fault with this name. Any name that is not a built-in kind is that of
+ * an action.
  */
-const findKind = (name: string) => DRAWN_KINDS.find((kind) => kind === name) ?? "custom";
+const findKind = (name: string) => DRAWN_KINDS.find((kind) => kind === name) ?? "action";
 
 /** Whether faults with this name take their nodes down. */
 export const stopsNodes = (name: string): boolean =>
@@ -44,7 +44,7 @@ export const stopsNodes = (name: string): boolean =>
 /**
  * Draws one fault for each name, in the same order. At most one of them should stop nodes: the
  * others avoid its nodes.
- * @param names built-in kinds, or the names of a user's faults
+ * @param names built-in kinds, or the names of actions
  * @param options the cluster, the settings, and the seed and number of this draw
  *
  * @example

@@ -144,7 +144,7 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
 
   const load = (seed: unknown, observer?: ClusterObserver): LoadedTest => {
     const database = createMaelstromDatabase({ file: file ?? "", args }, observer);
-    return { database, faults: [], checkers: [], options: { ...options, seed }, origin: null };
+    return { database, checkers: [], options: { ...options, seed }, origin: null };
   };
   const first = planTest(load(options["seed"]));
   if (!first.ok || problems.length > 0) {

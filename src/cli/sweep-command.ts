@@ -621,7 +621,7 @@ function chooseDefaultFaults(
   const isNamed = [fixed, ...settings, ...loaded.map(({ options }) => options)].some((options) =>
     ["nemesis", "faults", "trials"].some((name) => name in options),
   );
-  if (isNamed || loaded.some(({ faults }) => faults.length > 0)) return {};
+  if (isNamed) return {};
 
   const possible = DEFAULT_FAULTS.filter((nemesis) =>
     settings.every((setting) => planSetting(databases, { ...fixed, ...setting, nemesis }, seed).ok),

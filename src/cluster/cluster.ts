@@ -336,6 +336,7 @@ export class Cluster implements TestCluster {
       ...node.processes,
       ...node.hardware.faults,
       ...this.#replaceAfterWipe(node),
+      deleteData: node.hardware.faults.wipe,
       state: () => node.state(),
       kill: () => node.kill(),
       terminate: () => node.terminate(),
@@ -344,14 +345,14 @@ export class Cluster implements TestCluster {
     }));
 
     const { faults: network } = this.#network;
-    const { leader, maintain, administer } = this.#program;
+    const { leader, actions, administer } = this.#program;
     const listNodes = (): readonly RunningNode[] => this.#runningNodes();
     return {
       targets,
       ...(network === null ? {} : { network }),
       ...this.#watchBypass(),
       ...(leader === null ? {} : { leader: () => leader(listNodes()) }),
-      ...(maintain && { maintain }),
+      ...(actions && { actions }),
       ...administer?.(listNodes),
       ...this.#membership(),
     };

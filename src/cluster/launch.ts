@@ -122,7 +122,7 @@ const requestFields = {
 /**
  * A command on this machine, or an HTTP request, with the placeholders of the node that has
  * started. A request goes to that node unless `to` names another, and its `method` is POST by
- * default.
+ * default. With `to: any`, it goes to one node after the other until one accepts it.
  */
 export type AfterStart = Pick<LaunchTemplate, "peer" | "separator"> &
   (Pick<LaunchCommand, "command" | "args" | "env" | "cwd"> | Parsed<typeof requestFields>);

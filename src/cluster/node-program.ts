@@ -74,7 +74,7 @@ export interface NodeProgram {
    * report it.
    */
   readonly leader: ((up: readonly RunningNode[]) => Promise<string | null>) | null;
-  readonly maintain?: System["maintain"];
+  readonly actions?: System["actions"];
   /** Whether others can join this node, which is ready. Never rejects. Default: always. */
   isJoinable?(node: Endpoint): Promise<boolean>;
   /**

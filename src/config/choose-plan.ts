@@ -4,6 +4,7 @@
  */
 
 import { definitionOf, listClients, nameFault, type TimedFault } from "../../nemesis/fault.js";
+import type { FaultLimits } from "../../nemesis/fault-support.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { DRAWN_KINDS, drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
@@ -27,20 +28,20 @@ import { listTurns } from "../plan/walk.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
 
 /**
- * Reads the options about faults, and adds what is wrong with them to `problems`. `own` has the
- * names of the faults that the test brings, and `leaseMs` is the lease of its workload.
+ * Reads the options about faults, and adds what is wrong with them to `problems`. `actions` are
+ * those of the definition, and `leaseMs` is the lease of the workload.
  */
 export function readNemesis(
   options: GivenOptions,
-  test: Pick<TestSpec, "nodes"> & Pick<NemesisConfig, "own" | "leaseMs">,
+  test: Pick<TestSpec, "nodes"> & Pick<NemesisConfig, "leaseMs"> & Pick<FaultLimits, "actions">,
   problems: string[],
 ): NemesisConfig {
-  const { nodes, own, leaseMs } = test;
+  const { nodes, actions = [], leaseMs } = test;
   const { nemesis, faults: script, trials } = readOptions(NEMESIS_OPTIONS, options, problems);
   const random = trials?.join() === RANDOM_TRIALS;
 
   const written = nemesis.join();
-  const known = someOf([...DRAWN_KINDS, ...(own ?? [])], 'or "all" or "none"');
+  const known = someOf([...DRAWN_KINDS, ...actions], 'or "all" or "none"');
   const faults =
     written === "none" ? [] : (parseValue("--nemesis", written, known, problems) ?? []);
   if (script !== undefined && options["nemesis"] !== undefined) {
@@ -92,7 +93,6 @@ export function readNemesis(
   const params = Object.entries(ranges).filter(([, value]) => value !== undefined);
   return {
     faults,
-    ...(own && own.length > 0 && { own }),
     partitions,
     leaseMs,
     ...(params.length > 0 && { params: Object.fromEntries(params) }),
@@ -175,26 +175,25 @@ function findUnsupportedKinds(input: PlanInput): string[] {
 
 /** The reasons why the database does not support these faults, without duplicates. */
 export function findUnsupportedFaults(
-  { test: { nemesis, simulated }, database }: PlanInput,
+  { test: { simulated }, database }: PlanInput,
   faults: readonly Pick<TimedFault, "fault" | "after">[],
 ): string[] {
   const { faults: supported, fixedLeader } = database.support;
-  const { own } = nemesis;
   const cluster = simulated === true ? "a simulated cluster" : "this cluster";
-  const kinds = [...supported.kinds, ...(own ?? [])].join(", ") || "no faults";
+  const kinds = [...supported.kinds, ...(supported.actions ?? [])].join(", ") || "no faults";
   const instead = `${cluster} supports ${kinds}`;
 
   const reasons = faults.flatMap((timed) => {
     if (timed.after === "election" && fixedLeader !== undefined) {
       return `after election: there are no elections, because ${fixedLeader} always leads`;
     }
-    const why = explainUnsupported({ ...supported, own }, timed);
+    const why = explainUnsupported(supported, timed);
     return why === null ? [] : `${timed.fault.f}: ${why}; ${instead}`;
   });
   return [...new Set(reasons)];
 }
 
-/** The kinds of faults in these trials, and the names of the user's own. */
+/** The kinds of faults in these trials, and the names of actions. */
 export const listFaultNames = (trials: readonly Trial[]): readonly string[] => [
   ...new Set(listFaults(trials).map(({ fault }) => nameFault(fault))),
 ];

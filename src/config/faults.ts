@@ -3,7 +3,7 @@
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
-import { CUT_MODES, DISTRIBUTIONS, type CustomFault } from "../../nemesis/system.js";
+import { CUT_MODES, DISTRIBUTIONS } from "../../nemesis/system.js";
 import {
   option,
   type Bounds,
@@ -97,8 +97,8 @@ export const FAULT_SETTINGS: Options = Object.fromEntries(
 export const isFaultSetting = (name: string): boolean =>
   name.includes(".") && Object.hasOwn(SETTINGS, name.split(".")[0]!);
 
-/** A kind of fault that a test draws: one of kvtest's, or your own. */
-export type FaultSource = { readonly name: DrawnKind; readonly set?: Given } | CustomFault;
+/** A kind of fault that a test draws, with its settings. */
+export type FaultSource = { readonly name: string; readonly set?: Given };
 
 function defineFault<Shape extends Options>(name: DrawnKind, options: Shape) {
   return (given: Inputs<Shape> = {}): FaultSource => {
@@ -138,5 +138,6 @@ export const faults = {
   wipe: defineFault("wipe", {}),
   remove: defineFault("remove", {}),
   promote: defineFault("promote", {}),
-  maintenance: defineFault("maintenance", {}),
+  /** One of the `actions` of the definition. */
+  action: (name: string): FaultSource => ({ name }),
 };

@@ -64,16 +64,15 @@ export async function loadTest(
   };
 }
 
-const hasCode = ({ workload, faults, checkers }: TestParts): boolean =>
-  workload !== undefined || faults.length + checkers.length > 0;
+const hasCode = ({ workload, checkers }: TestParts): boolean =>
+  workload !== undefined || checkers.length > 0;
 
 export const addParts = (
   base: LoadedTest,
-  { workload = base.workload, faults, checkers, options }: TestParts,
+  { workload = base.workload, checkers, options }: TestParts,
 ): LoadedTest => ({
   ...withOptions(base, options),
   workload,
-  faults: [...base.faults, ...faults],
   checkers: [...base.checkers, ...checkers],
 });
 
@@ -92,7 +91,6 @@ export async function loadDatabase(
     ok: true,
     value: {
       database,
-      faults: [],
       checkers: [],
       options: { set },
       origin: portable === null ? null : { database: portable, cwd },

@@ -158,8 +158,8 @@ export function planOnCluster(
       options["concurrency"] === undefined ? nodes.length : 0,
     ),
   };
-  const own = loaded.faults.map(({ name }) => name);
-  const drawn = readNemesis(options, { ...cluster, own, leaseMs: chosen?.leaseMs }, problems);
+  const { actions } = support.faults;
+  const drawn = readNemesis(options, { ...cluster, actions, leaseMs: chosen?.leaseMs }, problems);
 
   const input = { test: { ...cluster, nemesis: drawn }, database };
   const written = problems.length > 0 ? null : readWritten(loaded, input, problems);
@@ -251,12 +251,12 @@ function readWritten(
 }
 
 /** Completes a planned test, unless its plan cannot run on its database. */
-function checkPlan(parts: Omit<PlannedTest, "faults" | "checkers">): ParseResult<PlannedTest> {
-  const { faults, checkers } = parts.loaded;
+function checkPlan(parts: Omit<PlannedTest, "checkers">): ParseResult<PlannedTest> {
+  const { checkers } = parts.loaded;
   const problems = findPlanProblems(parts);
   return problems.length > 0
     ? { ok: false, problems }
-    : { ok: true, value: { ...parts, faults, checkers } };
+    : { ok: true, value: { ...parts, checkers } };
 }
 
 /**
@@ -368,9 +368,9 @@ function explainUnsupportedWorkload(
   return `--workload ${workload.name} requires a client with ${formatList(missing)}, which ${info.title ?? info.name} does not have (${hint})`;
 }
 
-/** Whether the test has a workload, faults or checkers that only its file can bring. */
-export const hasOwnCode = ({ workload, nemesis, checkers }: TestSpec): boolean =>
-  !workload.isBuiltIn || nemesis.own !== undefined || checkers !== undefined;
+/** Whether the test has a workload or checkers that only its file can bring. */
+export const hasOwnCode = ({ workload, checkers }: TestSpec): boolean =>
+  !workload.isBuiltIn || checkers !== undefined;
 
 /**
  * Joins a test that was planned earlier with its code, which `loaded` has. The settings of the

@@ -112,7 +112,8 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan): readon
       !avoided.some((hazard) => hazard.kind === kind && hazard.param === undefined),
   );
 
-  return [...kinds, ...loaded.faults.map(({ name }) => name)].flatMap((kind) => {
+  const actions = database.support.offered?.filter((name) => support.actions?.includes(name)) ?? [];
+  return [...kinds, ...actions].flatMap((kind) => {
     const params = [...FAULT_PARAMS].flatMap(([param, { kinds: owners, among }]) => {
       if (among === undefined || !owners.some((owner) => owner === kind)) return [];
 
@@ -169,14 +170,14 @@ const mergeParams = (faults: readonly PossibleFault[]): PossibleFault["params"] 
 
 /**
  * The kinds of the whole plan: those that every database must survive, the hazards that this one
- * promises to survive, and the user's own. `calm` is the test without faults.
+ * promises to survive, and what its definition offers. `calm` is the test without faults.
  */
 export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
   const { survives = [], withoutFaults: excluded = [] } = calm.database.tolerance;
   const { kinds: supported, reasons, optionReasons } = calm.database.support.faults;
   const possible = listPossibleFaults(calm, replan);
   const hazardous: readonly string[] = survives.map((hazard) => HAZARDOUS[hazard].kind);
-  const wanted = [...PLANNED_KINDS, ...hazardous, ...calm.faults.map(({ name }) => name)];
+  const wanted = [...PLANNED_KINDS, ...hazardous, ...(calm.database.support.offered ?? [])];
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
   // A database that promises nothing under faults still gets the faults, so that it does not pass
   // without having had any.

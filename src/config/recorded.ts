@@ -156,19 +156,15 @@ export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseRe
 }
 
 /** Why the loaded test is not the code of the recorded test, or null if the two match. */
-function findMismatch(
-  test: TestSpec,
-  { database, workload, faults, checkers }: LoadedTest,
-): string | null {
+function findMismatch(test: TestSpec, { database, workload, checkers }: LoadedTest): string | null {
   if (database.name !== test.database.name) {
     return `defines ${database.name}, but the run tests ${test.database.name}`;
   }
   if (workload?.name !== (test.workload.isBuiltIn ? undefined : test.workload.name)) {
     return `has ${workload === undefined ? "no workload" : `the workload ${workload.name}`}, but the run has ${test.workload.name}`;
   }
-  const lacking = [
-    ...(test.nemesis.own ?? []).filter((name) => !faults.some((fault) => fault.name === name)),
-    ...(test.checkers ?? []).filter((name) => !checkers.some((checker) => checker.name === name)),
-  ];
+  const lacking = (test.checkers ?? []).filter(
+    (name) => !checkers.some((checker) => checker.name === name),
+  );
   return lacking.length === 0 ? null : `does not define ${lacking.join(", ")}`;
 }

@@ -6,9 +6,8 @@
 import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
 import type { Checker } from "../../checker/judge.js";
-import { FAULT_KINDS } from "../../nemesis/fault.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
-import { NODE_NAME, type CustomFault } from "../../nemesis/system.js";
+import { NODE_NAME } from "../../nemesis/system.js";
 import type { Database } from "../core/database.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import type { KnownDatabaseName } from "../database/known/catalogue.js";
@@ -58,15 +57,9 @@ export interface Test<F extends string = string>
    * "register".
    */
   readonly workload?: WorkloadName | Workload<F>;
-  /**
-   * The kinds of faults that are drawn: names, what one of `faults` returns, and your own. Default:
-   * none.
-   */
+  /** The kinds of faults that are drawn: names, or what one of `faults` returns. Default: none. */
   readonly nemesis?: DrawnKind | "all" | "none" | readonly (DrawnKind | FaultSource)[];
-  /**
-   * A list like `nemesis`. Or a schedule, such as "at 2s kill leader for 1s", or its file;
-   * `nemesis` then brings your own faults.
-   */
+  /** A list like `nemesis`. Or a schedule, such as "at 2s kill leader for 1s", or its file. */
   readonly faults?: string | readonly (DrawnKind | FaultSource)[];
   /** Checkers of your own. They must find the history valid, in addition to what is expected. */
   readonly checkers?: readonly Checker[];
@@ -140,15 +133,6 @@ const ownParts = z.object({
       "expected operations or a generator",
     )
     .optional(),
-  nemesis: z.array(
-    z.object({
-      name: name.refine(
-        (ownName) => !FAULT_KINDS.some((kind) => kind === ownName),
-        "name of a built-in fault",
-      ),
-      inject: code,
-    }),
-  ),
   checkers,
 });
 
@@ -156,7 +140,6 @@ const ownParts = z.object({
 export interface TestParts {
   /** The user's own workload. Without one, the options name one of kvtest or of the database. */
   readonly workload?: Workload;
-  readonly faults: readonly CustomFault[];
   readonly checkers: readonly Checker[];
   readonly options: GivenOptions;
 }
@@ -172,24 +155,20 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
       problems.push(
         "a workload or a fault is a function (expected its result, as in workloads.register() or faults.kill())",
       );
-      return { faults: [], checkers: [], options: {} };
+      return { checkers: [], options: {} };
     }
   }
 
   const script = typeof given === "string" ? given : undefined;
   const kinds = [nemesis ?? [], typeof given === "string" ? [] : (given ?? [])].flat();
-  const faults = kinds.filter((kind) => typeof kind === "object" && "inject" in kind);
   const call = findPresetCall(workload);
   const own = typeof workload === "object" && call === undefined ? workload : undefined;
 
-  const issues =
-    ownParts.safeParse({ workload: own, nemesis: faults, checkers: added }).error?.issues ?? [];
+  const issues = ownParts.safeParse({ workload: own, checkers: added }).error?.issues ?? [];
   problems.push(...issues.map(({ path, message }) => `${path.join(".")}: ${message}`));
   const ownCheckers = issues.length > 0 ? [] : [...(own?.checkers ?? []), ...(added ?? [])];
-  for (const [what, parts] of Object.entries({ checkers: ownCheckers, nemesis: faults })) {
-    if (new Set(parts.map((part) => part.name)).size < parts.length) {
-      problems.push(`${what}: two have the same name`);
-    }
+  if (new Set(ownCheckers.map((checker) => checker.name)).size < ownCheckers.length) {
+    problems.push("checkers: two have the same name");
   }
 
   const workloadSettings = Object.entries(call?.given ?? {}).map(
@@ -198,8 +177,7 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
   const fromValues = {
     workload: call?.name ?? (own === undefined ? workload : undefined),
     faults: script,
-    // With a schedule, `nemesis` only brings the code of its own faults.
-    ...(kinds.length > (script === undefined ? 0 : faults.length) && {
+    ...(kinds.length > 0 && {
       nemesis: kinds.map((kind) => (typeof kind === "string" ? kind : kind.name)),
     }),
     set: { ...Object.fromEntries(workloadSettings), ...collectFaultSettings(kinds, problems) },
@@ -208,7 +186,6 @@ export function splitTest(test: Omit<Test, "database">, problems: string[]): Tes
   const options = normalizeOptions(rest, (problem) => problems.push(problem));
   return {
     workload: own,
-    faults,
     checkers: ownCheckers,
     options: {
       ...fromValues,

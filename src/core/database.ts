@@ -8,7 +8,7 @@ import * as z from "zod";
 import type { Checker, CheckName } from "../../checker/judge.js";
 import type { DataCoverage, NodeExit, Failover } from "../../checker/run/run-record.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
-import type { CustomFault, FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
+import type { FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
 import type { Given } from "../option.js";
 import type { Workload, TxnMapping } from "../workload/workload.js";
 import type { Client, Completion, Exchange } from "./client.js";
@@ -139,6 +139,8 @@ export interface DatabaseSupport {
    */
   readonly hasWeakCas?: boolean;
   readonly faults: FaultSupport;
+  /** The actions and kinds of faults that the definition adds to the whole plan. Default: none. */
+  readonly offered?: readonly string[];
   /**
    * The node that always leads. It is absent if the database has no leader, or elects its leader.
    */
@@ -247,7 +249,6 @@ export type Choices = { readonly [name: string]: readonly (string | null)[] };
 export interface RunnableTest extends ScheduledTest {
   readonly database: ConfiguredDatabase;
   readonly workload: Workload;
-  readonly faults: readonly CustomFault[];
   readonly checkers: readonly Checker[];
 }
 

@@ -172,10 +172,8 @@ const faultParams: z.ZodType<FaultParams> = z.strictObject(
 );
 
 const nemesisFields = {
-  /** Kinds of faults, and names of the user's own. */
+  /** Kinds of faults, and names of actions. */
   faults: z.array(nodeName).readonly(),
-  /** Names of the faults whose code the test brings. Absent: none. */
-  own: z.array(nodeName).readonly().exactOptional(),
   /** The patterns that `partition` draws from. */
   partitions: z.array(z.enum(PARTITION_PATTERNS)).readonly(),
   /** Set if the trials are drawn during the run instead of being planned. */

@@ -124,6 +124,8 @@ const describeInjection = (names: readonly string[]) =>
     inject: describeFault(names),
     /** The name by which `revert` and the history know the fault. */
     as: faultName,
+    /** After this time the next action follows, even if the fault is not in effect yet. */
+    limitMs: milliseconds.exactOptional(),
     // These fields mean the same as in `TimedFault`.
     forMs: milliseconds.exactOptional(),
     after: oneOf(TRIGGERS).exactOptional(),

@@ -40,16 +40,19 @@ export function toLaunchTemplate(
   return { args: [step.path, step.body ?? ""], env: step.headers, peer, separator };
 }
 
-export interface AfterStartOptions {
+export interface StepOptions {
   /** The default working directory of a command. */
   readonly cwd: string;
   readonly boundary?: SharedBoundary;
-  /** Aborted when the process of the node ends. */
   readonly signal: AbortSignal;
-  readonly withinMs: number;
-  readonly log?: Log;
   /** How a request to this node is encrypted, if it is. */
   readonly findTls: (node: string) => TlsSettings | undefined;
+}
+
+/** The signal is aborted when the process of the node ends. */
+export interface AfterStartOptions extends StepOptions {
+  readonly withinMs: number;
+  readonly log?: Log;
   /**
    * Called once, with the problem, if the step has not succeeded within `withinMs`. The attempts go
    * on unless this throws.
@@ -66,20 +69,20 @@ export async function runAfterStart(
   node: NodeSpec,
   { cwd, boundary, signal, withinMs, log, findTls, onLate }: AfterStartOptions,
 ): Promise<void> {
-  const { afterStart: step, start } = resolveNode(definition, node.name);
+  const { afterStart: step } = resolveNode(definition, node.name);
   if (step === undefined) return;
-  const filled = fillLaunchTemplate(definition, toLaunchTemplate(step, start), node);
   log?.(`running afterStart of ${node.name}`, "command" in step ? {} : { path: step.path });
 
   let lateMs = performance.now() + withinMs;
   let pauseMs = PAUSE_MS.first;
   while (!signal.aborted) {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(Math.ceil(withinMs))]);
-    const attempt =
-      "command" in step
-        ? runCommand({ ...filled, cwd: resolve(cwd, filled.cwd ?? ".") }, boundary, limit)
-        : send(step, filled, node, { signal: limit, findTls });
-    const problem = await attempt.catch(errorMessage);
+    const problem = await runStep(definition, step, node, {
+      cwd,
+      boundary,
+      findTls,
+      signal: limit,
+    });
     if (problem === null) log?.(`afterStart of ${node.name} succeeded`);
     // The signal is aborted when the node has ended, for example by a fault. That is no failure.
     if (problem === null || signal.aborted) return;
@@ -95,6 +98,35 @@ export async function runAfterStart(
     pauseMs = Math.min(2 * pauseMs, PAUSE_MS.longest);
   }
 }
+
+/** Runs a command or a request once for a node. Resolves with the problem, or with null. */
+export async function runStep(
+  definition: ClusterDefinition,
+  step: AfterStart,
+  node: NodeSpec,
+  options: StepOptions,
+): Promise<string | null> {
+  const { cwd, boundary, signal } = options;
+  const { start } = resolveNode(definition, node.name);
+  const filled = fillLaunchTemplate(definition, toLaunchTemplate(step, start), node);
+  if ("command" in step) {
+    const launch = { ...filled, cwd: resolve(cwd, filled.cwd ?? ".") };
+    return runCommand(launch, boundary, signal).catch(errorMessage);
+  }
+
+  // Often only the leader accepts a request, and any node may lead.
+  const receivers =
+    step.to === ANY_NODE ? [...node.peers, node].map(({ name }) => name) : [step.to];
+  let problem: string | null = null;
+  for (const to of receivers) {
+    problem = await send({ ...step, to }, filled, node, options).catch(errorMessage);
+    if (problem === null) break;
+  }
+  return problem;
+}
+
+/** As the `to` of a request: one node after the other, until one accepts it. */
+export const ANY_NODE = "any";
 
 /** Resolves with the problem, or with null if the command succeeded. */
 async function runCommand(
@@ -134,7 +166,7 @@ async function send(
   { method = "POST", to }: Exclude<AfterStart, LaunchCommand>,
   { args: [path, body = ""] = [], env = {} }: LaunchCommand,
   node: NodeSpec,
-  { signal, findTls }: Pick<AfterStartOptions, "signal" | "findTls">,
+  { signal, findTls }: StepOptions,
 ): Promise<string | null> {
   const { host, port } = node.peers.find(({ name }) => name === to) ?? node;
   const type =

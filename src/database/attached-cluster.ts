@@ -18,6 +18,7 @@ import type { Endpoint } from "../core/endpoint.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { type DatabaseDefinition, fillTemplate, type NamedAddress } from "./definition.js";
+import { createActions } from "./actions.js";
 import { runForeignCode } from "../core/foreign-code.js";
 import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./definition-program.js";
 import { toMilliseconds } from "../option.js";
@@ -36,7 +37,7 @@ const REVERTING: { readonly [action in NodeAction]?: NodeAction } = {
 export class AttachedCluster implements TestCluster {
   readonly nodes: readonly NamedAddress[];
   readonly time = REAL_TIME;
-  readonly system: System;
+  system: System;
   readonly #database: DatabaseDefinition;
   #files: NodeFiles | undefined;
   /** The commands that revert the faults in effect if kvtest ends first, by action and node. */
@@ -87,6 +88,20 @@ export class AttachedCluster implements TestCluster {
     await runForeignCode(ignoreLaterErrors, () => database.prepare?.(nodes));
     cluster.#files = await openFiles?.();
     return cluster;
+  }
+
+  /** Adds the actions of the definition, whose commands run in `cwd`. */
+  addActions(cwd: string): this {
+    const { nodes, boundary } = this;
+    const specs = nodes.map((node, index) => ({
+      ...node,
+      index,
+      dataDir: "",
+      peers: nodes.toSpliced(index, 1),
+    }));
+    const options = { cwd, boundary, findTls: () => this.#database.tls };
+    this.system = { ...this.system, ...createActions(this.#database, () => specs, options) };
+    return this;
   }
 
   get boundary(): NodeFiles["boundary"] {

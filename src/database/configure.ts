@@ -23,6 +23,7 @@ import {
 } from "./definition.js";
 import { listNodes, resolveNode, hasContainers } from "../cluster/node-definition.js";
 import { type Given, readSettings, formatValue, parseValue, integer, choice } from "../option.js";
+import { listActions } from "./actions.js";
 import { parseDefinition } from "./definition-schema.js";
 import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
 import { addressesNode, canDumpNodes } from "./routing.js";
@@ -204,6 +205,13 @@ export function placeNodes(
     );
   }
 
+  for (const { name: action, wipe = false } of attach ? [] : listActions(definition)) {
+    refuse(
+      wipe && nodes.length < 2,
+      `actions.${action}: wipe requires at least 2 nodes, or all data would be lost`,
+    );
+  }
+
   const { copies = "all" } = definition;
   if (copies !== "all") {
     refuse(
@@ -245,13 +253,17 @@ export function describeDefinitionSupport(
   definition: DatabaseDefinition,
   { nodes, network = "namespaces" }: Pick<ConfiguredDatabase, "nodes" | "network">,
 ): DatabaseSupport {
-  const { attach, leader, membership, maintain, clientNodes = nodes } = definition;
+  const { attach, leader, membership, clientNodes = nodes } = definition;
   const { writeNodes = clientNodes } = definition;
   const findsLeaderByWrites = leader === undefined && isLeaderFoundByWrites(definition);
   const hasLeader = leader !== undefined || findsLeaderByWrites;
   const more: FaultKind[] = [];
   if (membership !== undefined && nodes.length > 1) more.push("remove", "add");
-  if (maintain !== undefined) more.push("maintenance");
+
+  // kvtest cannot delete the data of a node that it has not started.
+  const ofOperators = listActions(definition).filter(({ wipe }) => !(wipe && attach));
+  const names = ofOperators.map(({ name }) => name);
+  const undoable = ofOperators.filter(({ undo }) => undo !== undefined).map(({ name }) => name);
 
   const actions = NODE_ACTIONS.filter((action) => attach?.commands?.[action] !== undefined);
   const isAddressed = (f: string): boolean => nodes.length === 1 || addressesNode(definition, f);
@@ -260,22 +272,25 @@ export function describeDefinitionSupport(
   else if (clientNodes === "leader") addressedNodes = "leader";
   else if (nodes.every((node) => clientNodes.includes(node))) addressedNodes = "all";
 
+  const faults = attach
+    ? describeAttachedSupport(actions, hasLeader)
+    : addClientKinds(
+        describeProcessSupport({
+          network,
+          hardware: describeHardware(definition),
+          hasLeader,
+          more,
+          hasOwnFiles: hasOwnFiles(definition),
+        }),
+        { isProgram: typeof definition.client === "object" },
+      );
   return {
     operations: listOperations(definition).filter((f) => f !== "dump" || isAddressed(f)),
     transactions: definition.workloads,
     scans: definition.scans,
-    faults: attach
-      ? describeAttachedSupport(actions, hasLeader)
-      : addClientKinds(
-          describeProcessSupport({
-            network,
-            hardware: describeHardware(definition),
-            hasLeader,
-            more,
-            hasOwnFiles: hasOwnFiles(definition),
-          }),
-          { isProgram: typeof definition.client === "object" },
-        ),
+    faults: names.length === 0 ? faults : { ...faults, actions: names, undoable },
+    // A running cluster may have other users, so it gets only the actions that a test names.
+    offered: attach ? [] : [...names, ...more.filter((kind) => kind === "remove")],
     findsLeaderByWrites,
     hasFailover: typeof leader !== "string" && (writeNodes === "leader" || writeNodes.length > 1),
     clientNodes: addressedNodes,

@@ -35,6 +35,7 @@ import {
   listOperations,
 } from "./definition.js";
 import { readVersion, ProgramError } from "../cluster/installed-program.js";
+import { findCommandProblems, listActionSteps } from "./actions.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
 import { PROBE_PREFIX } from "../run/prober.js";
@@ -159,7 +160,8 @@ function configure(
           ...(findTemplates(written)?.protocol.packages ?? []),
         ],
       });
-      if (missing.length > 0) throw refuse(missing);
+      const problems = [...missing, ...(await findCommandProblems(written, cwd))];
+      if (problems.length > 0) throw refuse(problems);
 
       const { version: command } = chosenPrograms.definition;
       const version =
@@ -174,7 +176,7 @@ function configure(
     listFiles,
     removeKeys: (prefix) => removeOwnKeys(written, prefix),
     canReconnect: attach === undefined && placed.network !== "hosts",
-    canShareProcess: isBuiltIn || !runsCodeBesideNodes(written),
+    canShareProcess: isBuiltIn || !runsCodeBesideNodes([written, listActionSteps(written)]),
     async start(context) {
       const { definition } = await findPrograms();
       return startUnharmed({ ...chosen, definition }, context);
@@ -232,7 +234,7 @@ function openNodes(
   if (definition.attach !== undefined) {
     return AttachedCluster.open(test.nodes, definition, () =>
       openFiles({ dir, project: cwd, warn }, definition, false),
-    );
+    ).then((cluster) => cluster.addActions(cwd));
   }
   return startExternalCluster({
     ...describePlacement(context),

@@ -17,6 +17,7 @@ import { OWN_PREFIX } from "../core/client.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { Log } from "../core/log.js";
 import { addSecrets, hideSecrets } from "../core/secrets.js";
+import { createActions } from "./actions.js";
 import { runAfterStart } from "./after-start.js";
 import {
   type DatabaseDefinition,
@@ -78,7 +79,7 @@ export function createExternalProgram({
   faultKinds,
   addresses,
 }: ExternalProgramOptions): NodeProgram {
-  const { leader, formed, prepare, maintain, membership } = database;
+  const { leader, formed, prepare, membership } = database;
   const boundary = clientFiles?.boundary;
   const config = compileProbes(database.hardware, database.tls);
   // TLS belongs to the nodes that serve clients. The smoke test checks their certificates, because
@@ -135,9 +136,13 @@ export function createExternalProgram({
         : runForeignCode(ignoreLaterErrors, () => leader(addresses()));
   }
 
+  /** The parameters of the latest start of each node. */
+  const launched = new Map<string, NodeSpec>();
+
   return {
     launch: (spec, earlier) => {
       const node = { ...complete(spec), isRestart: earlier !== null };
+      launched.set(node.name, node);
       const command = resolveLaunchCommand(database, node);
       const { env = {}, args = [] } = command;
       // The node may log these values without their names.
@@ -200,12 +205,11 @@ export function createExternalProgram({
         joined.set(node, await changeMembers(membership, addresses(), node, true));
       },
     },
-    maintain:
-      maintain &&
-      (async (name) => {
-        const node = addresses().find((address) => address.name === name);
-        return node === undefined ? null : runForeignCode(ignoreLaterErrors, () => maintain(node));
-      }),
+    ...createActions(database, () => addresses().map(({ name }) => launched.get(name)!), {
+      cwd,
+      boundary,
+      findTls,
+    }),
     prepare: prepare && (() => runForeignCode(ignoreLaterErrors, () => prepare(addresses()))),
   };
 }

@@ -18,6 +18,7 @@ import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
 import { type DurationText, toMilliseconds } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
+import { actionsSchema } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
 import { type ClientProgram, clientProgram } from "./program-client.js";
 import { PROTOCOL_NAMES, templateFields, type TemplateFields } from "./templates/protocols.js";
@@ -254,10 +255,10 @@ const definitionFields = {
    */
   cleanUp: code<(node: NamedAddress, prefix: string) => Promise<void>>().exactOptional(),
   /**
-   * Runs the database's own maintenance on a node, for the fault `maintenance`. Resolves to what
-   * the node reports, or to null if it had nothing to do.
+   * What operators do to a node, by name, such as { compact: { path: /compact } }. Each is a line of
+   * shell, a command or request as in `afterStart`, a function, or { do, undo, wipe }.
    */
-  maintain: code<(node: NamedAddress) => Promise<string | null>>().exactOptional(),
+  actions: actionsSchema.exactOptional(),
   /**
    * Whether `transact` has the steps `scan` and `delete`, for the workload `scan`. Default: false.
    */

@@ -26,7 +26,8 @@ import {
   mergeNodes,
   resolveNode,
 } from "../cluster/node-definition.js";
-import { toLaunchTemplate } from "./after-start.js";
+import { listActionSteps } from "./actions.js";
+import { ANY_NODE, toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
 import type { HttpRequest } from "./templates/http.js";
 import { findTemplates } from "./templates/protocols.js";
@@ -329,10 +330,8 @@ export function findNodeProblems(
   definition: DatabaseDefinition,
   tested: readonly string[],
 ): readonly string[] {
-  if (definition.attach !== undefined) {
-    return definition.afterStart === undefined
-      ? []
-      : ["afterStart cannot be combined with a cluster that runs already"];
+  if (definition.attach !== undefined && definition.afterStart !== undefined) {
+    return ["afterStart cannot be combined with a cluster that runs already"];
   }
 
   const names = [...tested, ...listNodes(definition, "helper", "task")];
@@ -377,14 +376,13 @@ export function findNodeProblems(
     const checkPlaceholders = (field: string, template: LaunchTemplate): void => {
       fillLaunchTemplate(definition, template, spec, reportUnknown.bind(null, field));
     };
-    if (afterStart !== undefined) {
-      checkPlaceholders("afterStart", toLaunchTemplate(afterStart, start));
-    }
-    if (afterStart !== undefined && "to" in afterStart) {
-      requireNode("afterStart.to", afterStart.to ?? node.name);
+    const afterStarts = afterStart === undefined ? [] : [{ field: "afterStart", step: afterStart }];
+    for (const { field, step } of [...afterStarts, ...listActionSteps(definition)]) {
+      checkPlaceholders(field, toLaunchTemplate(step, start));
+      if ("to" in step && step.to !== ANY_NODE) requireNode(`${field}.to`, step.to ?? node.name);
     }
 
-    if (typeof start === "function") continue;
+    if (typeof start === "function" || definition.attach !== undefined) continue;
     if (start?.command === undefined && container === undefined) {
       problems.add(
         `${node.name} has no start command (expected start.command, for all nodes or for this one)`,

@@ -8,6 +8,7 @@ import { NodeStartError, SlowStart } from "../cluster/node.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { listLogs, readEnd } from "../directory/node-logs.js";
 import type { ReachableCluster } from "./reachable-cluster.js";
+import { listActionSteps } from "./actions.js";
 import { createExternalProgram } from "./definition-program.js";
 import { createHostProgram } from "./host-program.js";
 import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
@@ -123,7 +124,8 @@ export async function openFiles(
 ): Promise<NodeFiles | undefined> {
   const { client, shell, afterStart, nodes = {}, hide, writable, shared, attach } = database;
   const steps = [afterStart, ...Object.values(nodes).map((node) => node.afterStart)];
-  const commands = [shell, client, ...steps].filter((part) => typeof part === "object");
+  const actions = listActionSteps(database).map(({ step }) => step);
+  const commands = [shell, client, ...steps, ...actions].filter((part) => typeof part === "object");
   if (!hasLocalNodes && commands.length === 0) return undefined;
   return NodeFiles.open({
     ...options,

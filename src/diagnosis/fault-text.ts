@@ -65,6 +65,10 @@ export function describeRecordedFault(kind: string, record: Json): string {
  * another version of kvtest or from another nemesis.
  */
 function readRecordedFault(kind: string, record: JsonObject): Fault | null {
+  if (record["action"] === kind) {
+    return FAULT.safeParse({ f: "action", name: kind, who: record["nodes"] }).data ?? null;
+  }
+
   const f = FAULT_KINDS.find((one) => one === kind);
   if (f === undefined) return null;
 

@@ -222,10 +222,12 @@ function findStepStarts(
 /** Describes a fault in a few words. `isOver` is set if it ended before any request of its step. */
 function describeState(fault: RecordedFault, nodes: readonly string[], isOver: boolean): string {
   const { kind, done, name } = fault;
-  const { latencyMs } = fieldsOf(done);
+  const { latencyMs, action } = fieldsOf(done);
   const targets = formatList(readTargets(done).toSorted());
   if (kind === "kill") return `${targets} ${isOver ? "killed and restarted" : "killed"}`;
   if (kind === "pause") return `${targets} paused`;
+  if (action === kind)
+    return `${kind} on ${targets}${fault.isEffective === false ? " (without success)" : ""}`;
 
   const cuts = groupCuts(readCutLinks(done)).map(({ left, right, canSend, canReceive }) => {
     const isFromAll = left.length + right.length === nodes.length;

@@ -120,7 +120,11 @@ export function drawOverlappingFaults(input: PlanInput, cast: Cast, turn: number
   const { seed, nemesis } = input.test;
   const pick = createDraw(seed, turn, "random faults");
   const [main, ...others] = shuffle(nemesis.faults, pick, "kinds");
-  const second = pick("pair") < 0.5 ? others.find((kind) => !stopsNodes(kind)) : undefined;
+
+  // An action with an undo may cost a node, so no other fault comes on top of it.
+  const { undoable = [] } = input.database.support.faults;
+  const mayOverlap = pick("pair") < 0.5 && !undoable.includes(main!);
+  const second = others.find((kind) => mayOverlap && !stopsNodes(kind) && !undoable.includes(kind));
 
   // A crash is likelier to hit a write that a delay holds up. Only the removal of a member comes
   // first, because a disturbed cluster may not accept it.

@@ -359,6 +359,25 @@ export const SCRIPTS: Scripts = {
   },
 };
 
+/**
+ * Runs an operator's action under load, on one node after the other. What it has done to the files
+ * shows only after a restart, which follows if `mayKill` is set.
+ */
+export function actOnEachNode(
+  cast: Cast,
+  name: string,
+  { nodes, mayKill }: { readonly nodes: readonly string[]; readonly mayKill: boolean },
+): Trial {
+  const turns = nodes.flatMap((node): readonly Action[] => [
+    inject({ f: "action", name, who: [node] }),
+    wait(cast.deposedMs),
+    REVERT_ALL,
+    { until: "recovery" },
+  ]);
+  const restart = mayKill && !cast.againstKillingAll ? [kill(...nodes), wait(RESTART_MS)] : [];
+  return { name, actions: [awaitWrites(WRITES_BEFORE_ELECTION), ...turns, ...restart] };
+}
+
 /** How much longer each call of a slow disk takes. */
 const SLOW_DISK_MS = 100;
 

@@ -42,6 +42,7 @@ import {
   drawSingleFault,
 } from "./drawn-faults.js";
 import {
+  actOnEachNode,
   CLIENT_SCRIPTS,
   killAll,
   listSlowDiskCrashes,
@@ -378,6 +379,10 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
     listFaults([trial]).flatMap((fault) => explainUnsupported(supported, fault) ?? [])[0];
 
   const listKind = (kind: string): readonly Candidate[] => {
+    if (supported.actions?.includes(kind)) {
+      const mayKill = nemesis.trials !== undefined && isWanted(input, "kill");
+      return [actOnEachNode(cast, kind, { nodes, mayKill })];
+    }
     if (!isPlanned(input, kind)) {
       return [drawSingleFault(input, kind, { forMs: cast.holdMs, turn: 0 })];
     }

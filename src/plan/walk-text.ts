@@ -26,6 +26,8 @@ const END_NAMES = [...SERVED_ENDS, ...COUNTED_ENDS];
 /** Latency stretches an election, so that requests and faults arrive within it. */
 export const LATENCIES = { "slow links": 0.005, "very slow links": 0.02 };
 
+export const MOMENTS = ["before", "during", "after"] as const;
+
 /** A walk as plain data. `walk.ts` turns it into actions. */
 export interface Walk {
   /** The time in which the timeouts of the cluster expire. All times of the walk follow from it. */
@@ -39,6 +41,12 @@ export interface Step extends Sides {
   readonly way: (typeof WAY_NAMES)[number];
   /** The nodes that are killed and started again when the step begins. */
   readonly restarts: readonly string[];
+  /** An operator's action, and when it begins in relation to the outage. Default: none. */
+  readonly action?: {
+    readonly name: string;
+    readonly node: string;
+    readonly when: (typeof MOMENTS)[number];
+  };
   /** The latency of all links, as a share of `Walk.holdMs`. */
   readonly latency: number;
   /** So many writes go to the absent nodes. Their answers may come in a later step. */
@@ -69,6 +77,7 @@ function formatStep(step: Step): string {
   const clauses = [
     `${away.join(" ")} ${way}`,
     restarts.length > 0 && `restart ${restarts.join(" ")}`,
+    step.action && `${step.action.name} on ${step.action.node} ${step.action.when} that`,
     Object.entries(LATENCIES).find(([, share]) => share === latency)?.[0],
     absentWrites > 0 &&
       `${formatCount(absentWrites, "write")} to ${away.length > 1 ? "them" : "it"}`,
@@ -85,6 +94,7 @@ const STEP = new RegExp(
   [
     `^(?<away>[^,]+?) (?<way>${WAY_NAMES.join("|")})`,
     "(, restart (?<restarts>[^,]+))?",
+    `(, (?<action>[\\w-]+) on (?<target>[^, ]+) (?<when>${MOMENTS.join("|")}) that)?`,
     `(, (?<latency>${Object.keys(LATENCIES).join("|")}))?`,
     `(, (?<writes>${COUNT}) writes? to (it|them))?`,
     `, until ((?<served>${SERVED_ENDS.join("|")})|(?<messages>${COUNT}) (?<counted>${COUNTED_ENDS.join("|")}))`,
@@ -94,7 +104,7 @@ const STEP = new RegExp(
 );
 
 const STEP_FORM = [
-  '"NODES WAY[, restart NODES][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
+  '"NODES WAY[, restart NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
   `WAY is one of: ${WAY_NAMES.join(", ")}`,
   `END is one of: ${[...SERVED_ENDS, ...COUNTED_ENDS.map((end) => `N ${end}`)].join(", ")}`,
 ].join("; ");
@@ -126,8 +136,11 @@ function parseStep(line: string, nodes: readonly string[]): Step | string {
   const away = words["away"]!.split(" ");
   const present = words["present"]!.split(" ");
   const restarts = words["restarts"]?.split(" ") ?? [];
+  const when = MOMENTS.find((name) => name === words["when"]);
+  const action = when && { name: words["action"]!, node: words["target"]!, when };
+  const named = action ? [...restarts, action.node] : restarts;
   const hasEachNode = [...away, ...present].sort().join() === nodes.toSorted().join();
-  if (!hasEachNode || restarts.some((node) => !nodes.includes(node))) {
+  if (!hasEachNode || named.some((node) => !nodes.includes(node))) {
     return `"${line}": expected only the nodes ${nodes.join(" ")}, each either at the beginning or after "at"`;
   }
 
@@ -135,6 +148,7 @@ function parseStep(line: string, nodes: readonly string[]): Step | string {
     away,
     present,
     restarts,
+    action,
     way: WAY_NAMES.find((name) => name === words["way"])!,
     latency: Object.entries(LATENCIES).find(([name]) => name === words["latency"])?.[1] ?? 0,
     absentWrites: Number(words["writes"] ?? 0),

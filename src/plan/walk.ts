@@ -16,8 +16,17 @@ import type { Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
 import type { Action, Trial } from "../core/trial.js";
-import { type Cast, createCast, type PlanInput, slowLinks, withHold } from "./cast.js";
+import {
+  type Cast,
+  createCast,
+  inject,
+  type PlanInput,
+  revert,
+  slowLinks,
+  withHold,
+} from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
+import { addOperations } from "./walk-operations.js";
 import { formatWalk, LATENCIES, parseWalk, type Sides, type Step, type Walk } from "./walk-text.js";
 import { createNumbering } from "./written-plan.js";
 
@@ -178,14 +187,16 @@ export function drawWalk(input: PlanInput, cast: Cast, number: number): Trial {
   const dueKind = kinds[number];
   const hasDueKind = (steps: readonly Step[]): boolean =>
     dueKind === undefined ||
-    listActions(steps, { ...cast, nodes: input.test.nodes }).some(
-      (one) => "inject" in one && one.inject.f === dueKind,
-    );
+    listActions(steps, input, cast).some((one) => "inject" in one && one.inject.f === dueKind);
   const isQuick = number >= WALKS && number % 3 !== 0;
   const walks = describeSteps(input, cast, isQuick).filter(hasDueKind);
   const seed = deriveSeed(input.test.seed, number, WALK);
   const [steps] = fc.sample(walks, { seed, numRuns: 1, unbiased: true });
-  return buildWalk(input, { holdMs: cast.holdMs, steps: steps! }, cast);
+  return buildWalk(
+    input,
+    { holdMs: cast.holdMs, steps: addOperations(steps!, input, number) },
+    cast,
+  );
 }
 
 /** Turns a walk into a trial, whose faults are not numbered yet. */
@@ -194,8 +205,7 @@ export function buildWalk(
   walk: Walk,
   cast = withHold(createCast(input, { leader: null }), walk.holdMs),
 ): Trial {
-  const { nodes } = input.test;
-  const actions = listActions(walk.steps, { ...cast, nodes }).map((action, turn) =>
+  const actions = listActions(walk.steps, input, cast).map((action, turn) =>
     "inject" in action ? { ...action, inject: applySettings(input, action.inject, turn) } : action,
   );
   return { name: WALK, isWalk: true, lines: formatWalk(walk), actions };
@@ -223,6 +233,7 @@ export function listTurns(trial: Trial, place: number, input: PlanInput): readon
       away: step.away.map(rename),
       present: step.present.map(rename),
       restarts: step.restarts.map(rename),
+      action: step.action && { ...step.action, node: rename(step.action.node) },
     }));
     const renamed = buildWalk(input, { holdMs: walk.holdMs, steps });
     return createNumbering(`${turn + 1}/w${place + 1}f`)({ ...trial, ...renamed });
@@ -341,9 +352,11 @@ function alternateNodes(steps: readonly DrawnStep[]): readonly Step[] {
   return result;
 }
 
-/** Turns steps into the actions of a trial. `cast` must name nodes, and not roles. */
-function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
-  const { nodes, holdMs, failover } = cast;
+/** Turns steps into the actions of a trial. */
+function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): readonly Action[] {
+  const { nodes } = input.test;
+  const { undoable = [] } = input.database.support.faults;
+  const { holdMs, failover } = cast;
   const toMs = (share: number): number => Math.ceil(share * holdMs);
 
   // A fault can only lose data that exists, so a write and a change come first. A pass needs a
@@ -359,9 +372,9 @@ function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
   let active: readonly string[] = [];
   const changeTo = (faults: readonly Fault[]): void => {
     const wanted = new Map(faults.map((fault) => [JSON.stringify(fault), fault]));
-    for (const [as, inject] of wanted) if (!active.includes(as)) actions.push({ inject, as });
-    for (const revert of active) {
-      if (!wanted.has(revert)) actions.push({ revert, limitMs: toMs(START) });
+    for (const [name, fault] of wanted) if (!active.includes(name)) actions.push(inject(fault));
+    for (const name of active) {
+      if (!wanted.has(name)) actions.push({ revert: name, limitMs: toMs(START) });
     }
     active = [...wanted.keys()];
   };
@@ -369,9 +382,26 @@ function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
   for (const step of steps) {
     const way = WAYS[step.way];
     const end = ENDS[step.until];
-    const { away, present } = step;
+    const { away, present, action } = step;
 
-    const delays = step.latency === 0 ? [] : [slowLinks(cast, nodes, toMs(step.latency))];
+    // A slow action goes on beside the next outages, which is where it is likeliest to do harm. One
+    // with an undo may cost its node, so it overlaps with no outage but that of its own step.
+    const operation: Fault | undefined = action && {
+      f: "action",
+      name: action.name,
+      who: [action.node],
+    };
+    const hasUndo = action !== undefined && undoable.includes(action.name);
+    const operate = (when: NonNullable<Step["action"]>["when"]): void => {
+      if (action?.when !== when) return;
+      if (when === "after" || (when === "before" && hasUndo)) changeTo([]);
+      actions.push({ ...inject(operation!), limitMs: hasUndo ? holdMs : toMs(ANSWERS) });
+      if (!hasUndo) actions.push({ ...revert(operation!), limitMs: 0 });
+    };
+    operate("before");
+
+    const delays =
+      step.latency === 0 ? [] : [slowLinks({ ...cast, nodes }, nodes, toMs(step.latency))];
     const faults = [...way.faults({ away, present }), ...delays];
     const isHalted = faults.some((fault) => "who" in fault);
     const who = step.restarts.filter((node) => !isHalted || present.includes(node));
@@ -383,11 +413,20 @@ function listActions(steps: readonly Step[], cast: Cast): readonly Action[] {
     if (step.absentWrites > 0) actions.push({ send: "write", to: away, count: step.absentWrites });
     actions.push(...end.actions(step, { holdMs, limitMs }));
 
+    operate("during");
+
     // Both sides are asked for the latest write. A paused node finds that request as it wakes up.
     actions.push({ send: "read-latest", to: nodes, count: nodes.length, limitMs: toMs(ARRIVAL) });
     changeTo(faults.filter(({ f }) => f !== "pause"));
     if (step.reads > 0) {
       actions.push({ send: "read", to: present, count: step.reads, limitMs: toMs(ANSWERS) });
+    }
+
+    operate("after");
+    if (hasUndo) {
+      actions.push({ repeat: "write", to: present, limitMs });
+      changeTo([]);
+      actions.push(revert(operation!), { repeat: "write", to: away, limitMs: cast.limitMs });
     }
   }
   return actions;

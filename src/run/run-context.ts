@@ -22,7 +22,6 @@ import { isRegister, needsSessions, hasStandardTrials } from "../core/test-spec.
 import { type Plan, type Trial, type PickTrial, listWaits } from "../core/trial.js";
 import { createLoad } from "../core/load.js";
 import { findProbe, type WorkloadParameters } from "../workload/workload.js";
-import { addCustomFaults } from "./custom-faults.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import { ClientThreads } from "./interpreter.js";
 import { Pacer } from "./pacer.js";
@@ -123,7 +122,7 @@ export function prepareRun(input: RunInput): ConnectedRun {
     signal: AbortSignal.any(signals),
     interruption: AbortSignal.any([input.signal]),
     time: cluster.time,
-    system: { ...addCustomFaults(cluster, input.faults), clients: clients.targets },
+    system: { ...cluster.system, clients: clients.targets },
     threads: new ClientThreads(test.concurrency, open, {
       openPerClient: chooseOpenPerClient(input),
     }),

@@ -239,8 +239,8 @@ class ActionInterpreter {
     } else if ("inject" in action && action.forMs !== undefined) {
       void this.#inject(action);
     } else {
-      if ("inject" in action) await this.#inject(action);
-      else if ("revert" in action) await this.#revert(action.revert, action.limitMs);
+      if ("inject" in action) await this.#within(action.limitMs, this.#inject(action));
+      else if ("revert" in action) await this.#revert(action);
       else if ("send" in action) await this.#send(action);
       else if ("repeat" in action) await this.#repeat(action);
       else if ("pass" in action) await this.#pass(action);
@@ -259,9 +259,8 @@ class ActionInterpreter {
     return this.#faults.inject({ id, fault, atMs: this.#dueMs, forMs, after, withinMs });
   }
 
-  async #revert(id: string, limitMs: number | undefined): Promise<void> {
-    const reverted = this.#faults.revert(id);
-    await (limitMs === undefined ? reverted : this.#within(limitMs, reverted));
+  async #revert({ revert, limitMs }: Extract<Action, { revert: string }>): Promise<void> {
+    await this.#within(limitMs, this.#faults.revert(revert));
   }
 
   async #send({ send, to, count, limitMs }: Sending): Promise<void> {
@@ -338,8 +337,10 @@ class ActionInterpreter {
     this.#isHolding = false;
   }
 
-  /** Resolves like `work`, or with null after `limitMs` or when the trial ends early. */
-  async #within<T>(limitMs: number, work: Promise<T>): Promise<T | null> {
+  /** Resolves like `work`. With a limit, it resolves with null after it or when the trial ends early. */
+  async #within<T>(limitMs: number | undefined, work: Promise<T>): Promise<T | null> {
+    if (limitMs === undefined) return work;
+
     const { time, signal } = this.#run;
     const settled = new AbortController();
     const timer = sleepUntil(

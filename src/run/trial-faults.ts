@@ -59,7 +59,7 @@ export class TrialFaults {
   hitsReturningNode(fault: Fault): boolean {
     const listNodes = (one: Fault) => ("who" in one && one.who !== "leader" ? one.who : []);
     return [...this.#running]
-      .filter(({ reverting }) => reverting.signal.aborted)
+      .filter((one) => one.reverting.signal.aborted && one.fault.f !== "action")
       .some((earlier) => listNodes(earlier.fault).some((node) => listNodes(fault).includes(node)));
   }
 

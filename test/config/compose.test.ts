@@ -40,7 +40,7 @@ function plan(written: object, flags: object = {}, cwd = createFolder({})) {
   const definition = { name: "db", http: HTTP, ...written } as DatabaseDefinition;
   const database = createDatabase({ definition, isBuiltIn: false, cwd }, "db");
   const options = normalizeOptions(flags, (problem) => expect.fail(problem));
-  const planned = planTest({ database, faults: [], checkers: [], options, origin: null }, 1);
+  const planned = planTest({ database, checkers: [], options, origin: null }, 1);
   if (!planned.ok) return { problems: planned.problems };
   return {
     ...(planned.value.database as DefinedDatabase).chosen,
@@ -279,7 +279,7 @@ describe("a setting", () => {
       const database = createDatabase({ definition, isBuiltIn: false, cwd }, "db");
       const planned = plan({ start }, { set: ["BASH_ENV=script"] });
       if (!("test" in planned)) throw new Error(planned.problems.join());
-      const loaded = { database, faults: [], checkers: [], options: {}, origin: null };
+      const loaded = { database, checkers: [], options: {}, origin: null };
       return JSON.stringify(repeatTest(loaded, { test: planned.test, written: null }));
     };
     expect(repeat({})).toMatchInlineSnapshot(

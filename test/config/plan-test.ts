@@ -22,7 +22,7 @@ function plan(given: object, seed: number): ParseResult<PlannedTest> {
   const options: GivenOptions = normalizeOptions(given, (problem) => problems.push(problem));
   if (problems.length > 0) return { ok: false, problems };
   const origin = { database: REFERENCE, cwd: "." };
-  return planTest({ database: reference(), faults: [], checkers: [], options, origin }, seed);
+  return planTest({ database: reference(), checkers: [], options, origin }, seed);
 }
 
 /** `seed`: unless the options have one. */

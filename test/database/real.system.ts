@@ -165,7 +165,7 @@ test.skipIf(missingFor("redis"))(
       "--nodes",
       "1",
       "--nemesis",
-      "maintenance",
+      "rewrite-log",
     ];
     const { status, expectedChecks, because } = await repeatUntil(
       isDecided,

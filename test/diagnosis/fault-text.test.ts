@@ -65,8 +65,7 @@ const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
   [{ f: "remove", who }, "n1 and n2 removed from the cluster"],
   [{ f: "add", who }, "n1 and n2 added to the cluster"],
   [{ f: "promote", who }, "n1 and n2 promoted to leader"],
-  [{ f: "maintenance", who }, "maintenance of n1 and n2"],
-  [{ f: "custom", name: "compact", who }, "compact on n1 and n2"],
+  [{ f: "action", name: "compact", who }, "compact on n1 and n2"],
 ];
 
 test("every kind of fault is described, with the same text for the plan and the record", () => {

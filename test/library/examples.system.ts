@@ -29,7 +29,7 @@ test("the correct lease service passes its own fault and kills", async () => {
     "--db",
     "lease.ts",
     "--faults",
-    "at 1s custom compact n1 for 100ms; at 2s kill n1 for 500ms",
+    "at 1s action compact n1 for 100ms; at 2s kill n1 for 500ms",
   ]);
   expect(exitCode, stdout + stderr).toBe(0);
 });

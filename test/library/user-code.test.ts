@@ -51,36 +51,6 @@ test("a model that takes the value of a read for its result ends the run without
   `);
 });
 
-test("a fault of a user that has no effect makes the run unknown", async () => {
-  const nemesis = [{ name: "nothing", inject: () => Promise.resolve({ effective: false }) }];
-  const { verdict } = await runTest({ ...SIMULATED, nemesis }, { out: freshDir() });
-  expect([verdict.status, verdict.because]).toEqual([
-    "unknown",
-    expect.stringContaining("had no effect"),
-  ]);
-});
-
-test("a fault of a user is in the history before it acts", async () => {
-  const seen: string[] = [];
-  const inject = () => Promise.resolve({ effective: seen.push("acts") > 0 });
-  const observer = { fault: ({ phase }: { readonly phase: string }) => void seen.push(phase) };
-  await runTest(
-    { ...SIMULATED, nemesis: [{ name: "mine", inject }] },
-    { out: freshDir(), observer },
-  );
-  expect(seen.slice(0, 3)).toEqual(["begin", "acts", "end"]);
-});
-
-test("a fault of a user that cannot be undone makes the run unknown", async () => {
-  const undo = () => Promise.reject(new Error("oops"));
-  const nemesis = [{ name: "stuck", inject: () => Promise.resolve({ effective: true, undo }) }];
-  const { verdict } = await runTest({ ...SIMULATED, nemesis }, { out: freshDir() });
-  expect([verdict.status, verdict.because]).toEqual([
-    "unknown",
-    expect.stringContaining("its undo failed: oops"),
-  ]);
-});
-
 test("all problems of a test are reported before anything starts", async () => {
   await expect(runTest({ database: "etdc", timeLimt: 1 } as unknown as Test)).rejects.toThrow(
     /timeLimt[^]*etdc/,

@@ -10,7 +10,7 @@ function plan(flags: Given) {
   const problems: string[] = [];
   const { options } = translateMaelstromOptions(flags, problems);
   const database = createMaelstromDatabase({ file: "./node", args: [] });
-  const planned = planTest({ database, faults: [], checkers: [], options, origin: null }, 7);
+  const planned = planTest({ database, checkers: [], options, origin: null }, 7);
   return planned.ok
     ? { problems, test: planned.value.test }
     : { problems: [...problems, ...planned.problems] };

@@ -46,8 +46,7 @@ export const FAULTS: readonly Fault[] = [
   { f: "remove", who },
   { f: "add", who: ["n3"] },
   { f: "promote", who },
-  { f: "maintenance", who },
-  { f: "custom", name: "nothing", who },
+  { f: "action", name: "nothing", who },
 ];
 
 /** A network without faults and traffic. */
@@ -81,12 +80,6 @@ export const createNoOpSystem = (network: Network = noOpNetwork): System => ({
   add: nothing,
   members: () => Promise.resolve(nodes),
   promote: nothing,
-  maintain: () => Promise.resolve(null),
-  custom: {
-    nothing: async () => ({
-      undo: nothing,
-      evidence: async () => ({ effective: false, evidence: "none" }),
-    }),
-  },
+  actions: { nothing: { run: () => Promise.resolve(null) } },
   leader: () => Promise.resolve("n2"),
 });

@@ -47,7 +47,7 @@ function createSystem(affected: readonly string[], allowed: string[] = []): Syst
     members: async () => [...members],
     remove: async (name) => void (affected.includes(name) && members.delete(name)),
     add: async (name) => void members.add(name),
-    maintain: async (name) => (affected.includes(name) ? "compacted" : null),
+    actions: { nothing: { run: async (name) => (affected.includes(name) ? "compacted" : null) } },
   };
 }
 
@@ -64,9 +64,7 @@ async function findEffect(system: System, fault: Fault): Promise<boolean> {
   return time.advanceUntil(run());
 }
 
-const ON_BOTH = FAULTS.filter(
-  (fault) => "who" in fault && !["add", "promote", "custom"].includes(fault.f),
-);
+const ON_BOTH = FAULTS.filter((fault) => "who" in fault && !["add", "promote"].includes(fault.f));
 
 test.each(ON_BOTH)(
   "$f of two nodes is not effective if one of them stays as it is",

@@ -83,7 +83,7 @@ for (const fault of FAULTS) {
     const verdictOf = await runWith(fault, createNoOpSystem());
     const strict = verdictOf(false);
     expect(strict.status).toBe("unknown");
-    const kind = fault.f === "custom" ? fault.name : fault.f;
+    const kind = fault.f === "action" ? `action ${fault.name}` : fault.f;
     expect(strict.because).toMatch(new RegExp(`the ${kind}( fault)? at [\\d.]+ s had no effect`));
     expect(strict.verdicts.map(({ checker, status }) => `${checker} ${status}`)).toContain(
       "linearizable valid",

@@ -23,6 +23,7 @@ const PROPOSALS_MAX = 12;
 
 const SIMPLIFICATIONS: readonly ((step: Step) => Step)[] = [
   (step) => ({ ...step, restarts: [] }),
+  (step) => ({ ...step, action: undefined }),
   (step) => ({ ...step, latency: 0 }),
   (step) => ({ ...step, reads: 0 }),
   (step) => ({ ...step, absentWrites: Math.min(1, step.absentWrites) }),

@@ -24,7 +24,6 @@ const PEER_PORT = 2380;
 const KEPT_ENTRIES = 5500;
 const STATUS_TIMEOUT_MS = 500;
 const CHANGE_TIMEOUT_MS = 7_000;
-const MAINTENANCE_TIMEOUT_MS = 20_000;
 
 /**
  * The etcd cluster that kvtest starts. Call it with settings to get its definition.
@@ -125,7 +124,7 @@ export const etcd = defineKnownDatabase("etcd", {
       const signal = AbortSignal.timeout(CHANGE_TIMEOUT_MS);
       await postJson(`http://${host}:${port}/v3/kv/deleterange`, rangeOf(prefix), signal);
     },
-    maintain: compact,
+    actions: { compact },
     scans: true,
     promises: reads === "serializable" ? { registers: null, transactions: "serializable" } : {},
     client: ({ host, port }) =>
@@ -168,8 +167,10 @@ async function findLeader(nodes: readonly NamedAddress[]): Promise<NamedAddress 
 }
 
 /** Deletes old versions of all keys, and returns their space to the file system. */
-async function compact({ host, port }: NamedAddress): Promise<string> {
-  const signal = AbortSignal.timeout(MAINTENANCE_TIMEOUT_MS);
+async function compact(
+  { host, port }: NamedAddress,
+  { signal }: { readonly signal: AbortSignal },
+): Promise<string> {
   const ask = (path: string, body = {}) =>
     postJson(`http://${host}:${port}/v3/${path}`, body, signal);
 

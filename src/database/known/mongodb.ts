@@ -98,7 +98,7 @@ export const mongodb = defineKnownDatabase("mongodb", {
       leader: async (nodes) => (await findPrimary(nodes))?.name ?? null,
       prepare: createCollection,
       cleanUp: removeEntries,
-      maintain: compact,
+      actions: { compact },
       writeNodes: "leader",
       ...(concerns.readsFromPrimary && { clientNodes: "leader" }),
       // Without w=majority, writes can be rolled back after an election, which a busy machine

@@ -60,7 +60,7 @@ export const patroni = defineKnownDatabase("patroni", {
     },
     cleanUp: async (node, prefix) => removeRows(await openPostgresSession(node), prefix),
     prepare: createTable,
-    maintain: (node) => vacuum(node, openPostgresSession),
+    actions: { vacuum: (node) => vacuum(node, openPostgresSession) },
     clientNodes: "leader",
     promises: {
       ...promisesOf({ isolation }),

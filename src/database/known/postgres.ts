@@ -111,7 +111,7 @@ export const postgres = defineKnownDatabase("postgres", {
       formed: (nodes) => isReplicating(nodes, open),
       cleanUp: async (node, prefix) => removeRows(await open(node), prefix),
       prepare: (nodes) => createTable(nodes, open),
-      maintain: (node) => vacuum(node, open),
+      actions: { vacuum: (node) => vacuum(node, open) },
       promises: { ...promisesOf(settings), underFaults: synchronousCommit === "on" },
       client: ({ host, port }) =>
         createSqlClient(

@@ -60,7 +60,7 @@ const defineServer =
       leader: hasSentinel ? (nodes) => findSentinelLeader(nodes, ask) : "n1",
       ...(settings.reads === "primary" ? { clientNodes: hasSentinel ? "leader" : ["n1"] } : {}),
       formed: (nodes) => isReplicating(nodes, hasSentinel, ask),
-      maintain: (node) => rewriteLog(node, ask),
+      actions: { "rewrite-log": (node) => rewriteLog(node, ask) },
       cleanUp: removeKeys,
       promises: promisesOf(settings),
       client: (at) =>

@@ -476,3 +476,12 @@ test("only a start that overlaps another fault is excused, and none after the la
     judge({ during: [...COMPLETE.during, ...exit()], end: note("end", { interrupted: true }) }),
   ).toMatch(/^invalid/);
 });
+
+test("a violation does not count after an action that may not have been undone", () => {
+  const action = (end: object) =>
+    inject("replace", { action: "replace" }, { effective: true, ...end });
+  expect(judge({ during: [...action({}), ...STALE] })).toMatch(/^invalid/);
+  expect(judge({ during: [...STALE, ...action({ mayRemain: true })] })).toMatch(/^invalid/);
+  expect(judge({ during: [...action({ mayRemain: true }), ...STALE] })).toMatch(/^unknown/);
+  expect(judge({ during: action({ stuck: true }) })).toMatch(/^unknown/);
+});

@@ -50,12 +50,11 @@ test("a kind is supported if every node can apply and undo it", () => {
       packet: never,
       counters: never,
     },
-    custom: { mine: never },
+    actions: { mine: { run: never } },
     remove: never,
     add: never,
     leader: never,
     promote: never,
-    maintain: never,
   };
   expect(listSupportedFaults(everything)).toEqual(FAULT_KINDS);
 });

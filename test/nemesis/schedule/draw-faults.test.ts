@@ -100,7 +100,7 @@ test("all damage of a run stays within one minority of the nodes", () => {
 });
 
 test("a name that is no kind is drawn as a fault of the user", () => {
-  expect(drawTurn(["compact"])).toMatchObject([{ f: "custom", name: "compact" }]);
+  expect(drawTurn(["compact"])).toMatchObject([{ f: "action", name: "compact" }]);
 });
 
 test("parameters are drawn from the requested ranges", () => {

@@ -123,8 +123,7 @@ at 0s wipe n1 for 1s
 at 0s remove leader for 1s
 at 0s add n4 for 1s
 at 0s promote n2
-at 0s maintenance all for 1s
-at 0s custom compact n1 for 1s
+at 0s action compact n1 for 1s
 `;
   const faults = faultsOf(read(script)).map(({ fault }) => fault);
   expect(new Set(faults.map(({ f }) => f))).toEqual(new Set(FAULT_KINDS));
@@ -162,8 +161,7 @@ at 0s custom compact n1 for 1s
     { who: "leader" },
     { who: ["n4"] },
     { who: ["n2"] },
-    { who: nodes },
-    { f: "custom", name: "compact", who: ["n1"] },
+    { f: "action", name: "compact", who: ["n1"] },
   ]);
 });
 

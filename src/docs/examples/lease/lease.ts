@@ -1,4 +1,4 @@
-import { type CustomFault, defineTest, gen, type Json } from "kvtest";
+import { defineTest, gen, type Json } from "kvtest";
 import { defineModel, INCONSISTENT, linearizable } from "kvtest/checker";
 
 async function call(
@@ -24,15 +24,7 @@ const lease = defineModel<Json>({
   },
 });
 
-const compact: CustomFault = {
-  name: "compact",
-  async inject({ nodes, addressOf }) {
-    const entries = Number(await call(addressOf(nodes[0]!), "compact"));
-    return { effective: entries > 1, evidence: `${entries} log entries compacted` };
-  },
-};
-
-const compactAt = (ms: number) => `at ${ms}ms custom compact n1 for 100ms`;
+const compactAt = (ms: number) => `at ${ms}ms action compact n1 for 100ms`;
 
 export default defineTest({
   database: {
@@ -46,6 +38,7 @@ export default defineTest({
       acquire: (owner, { signal }) => call(at, `acquire/${owner as string}`, signal),
       release: (owner, { signal }) => call(at, `release/${owner as string}`, signal),
     }),
+    actions: { compact: (node) => call(node, "compact") },
   },
   workload: {
     name: "lease",
@@ -58,7 +51,6 @@ export default defineTest({
     readBack: () => gen.eachThread(gen.retryUntilOk({ f: "holder" })),
     checkers: [linearizable(lease)],
   },
-  nemesis: [compact],
   faults: Array.from({ length: 24 }, (_, i) => compactAt(200 * (i + 1))).join("; "),
   nodes: 3,
   concurrency: 6,

@@ -1,0 +1,161 @@
+/** The `actions` of a definition: what an operator does to a running cluster. */
+
+import { resolve } from "node:path";
+import * as z from "zod";
+import { errorMessage, invalidValue } from "../../checker/base/text.js";
+import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
+import { quoteFailure, runWithin } from "../../nemesis/host/run-program.js";
+import type { System } from "../../nemesis/system.js";
+import {
+  type AfterStart,
+  type ClusterDefinition,
+  commonToNodes,
+  type NodeSpec,
+} from "../cluster/launch.js";
+import type { Address } from "../core/endpoint.js";
+import { shorten } from "../core/exchange-text.js";
+import { code, type Output } from "../core/fields.js";
+import { runForeignCode } from "../core/foreign-code.js";
+import { hideSecrets } from "../core/secrets.js";
+import { runStep, type StepOptions } from "./after-start.js";
+
+type Node = Address & { readonly name: string };
+
+/**
+ * An action in code. It throws if it fails, and resolves with null if it had nothing to do. A text
+ * that it resolves with is shown in the report.
+ */
+type ActionFunction = (
+  node: Node,
+  context: { readonly nodes: readonly Node[]; readonly signal: AbortSignal },
+) => Promise<unknown>;
+
+const commandForms = [
+  z.string().regex(/^[^\0]+$/),
+  commonToNodes.afterStart.unwrap(),
+  code<ActionFunction>(),
+] as const;
+const command = z.union(commandForms);
+
+const action = z.union(
+  [
+    ...commandForms,
+    z.strictObject({ do: command, undo: command, wipe: z.boolean().exactOptional() }),
+  ],
+  "expected a line of shell, { command, args }, a request such as { path: /compact }, a function, or { do, undo, wipe } with two of these",
+);
+
+const RESERVED_NAMES: readonly string[] = [...FAULT_KINDS, "all", "none", "walk"];
+
+export const actionsSchema = z.record(z.string(), action).superRefine((actions, context) => {
+  for (const name of Object.keys(actions)) {
+    if (/^[A-Za-z][\w-]{0,62}$/.test(name) && !RESERVED_NAMES.includes(name)) continue;
+    const message = `expected a name such as move-leader, and none of ${RESERVED_NAMES.join(", ")}`;
+    context.addIssue({ code: "custom", path: [name], message });
+  }
+});
+
+type WithActions = ClusterDefinition & { readonly actions?: Output<typeof actionsSchema> };
+type Command = Output<typeof command>;
+
+/** The actions of a definition, all in their long form. */
+export const listActions = ({ actions = {} }: WithActions) =>
+  Object.entries(actions).map(
+    ([name, written]): { name: string; do: Command; undo?: Command; wipe?: boolean } =>
+      typeof written === "object" && "do" in written ? { name, ...written } : { name, do: written },
+  );
+
+/** In a line of shell, {peers} and {nodes} are lists of addresses, as most tools take them. */
+const toStep = (written: string | AfterStart): AfterStart =>
+  typeof written === "string"
+    ? { command: "sh", args: ["-c", written], peer: "{host}:{port}", separator: "," }
+    : written;
+
+/** The commands and requests of all actions, each with its place in the definition. */
+export const listActionSteps = (definition: WithActions) =>
+  listActions(definition).flatMap((one) =>
+    [one.do, one.undo]
+      .filter((written) => written !== undefined && typeof written !== "function")
+      .map((written) => ({ field: `actions.${one.name}`, written, step: toStep(written) })),
+  );
+
+/** The longest time for one call. It ends before the nemesis gives up on it. */
+const CALL_TIMEOUT_MS = 20_000;
+
+/** Finds programs of actions that are not installed, and lines that the shell cannot parse. */
+export async function findCommandProblems(
+  definition: WithActions,
+  cwd: string,
+): Promise<readonly string[]> {
+  const problems: string[] = [];
+  for (const { field, written, step } of listActionSteps(definition)) {
+    if (!("command" in step)) continue;
+
+    const env = { ...process.env, ...step.env };
+    const askShell = (...args: string[]) =>
+      runWithin(CALL_TIMEOUT_MS, ["/bin/sh", ...args], { env });
+    const isLine = typeof written === "string";
+    const parsed = isLine ? await askShell("-nc", written) : null;
+    if (parsed?.failed) {
+      problems.push(`${field}: ${quoteFailure(parsed)} (expected a line of shell)`);
+    }
+
+    // Which further programs a line needs shows only when it runs.
+    const program = isLine
+      ? /^\s*(?:(?!PATH=)\w+=\w*\s+)*([\w./-]+)(?:\s|$)/.exec(written)?.[1]
+      : step.command;
+    if (program === undefined || program.includes("{")) continue;
+
+    const found = await (program.includes("/")
+      ? askShell("-c", 'test -x "$0"', resolve(cwd, step.cwd ?? ".", program))
+      : askShell("-c", 'command -v "$0"', program));
+    if (found.failed) {
+      problems.push(
+        invalidValue(
+          field,
+          program,
+          "expected a program on the PATH of this machine, or the path of an executable file",
+        ),
+      );
+    }
+  }
+  return problems;
+}
+
+/** Makes the actions callable for a cluster. `listNodes` returns its nodes as they are now. */
+export function createActions(
+  definition: WithActions,
+  listNodes: () => readonly NodeSpec[],
+  options: Omit<StepOptions, "signal">,
+): Pick<System, "actions"> {
+  const call = async (written: Command, name: string): Promise<string | null> => {
+    const nodes = listNodes();
+    const node = nodes.find((one) => one.name === name)!;
+    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
+    if (typeof written !== "function") {
+      const problem = await runStep(definition, toStep(written), node, { ...options, signal });
+      if (problem === null) return "done";
+      throw new Error(signal.aborted ? `it took longer than ${CALL_TIMEOUT_MS / 1000} s` : problem);
+    }
+
+    const report = await runForeignCode(
+      () => undefined,
+      () => written(node, { nodes, signal }),
+    );
+    if (report === null) return null;
+    return typeof report === "string" ? shorten(hideSecrets(report)) : "done";
+  };
+  const bind = (written: Command) => (node: string) =>
+    call(written, node).catch((error: unknown) => {
+      throw new Error(shorten(hideSecrets(errorMessage(error))));
+    });
+
+  const entries = listActions(definition).map(
+    ({ name, do: run, undo, wipe }) =>
+      [
+        name,
+        { run: bind(run), undo: undo === undefined ? undefined : bind(undo), wipes: wipe },
+      ] as const,
+  );
+  return entries.length === 0 ? {} : { actions: Object.fromEntries(entries) };
+}
