@@ -10,6 +10,11 @@ import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import { keepMounts, locateInRoot } from "../../nemesis/host/file-boundary.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import {
+  dropUnwrittenData,
+  explainNoExtents,
+  syncFiles,
+} from "../../nemesis/host/unwritten-data.js";
+import {
   damageFiles,
   type FaultKind,
   createFakeClock,
@@ -47,9 +52,11 @@ export async function openExternalHardware(
   // libfaketime is loaded only if the schedule has clock faults.
   const needsClock = config.clock !== undefined && faultKinds.has("clock");
   const clock = needsClock ? createClock(options, address) : null;
-  const canLoseUnsynced = explainNoDataDisk() === null;
+
+  // A disk of its own loses all that was not synced, but needs root.
+  const canMount = explainNoDataDisk() === null;
   const dataDisk =
-    canLoseUnsynced && faultKinds.has("damage") ? await openDataDisk(resolve(spec.dataDir)) : null;
+    canMount && faultKinds.has("damage") ? await openDataDisk(resolve(spec.dataDir)) : null;
 
   let formedMs: number | undefined;
   const dataDir = realpathSync(spec.dataDir);
@@ -59,11 +66,13 @@ export async function openExternalHardware(
     await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close()));
   };
 
+  const cutPower = () => dataDisk?.cutPower(release) ?? dropUnwrittenData(dataDir);
+
   return {
     faults: {
       ...clock?.faults,
       ...disk,
-      ...createFileFaults(options, dataDisk && (() => dataDisk.cutPower(release)), () => formedMs),
+      ...createFileFaults(options, explainNoExtents() === null ? cutPower : null, () => formedMs),
     },
     wrapLaunch: (launch) =>
       clock === null ? launch : addLibrary(launch, clock.env, hardwarePath(options, "")),
@@ -75,7 +84,8 @@ export async function openExternalHardware(
     processEnded: (pid) => clock?.processEnded(pid),
     formed: async () => {
       formedMs = Date.now();
-      await dataDisk?.sync();
+      // An installation is long on the disk when the power fails.
+      if (faultKinds.has("damage")) await (dataDisk?.sync() ?? syncFiles(dataDir));
     },
     close: async () => {
       await disk.setDisk(null);
@@ -105,7 +115,7 @@ function createClock(options: ExternalHardwareOptions, address: Address): FakeCl
   };
 }
 
-/** Faults in the files of a stopped node. Only a data disk knows which writes were not synced. */
+/** Faults in the files of a stopped node. */
 function createFileFaults(
   options: ExternalHardwareOptions,
   cutPower: (() => Promise<string>) | null,

@@ -4,7 +4,7 @@
  */
 
 import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
-import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
+import { explainNoExtents } from "../../nemesis/host/unwritten-data.js";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { FILE_DAMAGES } from "../../nemesis/host/files.js";
 import { explainNoDiskFaults } from "../../nemesis/host/faulty-disk.js";
@@ -125,7 +125,7 @@ function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOpti
   const uninstalled = findFaketime() === null ? "libfaketime is not installed" : null;
   const noClock = hardware.clock === undefined ? undeclared : uninstalled;
   const noDisk = explainNoDiskFaults();
-  const noPowerFailure = explainNoDataDisk();
+  const noPowerFailure = explainNoExtents();
 
   const kinds: FaultKind[] = [];
   if (noClock === null) kinds.push("clock");

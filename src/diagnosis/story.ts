@@ -222,10 +222,11 @@ function findStepStarts(
 /** Describes a fault in a few words. `isOver` is set if it ended before any request of its step. */
 function describeState(fault: RecordedFault, nodes: readonly string[], isOver: boolean): string {
   const { kind, done, name } = fault;
-  const { latencyMs, action } = fieldsOf(done);
+  const { latencyMs, action, damage } = fieldsOf(done);
   const targets = formatList(readTargets(done).toSorted());
   if (kind === "kill") return `${targets} ${isOver ? "killed and restarted" : "killed"}`;
   if (kind === "pause") return `${targets} paused`;
+  if (fieldsOf(damage)["kind"] === "lose-unsynced") return `power failure of ${targets}`;
   if (action === kind)
     return `${kind} on ${targets}${fault.isEffective === false ? " (without success)" : ""}`;
 

@@ -144,6 +144,17 @@ export const listLinks = (froms: readonly string[], tos: readonly string[]) =>
 /** A partition. The grudge lists for each node the peers from which it hears nothing. */
 export const cut = (grudge: Grudge): Fault => ({ f: "partition", pattern: "by-hand", grudge });
 
+export const cutPower = (who: readonly string[]): Fault => ({
+  f: "damage",
+  who,
+  damage: { kind: "lose-unsynced" },
+});
+
+/** Whether the test names power failures among its faults, as a gate does that is promised them. */
+export const hasPowerFailures = ({ test: { nemesis } }: PlanInput): boolean =>
+  nemesis.faults.includes("damage") &&
+  nemesis.params?.["damage.kinds"]?.some((kind) => kind === "lose-unsynced") === true;
+
 export const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
 
 export const cutOutgoing = (cast: Cast, node: string): Fault =>

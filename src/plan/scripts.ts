@@ -18,6 +18,7 @@ import {
   cutIncoming,
   cutOff,
   cutOutgoing,
+  cutPower,
   hasElections,
   IMPATIENT_MS,
   listLinks,
@@ -376,6 +377,24 @@ export function actOnEachNode(
   ]);
   const restart = mayKill && !cast.againstKillingAll ? [kill(...nodes), wait(RESTART_MS)] : [];
   return { name, actions: [awaitWrites(WRITES_BEFORE_ELECTION), ...turns, ...restart] };
+}
+
+/** Cuts the power of all nodes, of a majority and of one, each time right after an acknowledgement. */
+export function listPowerFailures({ nodes, hasRoles, againstKillingAll }: Cast): readonly Trial[] {
+  const majority = majorityOf(nodes.length);
+  const groups = new Map([
+    [1, "one node"],
+    [majority, "a majority"],
+    [nodes.length, "all nodes"],
+  ]);
+  return [...groups]
+    .filter(([count]) => count === 1 || !againstKillingAll)
+    .map(([count, whom]) => ({
+      name: `power failure of ${whom}`,
+      hasRoles: hasRoles || undefined,
+      actions: [...BUSY, injectAfterWrite(cutPower(nodes.slice(0, count))), USUAL_LOAD],
+    }))
+    .toReversed();
 }
 
 /** How much longer each call of a slow disk takes. */

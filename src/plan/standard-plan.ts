@@ -29,6 +29,7 @@ import {
   assumeLeader,
   type Cast,
   createCast,
+  hasPowerFailures,
   type PlanInput,
   awaitWrites,
   REVERT_ALL,
@@ -45,6 +46,7 @@ import {
   actOnEachNode,
   CLIENT_SCRIPTS,
   killAll,
+  listPowerFailures,
   listSlowDiskCrashes,
   measureFailover,
   PLANNED_KINDS,
@@ -382,6 +384,16 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
     if (supported.actions?.includes(kind)) {
       const mayKill = nemesis.trials !== undefined && isWanted(input, "kill");
       return [actOnEachNode(cast, kind, { nodes, mayKill })];
+    }
+    if (kind === "damage" && hasPowerFailures(input)) {
+      const others = nemesis
+        .params!["damage.kinds"]!.map(String)
+        .filter((one) => one !== "lose-unsynced");
+      const params = { ...nemesis.params, "damage.kinds": others };
+      const ofFiles = { ...input, test: { ...input.test, nemesis: { ...nemesis, params } } };
+      const drawn =
+        others.length > 0 ? [drawSingleFault(ofFiles, kind, { forMs: cast.holdMs, turn: 0 })] : [];
+      return [...listPowerFailures(cast), ...drawn];
     }
     if (!isPlanned(input, kind)) {
       return [drawSingleFault(input, kind, { forMs: cast.holdMs, turn: 0 })];

@@ -1,7 +1,7 @@
 /** Adds to the steps of a drawn walk what only some definitions offer. Pure. */
 
 import { createDraw, type LabelledDraw, pickOne } from "../../nemesis/schedule/draw.js";
-import type { PlanInput } from "./cast.js";
+import { hasPowerFailures, type PlanInput } from "./cast.js";
 import { MOMENTS, type Step } from "./walk-text.js";
 
 /** `number` is that of the walk. These draws are apart from those of its outages, which stay the same. */
@@ -11,7 +11,14 @@ export function addOperations(
   number: number,
 ): readonly Step[] {
   const pick = createDraw(input.test.seed, number, "operations");
-  return addActions(steps, input, pick);
+
+  // A power failure is a kill that also loses data, so it finds all that a kill does.
+  const restartAs = hasPowerFailures(input) ? "power failure" : undefined;
+  return addActions(
+    steps.map((step) => ({ ...step, restartAs })),
+    input,
+    pick,
+  );
 }
 
 /** Each walk draws one of these, as the share of its steps that have an action. */

@@ -26,6 +26,8 @@ const END_NAMES = [...SERVED_ENDS, ...COUNTED_ENDS];
 /** Latency stretches an election, so that requests and faults arrive within it. */
 export const LATENCIES = { "slow links": 0.005, "very slow links": 0.02 };
 
+const RESTART_NAMES = ["restart", "power failure"] as const;
+
 export const MOMENTS = ["before", "during", "after"] as const;
 
 /** A walk as plain data. `walk.ts` turns it into actions. */
@@ -41,6 +43,8 @@ export interface Step extends Sides {
   readonly way: (typeof WAY_NAMES)[number];
   /** The nodes that are killed and started again when the step begins. */
   readonly restarts: readonly string[];
+  /** What happens to them. Default: "restart". */
+  readonly restartAs?: (typeof RESTART_NAMES)[number];
   /** An operator's action, and when it begins in relation to the outage. Default: none. */
   readonly action?: {
     readonly name: string;
@@ -76,7 +80,7 @@ function formatStep(step: Step): string {
   const count = COUNTED_ENDS.some((end) => end === until) ? `${messages} ` : "";
   const clauses = [
     `${away.join(" ")} ${way}`,
-    restarts.length > 0 && `restart ${restarts.join(" ")}`,
+    restarts.length > 0 && `${step.restartAs ?? "restart"} ${restarts.join(" ")}`,
     step.action && `${step.action.name} on ${step.action.node} ${step.action.when} that`,
     Object.entries(LATENCIES).find(([, share]) => share === latency)?.[0],
     absentWrites > 0 &&
@@ -93,7 +97,7 @@ const COUNT = "[1-9]\\d{0,2}";
 const STEP = new RegExp(
   [
     `^(?<away>[^,]+?) (?<way>${WAY_NAMES.join("|")})`,
-    "(, restart (?<restarts>[^,]+))?",
+    `(, (?<restartAs>${RESTART_NAMES.join("|")}) (?<restarts>[^,]+))?`,
     `(, (?<action>[\\w-]+) on (?<target>[^, ]+) (?<when>${MOMENTS.join("|")}) that)?`,
     `(, (?<latency>${Object.keys(LATENCIES).join("|")}))?`,
     `(, (?<writes>${COUNT}) writes? to (it|them))?`,
@@ -104,8 +108,9 @@ const STEP = new RegExp(
 );
 
 const STEP_FORM = [
-  '"NODES WAY[, restart NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
+  '"NODES WAY[, RESTART NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
   `WAY is one of: ${WAY_NAMES.join(", ")}`,
+  `RESTART is one of: ${RESTART_NAMES.join(", ")}`,
   `END is one of: ${[...SERVED_ENDS, ...COUNTED_ENDS.map((end) => `N ${end}`)].join(", ")}`,
 ].join("; ");
 
@@ -148,6 +153,7 @@ function parseStep(line: string, nodes: readonly string[]): Step | string {
     away,
     present,
     restarts,
+    restartAs: RESTART_NAMES.find((name) => name === words["restartAs"]),
     action,
     way: WAY_NAMES.find((name) => name === words["way"])!,
     latency: Object.entries(LATENCIES).find(([name]) => name === words["latency"])?.[1] ?? 0,

@@ -12,13 +12,14 @@ import * as fc from "fast-check";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { deriveSeed } from "../../checker/base/random.js";
 import { WALK } from "../../checker/run/run-record.js";
-import type { Fault } from "../../nemesis/fault.js";
+import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
 import type { Action, Trial } from "../core/trial.js";
 import {
   type Cast,
   createCast,
+  cutPower,
   inject,
   type PlanInput,
   revert,
@@ -76,6 +77,11 @@ const WAYS: Record<Step["way"], Way> = {
     faults: ({ away, present }) => [cutBetween(away, present.slice(0, 1))],
     isPartial: true,
   },
+};
+
+const RESTARTS: Record<NonNullable<Step["restartAs"]>, (who: readonly string[]) => Fault> = {
+  restart: (who) => ({ f: "kill", who }),
+  "power failure": cutPower,
 };
 
 /** What ends a step. */
@@ -372,7 +378,11 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
   let active: readonly string[] = [];
   const changeTo = (faults: readonly Fault[]): void => {
     const wanted = new Map(faults.map((fault) => [JSON.stringify(fault), fault]));
-    for (const [name, fault] of wanted) if (!active.includes(name)) actions.push(inject(fault));
+    for (const [name, fault] of wanted) {
+      // A fault that starts its nodes by itself may have to wait for those that are away.
+      const limitMs = definitionOf(fault.f).takesAway === "restarting" ? holdMs : undefined;
+      if (!active.includes(name)) actions.push({ ...inject(fault), ...(limitMs && { limitMs }) });
+    }
     for (const name of active) {
       if (!wanted.has(name)) actions.push({ revert: name, limitMs: toMs(START) });
     }
@@ -405,7 +415,7 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     const faults = [...way.faults({ away, present }), ...delays];
     const isHalted = faults.some((fault) => "who" in fault);
     const who = step.restarts.filter((node) => !isHalted || present.includes(node));
-    if (who.length > 0) changeTo([...faults, { f: "kill", who }]);
+    if (who.length > 0) changeTo([...faults, RESTARTS[step.restartAs ?? "restart"](who)]);
     changeTo(faults);
 
     // The first election may end in a tie, so there is time for a second.

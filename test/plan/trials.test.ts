@@ -122,7 +122,11 @@ test("users choose trials by name, and leave some out", () => {
   const choose = (trials: unknown) => listNames(planReference({ nodes: 3, trials })).toSorted();
   expect(choose("leader isolated")).toEqual(["leader isolated"]);
   expect(choose("paused")).toEqual(["leader paused", "one follower paused"]);
-  expect(choose(["all nodes", "not killed"])).toEqual(["all nodes down", "all nodes stopped"]);
+  expect(choose(["all nodes", "not killed"])).toEqual([
+    "all nodes down",
+    "all nodes stopped",
+    "power failure of all nodes",
+  ]);
   expect(choose("not all nodes")).toEqual(
     choose("all").filter((name) => !name.includes("all nodes")),
   );

@@ -17,6 +17,7 @@ import { createServer, type Server } from "node:net";
 import { availableParallelism, freemem, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import { errorMessage, formatList } from "../../../checker/base/text.js";
+import { explainNoExtents } from "../../../nemesis/host/unwritten-data.js";
 import { explainNoDataDisk } from "../../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../../nemesis/host/faketime.js";
 import { describeEnd, findExecutable, runWithin } from "../../../nemesis/host/run-program.js";
@@ -309,7 +310,7 @@ function size(): Found {
 
 function root(isRoot: boolean): Found {
   if (isRoot) return available("yes");
-  const impact = "no power failures; everything else works without root";
+  const impact = "a power failure loses only whole blocks at the ends of files";
   return { status: "missing", detail: "no", impact, install: null };
 }
 
@@ -390,8 +391,12 @@ async function diskFaults(install: string): Promise<Found> {
 }
 
 function powerFailures(install: string): Found {
-  const detail = explainNoDataDisk();
-  if (detail === null) return available("can be simulated on a separate file system");
+  const detail = explainNoExtents();
+  const loss =
+    explainNoDataDisk() === null
+      ? "all that was not synced"
+      : "the blocks that have never reached the disk";
+  if (detail === null) return available(`lose ${loss}`);
   return { status: "missing", detail, impact: LINUX_ONLY["power failures"], install };
 }
 

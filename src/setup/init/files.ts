@@ -23,6 +23,10 @@ ${listSettings(database)
   .map((line) => `#   ${line}\n`)
   .join("")}${ABOUT_TRIALS}`;
 
+const ABOUT_POWER = `  # If it syncs each write before it acknowledges it, this line tests that:
+  # survives: [power-failure]
+`;
+
 const ABOUT_TRIALS = `# To leave trials out of \`kvtest ci\`, add to run: trials: [all, not all nodes]. \`npx kvtest ci --list\` names them.
 `;
 
@@ -150,7 +154,7 @@ export function formatOwnSuite(
   return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs all trials. After a change: \`npx kvtest doctor\`.
 # All fields: reference/fields.md of the guide, which \`npx kvtest --help\` locates.
 database:
-${lines.map((line) => `  ${line}\n`).join("")}
+${lines.map((line) => `  ${line}\n`).join("")}${learned.survives === undefined ? ABOUT_POWER : ""}
 # Options of \`kvtest run\`, for all commands. rate: operations per second. timeout: how long a client waits for a reply.
 run: ${formatFlow(run)}
 ${ABOUT_TRIALS}`;
