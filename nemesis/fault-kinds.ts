@@ -20,6 +20,7 @@ export const BUILT_IN_KINDS = [
   "remove",
   "add",
   "promote",
+  "upgrade",
 ] as const;
 
 /** A kind of fault that users need not write. */

@@ -26,6 +26,8 @@ export interface FaultLimits {
   readonly signals?: readonly Signal[];
   readonly diskFailures?: readonly DiskFailure["kind"][];
   readonly damages?: readonly Damage["kind"][];
+  /** Whether a node may go back to the previous version. Default: true. */
+  readonly allowsDowngrade?: boolean;
   /** The names of the actions of operators. Default: none. */
   readonly actions?: readonly string[];
   /** Those that have an undo. Until then, their node counts as lost. Default: none. */

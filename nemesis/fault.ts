@@ -19,6 +19,7 @@ import { PAUSE } from "./faults/pause.js";
 import { PROMOTE } from "./faults/promote.js";
 import { CRASH_LOOP, ROLLING } from "./faults/restarts.js";
 import { STARVE } from "./faults/starve.js";
+import { UPGRADE } from "./faults/upgrade.js";
 import { type Param, type Values, MILLISECONDS, oneOf } from "./schedule/fault-params.js";
 import { listCutLinks } from "./schedule/grudge.js";
 import { isClient, type LinkName } from "./system.js";
@@ -42,6 +43,7 @@ const DEFINITIONS = {
   remove: REMOVE,
   add: ADD,
   promote: PROMOTE,
+  upgrade: UPGRADE,
   action: ACTION,
 } satisfies { readonly [kind in FaultKind]: object };
 

@@ -66,6 +66,9 @@ export interface PacketEffects {
   readonly reorder?: number;
 }
 
+export const VERSIONS = ["previous", "new"] as const;
+export type Version = (typeof VERSIONS)[number];
+
 /** One node. */
 export interface Target {
   readonly name: NodeName;
@@ -79,6 +82,10 @@ export interface Target {
    * A later call with the same `reason` replaces that period.
    */
   allowExit?(reason: string, forMs: number): void;
+  /** Chooses the version of the program for all later starts. */
+  setVersion?(version: Version): void;
+  /** The version of the latest start. */
+  startedVersion?(): Version;
   pause?(): Promise<void>;
   resume?(): Promise<void>;
   /** Process state as reported by the operating system; evidence for process faults. */

@@ -19,6 +19,7 @@ export {
   type DatabasePreset,
   defineDatabase,
   type Membership,
+  type PreviousVersion,
   DefiniteError,
   type Promises,
   type Probe,

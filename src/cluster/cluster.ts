@@ -336,6 +336,7 @@ export class Cluster implements TestCluster {
       ...node.processes,
       ...node.hardware.faults,
       ...this.#replaceAfterWipe(node),
+      ...this.#program.versions?.(node.name),
       deleteData: node.hardware.faults.wipe,
       state: () => node.state(),
       kill: () => node.kill(),

@@ -25,7 +25,7 @@ interface ProcessSupportOptions {
   /** The reference store reads its hardware faults from a file. */
   readonly hardware: "reference" | ExternalHardware;
   readonly hasLeader: boolean;
-  /** What the database itself offers: remove, add, promote. */
+  /** What the database itself offers: remove, add, promote, upgrade. */
   readonly more: readonly FaultKind[];
   /** The nodes run from a container image, into which no library can be loaded. */
   readonly hasOwnFiles?: boolean;

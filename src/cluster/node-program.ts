@@ -1,7 +1,7 @@
 /** The interface between a cluster and the program that its nodes run. */
 
 import type { Framing } from "../../nemesis/network/message-faults.js";
-import type { System } from "../../nemesis/index.js";
+import type { System, Target } from "../../nemesis/index.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
 import type { ClusterDefinition, LaunchCommand, NodeSpec, NodeDefinition } from "./launch.js";
 import type { NodeFiles } from "./node-files.js";
@@ -74,6 +74,8 @@ export interface NodeProgram {
    * report it.
    */
   readonly leader: ((up: readonly RunningNode[]) => Promise<string | null>) | null;
+  /** For a program with two versions. */
+  readonly versions?: (node: string) => Pick<Target, "setVersion" | "startedVersion">;
   readonly actions?: System["actions"];
   /** Whether others can join this node, which is ready. Never rejects. Default: always. */
   isJoinable?(node: Endpoint): Promise<boolean>;

@@ -138,6 +138,7 @@ export const faults = {
   wipe: defineFault("wipe", {}),
   remove: defineFault("remove", {}),
   promote: defineFault("promote", {}),
+  upgrade: defineFault("upgrade", {}),
   /** One of the `actions` of the definition. */
   action: (name: string): FaultSource => ({ name }),
 };

@@ -15,7 +15,14 @@ import {
 } from "../core/test-spec.js";
 import { type Trial, estimateDuration } from "../core/trial.js";
 import { requireValue } from "../core/usage-error.js";
-import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
+import {
+  formatValue,
+  readOptions,
+  readSettings,
+  type Given,
+  parseValue,
+  choice,
+} from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { type Workload, listMethods } from "../workload/workload.js";
 import { chooseExpectedChecks } from "./expected-checks.js";
@@ -33,6 +40,7 @@ import {
 import { readPlacement, readDatabaseSettings } from "./placement.js";
 import { withoutFaults, expandAllFaults, chooseFaultsOfPlan } from "./possible-faults.js";
 import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js";
+import { ROLLING_UPGRADE } from "../plan/scripts.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import type { PlanInput } from "../plan/cast.js";
 import { limitTime } from "../plan/written-plan.js";
@@ -73,7 +81,13 @@ export function planTest(
     return expanded.ok ? plan(expanded.value) : expanded;
   }
 
-  const { kinds, set, optional, untested } = chooseFaultsOfPlan(calm.value, replanTest);
+  // With upgrades, clusters begin with the previous version, which other trials are not about.
+  const hasUpgrades = formatValue(trials)
+    .split(/\s*,\s*/)
+    .includes(ROLLING_UPGRADE);
+  const { kinds, set, optional, untested } = chooseFaultsOfPlan(calm.value, replanTest, {
+    hasUpgrades,
+  });
   const whole = plan(mergeOptions({ set }, { ...options, nemesis: kinds.join() || "none" }));
   if (!whole.ok) return whole;
 

@@ -172,12 +172,17 @@ const mergeParams = (faults: readonly PossibleFault[]): PossibleFault["params"] 
  * The kinds of the whole plan: those that every database must survive, the hazards that this one
  * promises to survive, and what its definition offers. `calm` is the test without faults.
  */
-export function chooseFaultsOfPlan(calm: PlannedTest, replan: Replan) {
+export function chooseFaultsOfPlan(
+  calm: PlannedTest,
+  replan: Replan,
+  { hasUpgrades }: { readonly hasUpgrades: boolean },
+) {
   const { survives = [], withoutFaults: excluded = [] } = calm.database.tolerance;
   const { kinds: supported, reasons, optionReasons } = calm.database.support.faults;
   const possible = listPossibleFaults(calm, replan);
   const hazardous: readonly string[] = survives.map((hazard) => HAZARDOUS[hazard].kind);
   const wanted = [...PLANNED_KINDS, ...hazardous, ...(calm.database.support.offered ?? [])];
+  if (hasUpgrades) wanted.push("upgrade");
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
   // A database that promises nothing under faults still gets the faults, so that it does not pass
   // without having had any.

@@ -241,6 +241,10 @@ export const listFaults = (
     .flatMap(({ actions }) => actions.filter((action) => "inject" in action))
     .map(({ as: id, inject: fault, after }) => ({ id, fault, after }));
 
+/** A cluster has the previous version only until its first such trial. */
+export const hasUpgrades = (trial: Trial): boolean =>
+  listFaults([trial]).some(({ fault }) => fault.f === "upgrade");
+
 export const listWaits = ({ actions }: Trial): readonly Wait[] =>
   actions.filter((action) => "until" in action);
 

@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
+import { invalidValue } from "../../checker/base/text.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import type { NodeSpec, LaunchCommand } from "../cluster/launch.js";
 import {
@@ -26,6 +27,7 @@ import {
   ProgramError,
 } from "../cluster/installed-program.js";
 import { hasContainers, resolveLaunchCommand } from "../cluster/node-definition.js";
+import { describePrevious } from "./node-definitions.js";
 
 export interface ChosenPrograms {
   /** The definition, changed so that it starts the chosen programs. */
@@ -51,6 +53,41 @@ const PATH = [
 export async function choosePrograms(
   definition: DatabaseDefinition,
   say: (text: string) => void = () => undefined,
+  context?: string,
+): Promise<ChosenPrograms> {
+  // The new version comes last, so that PATH is its own.
+  const older = definition.attach === undefined ? describePrevious(definition) : null;
+  const previous = older && (await chooseOneVersion(older, say));
+  if (older !== null && previous?.definition === older) requireStartCommand(older, context);
+
+  const chosen = await chooseOneVersion(definition, say, context);
+  if (previous === null) return chosen;
+
+  const start = (node: NodeSpec) => resolveLaunchCommand(previous.definition, node);
+  return {
+    ...chosen,
+    definition: { ...chosen.definition, previous: { ...definition.previous, start } },
+  };
+}
+
+/** Otherwise a mistake would show only when the gate comes to its test of upgrades. */
+function requireStartCommand({ start }: DatabaseDefinition, folder = "."): void {
+  const { command = "", cwd = "." } = typeof start === "object" ? start : {};
+  if (command === "" || command.includes("{")) return;
+
+  const isFound = command.includes("/")
+    ? existsSync(resolve(folder, cwd, command))
+    : findExecutable(command) !== null;
+  if (!isFound) {
+    throw new ProgramError(
+      invalidValue("previous.start", command, "expected a program on PATH, or its path"),
+    );
+  }
+}
+
+async function chooseOneVersion(
+  definition: DatabaseDefinition,
+  say: (text: string) => void,
   context?: string,
 ): Promise<ChosenPrograms> {
   const { bin, image: name, attach } = definition;

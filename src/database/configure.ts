@@ -253,12 +253,13 @@ export function describeDefinitionSupport(
   definition: DatabaseDefinition,
   { nodes, network = "namespaces" }: Pick<ConfiguredDatabase, "nodes" | "network">,
 ): DatabaseSupport {
-  const { attach, leader, membership, clientNodes = nodes } = definition;
+  const { attach, leader, membership, previous, clientNodes = nodes } = definition;
   const { writeNodes = clientNodes } = definition;
   const findsLeaderByWrites = leader === undefined && isLeaderFoundByWrites(definition);
   const hasLeader = leader !== undefined || findsLeaderByWrites;
   const more: FaultKind[] = [];
   if (membership !== undefined && nodes.length > 1) more.push("remove", "add");
+  if (previous !== undefined) more.push("upgrade");
 
   // kvtest cannot delete the data of a node that it has not started.
   const ofOperators = listActions(definition).filter(({ wipe }) => !(wipe && attach));
@@ -288,7 +289,11 @@ export function describeDefinitionSupport(
     operations: listOperations(definition).filter((f) => f !== "dump" || isAddressed(f)),
     transactions: definition.workloads,
     scans: definition.scans,
-    faults: names.length === 0 ? faults : { ...faults, actions: names, undoable },
+    faults: {
+      ...faults,
+      ...(names.length > 0 && { actions: names, undoable }),
+      ...(previous && { allowsDowngrade: previous.allowsDowngrade === true }),
+    },
     // A running cluster may have other users, so it gets only the actions that a test names.
     offered: attach ? [] : [...names, ...more.filter((kind) => kind === "remove")],
     findsLeaderByWrites,

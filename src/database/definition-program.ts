@@ -5,6 +5,7 @@ import { connect } from "node:net";
 import { errorMessage } from "../../checker/base/text.js";
 import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
+import type { Version } from "../../nemesis/system.js";
 import { poll } from "../../nemesis/timeout.js";
 import { ALLOW_MORE_TIME } from "../cluster/explain-not-ready.js";
 import { openExternalHardware } from "../cluster/external-hardware.js";
@@ -29,7 +30,13 @@ import {
 import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import { createTemplateClient } from "./templates/template-client.js";
 import { findTemplates } from "./templates/protocols.js";
-import { listNodes, resolveLaunchCommand, resolveNode } from "../cluster/node-definition.js";
+import {
+  hasContainers,
+  listNodes,
+  resolveLaunchCommand,
+  resolveNode,
+} from "../cluster/node-definition.js";
+import { describePrevious } from "./node-definitions.js";
 import { compileProbes } from "./templates/probe.js";
 import { openSocket, type TlsSettings } from "./tls.js";
 import { toMilliseconds } from "../option.js";
@@ -90,7 +97,9 @@ export function createExternalProgram({
     (resolveNode(database, node).role ?? "replica") === servingRole ? uncheckedTls : undefined;
   // The programs of an image are not trusted, so they do not run as root.
   const withoutRoot =
-    database.closed !== undefined || (database.image !== undefined && database.bin === undefined);
+    database.closed !== undefined ||
+    (database.previous?.image !== undefined && !hasContainers(database)) ||
+    (database.image !== undefined && database.bin === undefined);
 
   /** For each node that has joined again, the members at that time. */
   const joined = new Map<string, readonly string[]>();
@@ -137,13 +146,20 @@ export function createExternalProgram({
   }
 
   /** The parameters of the latest start of each node. */
-  const launched = new Map<string, NodeSpec>();
+  const launched = new Map<string, NodeSpec & { readonly version: Version }>();
+
+  // A cluster that is to be upgraded begins with the previous version.
+  const previous = faultKinds.has("upgrade") ? describePrevious(database) : null;
+  const versions = new Map<string, Version>(
+    nodes.map((name) => [name, previous ? "previous" : "new"]),
+  );
 
   return {
     launch: (spec, earlier) => {
       const node = { ...complete(spec), isRestart: earlier !== null };
-      launched.set(node.name, node);
-      const command = resolveLaunchCommand(database, node);
+      const version = versions.get(node.name)!;
+      launched.set(node.name, { ...node, version });
+      const command = resolveLaunchCommand(version === "new" ? database : previous!, node);
       const { env = {}, args = [] } = command;
       // The node may log these values without their names.
       addSecrets(env);
@@ -210,6 +226,13 @@ export function createExternalProgram({
       boundary,
       findTls,
     }),
+    versions: (name) =>
+      previous === null
+        ? {}
+        : {
+            setVersion: (version) => void versions.set(name, version),
+            startedVersion: () => launched.get(name)!.version,
+          },
     prepare: prepare && (() => runForeignCode(ignoreLaterErrors, () => prepare(addresses()))),
   };
 }

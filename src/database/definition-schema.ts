@@ -95,6 +95,24 @@ const attachFields = {
 export interface AttachConfig extends Parsed<typeof attachFields> {}
 const attachConfig: z.ZodType<AttachConfig> = z.strictObject(attachFields);
 
+const previousFields = {
+  /** What differs from `start` of the new version, such as { command: ./store-1.0 }. */
+  start: commonToNodes.start,
+  /** Its container image. With `compose`, it is that of all replicas. */
+  image: z
+    .string()
+    .regex(/^\w[!-~]*$/, "expected the name of an image")
+    .exactOptional(),
+  /** Whether a node may go back to it while no other has been upgraded. Default: false. */
+  allowsDowngrade: z.boolean().exactOptional(),
+};
+
+/** The version from which the database is upgraded. */
+export interface PreviousVersion extends Parsed<typeof previousFields> {}
+const previous: z.ZodType<PreviousVersion> = z
+  .strictObject(previousFields)
+  .refine(({ start, image }) => (start ?? image) !== undefined, "expected start or image");
+
 export type NamedAddress = Address & { readonly name: string };
 
 const membershipFields = {
@@ -259,6 +277,8 @@ const definitionFields = {
    * shell, a command or request as in `afterStart`, a function, or { do, undo, wipe }.
    */
   actions: actionsSchema.exactOptional(),
+  /** The previous version, for rolling upgrades, such as { image: "store:1.0" }. */
+  previous: previous.exactOptional(),
   /**
    * Whether `transact` has the steps `scan` and `delete`, for the workload `scan`. Default: false.
    */

@@ -22,6 +22,7 @@ export type {
   DatabaseDefinition,
   Membership,
   NamedAddress,
+  PreviousVersion,
   Promises,
 } from "./definition-schema.js";
 export type { HardwareFaultConfig, Probe } from "../cluster/launch.js";

@@ -319,6 +319,29 @@ function addServices(
   }
 }
 
+/** The definition that starts the replicas with the previous version. Null if it names none. */
+export function describePrevious({
+  previous,
+  ...definition
+}: DatabaseDefinition): DatabaseDefinition | null {
+  if (previous === undefined) return null;
+
+  const { start, image } = previous;
+  const replicas = listNodes(definition, "replica").map((name) => {
+    const node = mergeNodes(resolveNode(definition, name), { ...(start && { start }) });
+    // Nothing may stand in for this image, or the new version would be upgraded to itself.
+    const ofImage = node.container &&
+      image && { volumes: node.container.volumes, image, programs: "image" as const };
+    return [name, { ...node, container: ofImage || node.container }] as const;
+  });
+  return {
+    ...definition,
+    start: mergeNodes({ start: definition.start }, { start }).start,
+    nodes: definition.nodes && { ...definition.nodes, ...Object.fromEntries(replicas) },
+    ...(image !== undefined && !hasContainers(definition) && { image, bin: undefined }),
+  };
+}
+
 /** Whether the nodes with these names cannot share the network of this machine. */
 export function needsNamespaces(definition: DatabaseDefinition, names: readonly string[]): boolean {
   const ports = names.flatMap((name) => resolveNode(definition, name).port ?? []);
@@ -381,6 +404,9 @@ export function findNodeProblems(
       checkPlaceholders(field, toLaunchTemplate(step, start));
       if ("to" in step && step.to !== ANY_NODE) requireNode(`${field}.to`, step.to ?? node.name);
     }
+
+    const previousStart = definition.previous?.start;
+    if (typeof previousStart === "object") checkPlaceholders("previous.start", previousStart);
 
     if (typeof start === "function" || definition.attach !== undefined) continue;
     if (start?.command === undefined && container === undefined) {

@@ -14,6 +14,7 @@ import { fieldsOf, readRunRecord, type RecordedTrial } from "../../checker/run/r
 import type { Sentence } from "../../checker/sentence.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import { Encoding } from "../core/encoding.js";
+import type { TestSpec } from "../core/test-spec.js";
 import { groupCuts } from "./cuts.js";
 import {
   formatDuration,
@@ -30,7 +31,7 @@ export interface StoryStep {
   readonly time: number;
   /** All faults of the step. Those of the step before have ended, unless they are named again. */
   readonly faults: Sentence;
-  /** Counts the writes that are no part of the proof. It may be empty. */
+  /** Names versions that have changed, and counts the writes outside of the proof. It may be empty. */
   readonly summary: string;
   readonly events: readonly StoryEvent[];
   /** The number of requests that `events` lacks, because the walk has too many to list. */
@@ -61,7 +62,7 @@ const REQUESTS_MAX = 2000;
 export function listStorySteps(
   occurrence: Placed & Pick<Example, "operations" | "picture" | "span">,
   history: History,
-  keyPrefix?: string,
+  config: TestSpec | null,
 ): readonly StoryStep[] | null {
   const { trial, key, operations: proof, picture, span = occurrence } = occurrence;
   if (trial?.isWalk !== true) return null;
@@ -95,7 +96,7 @@ export function listStorySteps(
     proof,
   );
   // An encoding depends on the first value of each key, so it gets the requests in their order.
-  const encoding = new Encoding(keyPrefix, edgeCases);
+  const encoding = new Encoding(config?.database.keyPrefix, edgeCases);
   const answers = requests.map((op): StoryEvent => {
     const isProof = proof.includes(op.invoked);
     const isLater = (op.completed ?? Infinity) > to;
@@ -124,6 +125,8 @@ export function listStorySteps(
   const events = [...answers, ...notes].toSorted((a, b) => a.index - b.index);
 
   const hasRegisters = requests.every(({ f }) => ["read", "write", "cas"].includes(f));
+  const hasVersions = config?.nemesis.faults.includes("upgrade") === true;
+  const versions = starts.map(({ last }) => (hasVersions ? describeVersions(history, last) : ""));
   return starts.map(({ index, time, last }, step) => {
     const own = events.filter((event) => findStep(event.index) === step);
     const shown = own.filter(
@@ -138,11 +141,12 @@ export function listStorySteps(
         return { kind: "fault", id: fault.id, text } as const;
       });
     const listed = phrases.flatMap((phrase, i) => [phrase, i < phrases.length - 1 ? ", " : "."]);
+    const changed = versions[step] === versions[step - 1] ? "" : versions[step];
     const none = step === 0 ? "No fault." : "All faults end.";
     return {
       time,
       faults: listed.length > 0 ? listed : [none],
-      summary: countWrites(own, hasRegisters ? "write" : "request"),
+      summary: `${changed} ${countWrites(own, hasRegisters ? "write" : "request")}`.trim(),
       events: shown,
       omitted: own.length - shown.length,
     };
@@ -222,11 +226,12 @@ function findStepStarts(
 /** Describes a fault in a few words. `isOver` is set if it ended before any request of its step. */
 function describeState(fault: RecordedFault, nodes: readonly string[], isOver: boolean): string {
   const { kind, done, name } = fault;
-  const { latencyMs, action, damage } = fieldsOf(done);
+  const { latencyMs, action, damage, to } = fieldsOf(done);
   const targets = formatList(readTargets(done).toSorted());
   if (kind === "kill") return `${targets} ${isOver ? "killed and restarted" : "killed"}`;
   if (kind === "pause") return `${targets} paused`;
   if (fieldsOf(damage)["kind"] === "lose-unsynced") return `power failure of ${targets}`;
+  if (kind === "upgrade") return `${targets} ${to === "previous" ? "downgraded" : "upgraded"}`;
   if (action === kind)
     return `${kind} on ${targets}${fault.isEffective === false ? " (without success)" : ""}`;
 
@@ -239,6 +244,25 @@ function describeState(fault: RecordedFault, nodes: readonly string[], isOver: b
   });
   const other = typeof latencyMs === "number" ? `${formatDuration(latencyMs)} delay` : name;
   return (cuts.join(", ") || other) + (isOver ? " briefly" : "");
+}
+
+/** Says which version each node has at an event, in a cluster that began with the previous one. */
+function describeVersions(history: History, at: number): string {
+  const { nodes } = readRunRecord(history)!;
+  const changes = history.faults.filter(
+    ({ f, phase, index }) => f === "upgrade" && phase === "begin" && index <= at,
+  );
+  const isNew = (node: string): boolean =>
+    fieldsOf(changes.findLast(({ value }) => readTargets(value).includes(node))?.value)["to"] ===
+    "new";
+
+  return Object.entries({
+    Previous: nodes.filter((node) => !isNew(node)),
+    New: nodes.filter(isNew),
+  })
+    .filter(([, group]) => group.length > 0)
+    .map(([version, group]) => `${version} version: ${formatList(group)}.`)
+    .join(" ");
 }
 
 /** Lists when messages were held, and when nodes resumed or exited. */

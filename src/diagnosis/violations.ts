@@ -316,7 +316,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const { key, miss, causes, delivery, at } = example;
   const { what, why = [], operations, time, picture, span } = example.show();
   const keyPrefix = config?.database.keyPrefix;
-  const steps = listStorySteps({ ...example, operations, picture, span }, history, keyPrefix);
+  const steps = listStorySteps({ ...example, operations, picture, span }, history, config);
 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;

@@ -10,6 +10,7 @@ import { majorityOf } from "../../checker/base/quorum.js";
 import { LONG_MS, type SituationId } from "../../checker/run/situations.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { completeGrudge, isolate } from "../../nemesis/schedule/grudge.js";
+import type { Version } from "../../nemesis/system.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
 import { type Action, type Trial } from "../core/trial.js";
 import {
@@ -395,6 +396,41 @@ export function listPowerFailures({ nodes, hasRoles, againstKillingAll }: Cast):
       actions: [...BUSY, injectAfterWrite(cutPower(nodes.slice(0, count))), USUAL_LOAD],
     }))
     .toReversed();
+}
+
+/** The name of the trial that upgrades all nodes. A whole plan has it only if it is asked for. */
+export const ROLLING_UPGRADE = "rolling upgrade";
+
+/**
+ * Lets the previous version write a snapshot and a log, and then upgrades one node after the other.
+ * Other nodes may make up for what the new version misreads, but not after a restart of all.
+ */
+export function upgradeEachNode(
+  cast: Cast,
+  {
+    nodes,
+    mayKill,
+    mayGoBack,
+  }: { readonly nodes: readonly string[]; readonly mayKill: boolean; readonly mayGoBack: boolean },
+): Trial {
+  const { writesUntilSnapshot, limitMs, deposedMs, againstKillingAll } = cast;
+  const change = (node: string, to: Version): readonly Action[] => [
+    inject({ f: "upgrade", who: [node], to }),
+    REVERT_ALL,
+    { until: "recovery" },
+    wait(deposedMs),
+  ];
+  return {
+    name: ROLLING_UPGRADE,
+    actions: [
+      { load: { requests: "fill" } },
+      awaitWrites(writesUntilSnapshot, Math.max(limitMs, SLOW_WRITE_MS * writesUntilSnapshot)),
+      USUAL_LOAD,
+      ...(mayGoBack ? [...change(nodes[0]!, "new"), ...change(nodes[0]!, "previous")] : []),
+      ...nodes.flatMap((node) => change(node, "new")),
+      ...(mayKill && !againstKillingAll ? [kill(...nodes), wait(RESTART_MS)] : []),
+    ],
+  };
 }
 
 /** How much longer each call of a slow disk takes. */

@@ -51,6 +51,7 @@ import {
   measureFailover,
   PLANNED_KINDS,
   SCRIPTS,
+  upgradeEachNode,
 } from "./scripts.js";
 import { saveRequests } from "./gate.js";
 import { drawWalk, listWalkKinds, WALKS } from "./walk.js";
@@ -381,9 +382,12 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
     listFaults([trial]).flatMap((fault) => explainUnsupported(supported, fault) ?? [])[0];
 
   const listKind = (kind: string): readonly Candidate[] => {
-    if (supported.actions?.includes(kind)) {
-      const mayKill = nemesis.trials !== undefined && isWanted(input, "kill");
-      return [actOnEachNode(cast, kind, { nodes, mayKill })];
+    const mayKill = nemesis.trials !== undefined && isWanted(input, "kill");
+    if (supported.actions?.includes(kind)) return [actOnEachNode(cast, kind, { nodes, mayKill })];
+    if (kind === "upgrade") {
+      return [
+        upgradeEachNode(cast, { nodes, mayKill, mayGoBack: supported.allowsDowngrade === true }),
+      ];
     }
     if (kind === "damage" && hasPowerFailures(input)) {
       const others = nemesis

@@ -26,7 +26,7 @@ const END_NAMES = [...SERVED_ENDS, ...COUNTED_ENDS];
 /** Latency stretches an election, so that requests and faults arrive within it. */
 export const LATENCIES = { "slow links": 0.005, "very slow links": 0.02 };
 
-const RESTART_NAMES = ["restart", "power failure"] as const;
+const RESTART_NAMES = ["restart", "power failure", "upgrade", "downgrade"] as const;
 
 export const MOMENTS = ["before", "during", "after"] as const;
 

@@ -27,7 +27,7 @@ import {
   withHold,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
-import { addOperations } from "./walk-operations.js";
+import { addOperations, changesVersion } from "./walk-operations.js";
 import { formatWalk, LATENCIES, parseWalk, type Sides, type Step, type Walk } from "./walk-text.js";
 import { createNumbering } from "./written-plan.js";
 
@@ -82,6 +82,8 @@ const WAYS: Record<Step["way"], Way> = {
 const RESTARTS: Record<NonNullable<Step["restartAs"]>, (who: readonly string[]) => Fault> = {
   restart: (who) => ({ f: "kill", who }),
   "power failure": cutPower,
+  upgrade: (who) => ({ f: "upgrade", who }),
+  downgrade: (who) => ({ f: "upgrade", who, to: "previous" }),
 };
 
 /** What ends a step. */
@@ -414,7 +416,9 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       step.latency === 0 ? [] : [slowLinks({ ...cast, nodes }, nodes, toMs(step.latency))];
     const faults = [...way.faults({ away, present }), ...delays];
     const isHalted = faults.some((fault) => "who" in fault);
-    const who = step.restarts.filter((node) => !isHalted || present.includes(node));
+    const who = step.restarts.filter(
+      (node) => !isHalted || present.includes(node) || changesVersion(step),
+    );
     if (who.length > 0) changeTo([...faults, RESTARTS[step.restartAs ?? "restart"](who)]);
     changeTo(faults);
 

@@ -65,6 +65,7 @@ const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
   [{ f: "remove", who }, "n1 and n2 removed from the cluster"],
   [{ f: "add", who }, "n1 and n2 added to the cluster"],
   [{ f: "promote", who }, "n1 and n2 promoted to leader"],
+  [{ f: "upgrade", who }, "n1 and n2 restarted with the new version"],
   [{ f: "action", name: "compact", who }, "compact on n1 and n2"],
 ];
 

@@ -135,6 +135,7 @@ const TYPES = {
   Requests: "HttpRequest",
   TLS: "TlsSettings",
   Promises: "Promises",
+  "Previous version": "PreviousVersion",
   Hardware: "HardwareFaultConfig",
   Client: "DatabaseClient",
 };

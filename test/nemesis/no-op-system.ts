@@ -14,6 +14,7 @@ const zero = (): Promise<number> => Promise.resolve(0);
 const createNoOpTarget = (name: string): Target => ({
   name,
   kill: nothing,
+  setVersion: () => undefined,
   terminate: nothing,
   start: nothing,
   pause: nothing,
@@ -46,6 +47,7 @@ export const FAULTS: readonly Fault[] = [
   { f: "remove", who },
   { f: "add", who: ["n3"] },
   { f: "promote", who },
+  { f: "upgrade", who },
   { f: "action", name: "nothing", who },
 ];
 

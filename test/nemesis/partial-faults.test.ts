@@ -35,6 +35,8 @@ function createSystem(affected: readonly string[], allowed: string[] = []): Syst
       diskHits: async () => node.count,
       damage: async () => ({ description: "changed", restore: async () => undefined }),
       wipe: async () => 1,
+      setVersion: () => void node.count++,
+      startedVersion: () => (node.count > 0 ? "new" : "previous"),
     };
   };
   return {

@@ -17,6 +17,7 @@ import {
   dropRepeated,
   estimateDuration,
   hasLoad,
+  hasUpgrades,
   listSharedTrials,
   type Measured,
   NO_FAULT,
@@ -388,7 +389,7 @@ class SharedTest {
 
   /** Returns undefined if the cluster is to end. */
   #choose(cluster: Cluster, plan: Arranged): Trial | undefined {
-    if (cluster.trials.some(fills)) return undefined;
+    if (cluster.trials.some((trial) => fills(trial) || hasUpgrades(trial))) return undefined;
 
     const { open } = this.#queue;
     const others = this.clusters.filter((one) => one !== cluster && isActive(one));
@@ -473,7 +474,15 @@ class SharedTest {
     observer?.note?.(
       "The trials without a verdict run again on a single cluster. --jobs 1 does that from the start.",
     );
-    return [...valid, await this.#runCluster(this.#addCluster())];
+
+    // Each trial with upgrades takes a cluster of its own.
+    const counted = [...valid];
+    let last: Cluster;
+    do {
+      last = await this.#runCluster(this.#addCluster());
+      counted.push(last);
+    } while (isValid(last) && this.#queue.open.some(hasUpgrades));
+    return counted;
   }
 
   /**

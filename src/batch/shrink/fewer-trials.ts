@@ -5,6 +5,7 @@ import { findStatedFailover } from "../../core/database.js";
 import type { Action, Trial } from "../../core/trial.js";
 import type { PlanInput } from "../../plan/cast.js";
 import { buildWalk, findStep, readWalk } from "../../plan/walk.js";
+import { changesVersion } from "../../plan/walk-operations.js";
 import type { Step, Walk } from "../../plan/walk-text.js";
 import { createNumbering } from "../../plan/written-plan.js";
 
@@ -45,11 +46,14 @@ export const changeWalks = (
 
 /**
  * A walk mostly needs a certain node to lead, and its steps cost little beside the start of a
- * cluster. So a single walk is repeated for each node, unless the leader is fixed.
+ * cluster. So a single walk is repeated for each node, unless the leader is fixed or the walk
+ * changes versions, which it can do only once.
  */
 export function giveEachNodeTurn(series: Series, input: PlanInput): Series {
   const isForEachNode = series.length === 1 && findStatedFailover(input.database)?.ms !== null;
-  return changeWalks(series, input, () => ({ isForEachNode }));
+  return changeWalks(series, input, ({ steps }) => ({
+    isForEachNode: isForEachNode && !steps.some(changesVersion),
+  }));
 }
 
 /** Splits walks into steps, and scripts wherever they wait for a recovery from their faults. */

@@ -10,7 +10,13 @@ import { type Failover, readRunRecord } from "../../../checker/run/run-record.js
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import type { RunObserver } from "../../core/observer.js";
 import type { TestSpec } from "../../core/test-spec.js";
-import { type Trial, estimateDuration, hasLoad, listFaults } from "../../core/trial.js";
+import {
+  type Trial,
+  estimateDuration,
+  hasLoad,
+  hasUpgrades,
+  listFaults,
+} from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
 import { writeJson } from "../../directory/create-run.js";
 import { RUN_FILES } from "../../directory/files.js";
@@ -108,7 +114,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
       kept: { out, command },
       // Some defects show only on a new cluster, so no cluster runs more trials than it took to show
       // the violation. Reruns of a walk on one cluster would depend on each other through its leader.
-      trialsPerCluster: failing.isWalk ? undefined : trials.length,
+      trialsPerCluster: failing.isWalk || trials.some(hasUpgrades) ? undefined : trials.length,
       onRerun(rerun, series) {
         if (rerun.result !== "passed" && !kept.some((earlier) => isAlike(earlier, rerun))) {
           kept.push(rerun);

@@ -40,6 +40,7 @@ test("a kind is supported if every node can apply and undo it", () => {
         "damage",
         "wipe",
         "terminate",
+        "setVersion",
       ]),
     ],
     network: {

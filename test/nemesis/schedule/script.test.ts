@@ -123,6 +123,7 @@ at 0s wipe n1 for 1s
 at 0s remove leader for 1s
 at 0s add n4 for 1s
 at 0s promote n2
+at 0s upgrade n1 to=previous for 1s
 at 0s action compact n1 for 1s
 `;
   const faults = faultsOf(read(script)).map(({ fault }) => fault);
@@ -161,6 +162,7 @@ at 0s action compact n1 for 1s
     { who: "leader" },
     { who: ["n4"] },
     { who: ["n2"] },
+    { f: "upgrade", to: "previous" },
     { f: "action", name: "compact", who: ["n1"] },
   ]);
 });
@@ -204,7 +206,7 @@ at 1s starve n1 share=3 for 1s`),
     [
       "1: n9: expected some of n1, n2, n3",
       "2: invalid time "soon" (expected a duration such as 2s, 500ms or 1m)",
-      "4: unknown fault "explode" (expected one of partition, isolate, cut, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, maintenance, custom, heal)",
+      "4: unknown fault "explode" (expected one of partition, isolate, cut, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, action, heal)",
       "4: latency=fast: expected a time such as 50ms or 2s",
       "5: unknown parameter "colour" (expected signal)",
       "5: "heal" has no effect: no such fault is active then",
