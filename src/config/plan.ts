@@ -85,7 +85,7 @@ export function planTest(
   const hasUpgrades = formatValue(trials)
     .split(/\s*,\s*/)
     .includes(ROLLING_UPGRADE);
-  const { kinds, set, optional, untested } = chooseFaultsOfPlan(calm.value, replanTest, {
+  const { kinds, set, untested } = chooseFaultsOfPlan(calm.value, replanTest, {
     hasUpgrades,
   });
   const whole = plan(mergeOptions({ set }, { ...options, nemesis: kinds.join() || "none" }));
@@ -97,7 +97,7 @@ export function planTest(
     value: {
       ...whole.value,
       loaded,
-      test: { ...test, nemesis: { ...test.nemesis, optional, omitted: untested } },
+      test: { ...test, nemesis: { ...test.nemesis, omitted: untested } },
     },
   };
 }

@@ -222,11 +222,9 @@ export function chooseFaultsOfPlan(
     })),
   ].filter((remark): remark is Remark => remark.why !== null);
 
-  const optional = chosen.filter(({ kind }) => hazardous.includes(kind));
   return {
     kinds: chosen.map(({ kind }) => kind),
-    set: mergeParams(optional),
-    optional: optional.map(({ kind }) => kind),
+    set: mergeParams(chosen.filter(({ kind }) => hazardous.includes(kind))),
     untested,
   };
 }

@@ -11,6 +11,7 @@ import type { SuiteTestReference } from "../core/test-spec.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
+import { planFurtherTests } from "./further-tests.js";
 import { loadDatabase, addParts, isSingleTest } from "./load.js";
 import type { PlannedTest, Origin, LoadedTest } from "./loaded-test.js";
 import { type Expect, mergeOptions, omit, PLAN_OPTIONS } from "./options.js";
@@ -153,7 +154,20 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
     };
   });
   if (problems.length > 0) throw new UsageError(`invalid suite ${file}:`, problems);
-  return { file, tests: planned };
+  return { file, tests: planned.flatMap(addFurtherTests) };
+}
+
+function addFurtherTests(test: SuiteTest): readonly SuiteTest[] {
+  const further = test.expected === "valid" ? planFurtherTests(test.planned) : [];
+  return [
+    test,
+    ...further.map(({ name, planned }) => ({
+      ...test,
+      name: `${test.name}: ${name}`,
+      planned,
+      expect: planned.test.expectedChecks,
+    })),
+  ];
 }
 
 /**

@@ -139,7 +139,7 @@ export interface DatabaseSupport {
    */
   readonly hasWeakCas?: boolean;
   readonly faults: FaultSupport;
-  /** The actions and kinds of faults that the definition adds to the whole plan. Default: none. */
+  /** The actions and kinds of faults that a definition adds to the whole plan. Absent without one. */
   readonly offered?: readonly string[];
   /**
    * The node that always leads. It is absent if the database has no leader, or elects its leader.

@@ -74,9 +74,10 @@ test("a suite without tests keeps all its trials, and the new test runs often, w
   const planned = await planWithSuite("database: etcd", { trials: "leader down" });
   const tests = await load(["database: etcd", ...(await write(planned))!.lines].join("\n"));
 
-  expect(tests[1]!.isSeeded).toBe(false);
+  expect(tests.at(-1)!.isSeeded).toBe(false);
   expect(tests.map(({ name, runs }) => [name, runs])).toEqual([
     ["all trials", 1],
+    ...["list-append", "scan", "watch", "lock"].map((name) => [`all trials: ${name}`, 1]),
     ["leader down: data was lost", 5],
   ]);
 });
@@ -120,7 +121,7 @@ tests:
 
 test("a walk keeps its actions, which another seed would draw differently", async () => {
   const planned = await planWithSuite("database: etcd", { trials: "walk" });
-  const [, kept] = await load(["database: etcd", ...(await write(planned))!.lines].join("\n"));
+  const kept = (await load(["database: etcd", ...(await write(planned))!.lines].join("\n"))).at(-1);
 
   expect(kept!.planned.written).toEqual(createPlan(planned).known.slice(-1).map(createNumbering()));
   expect(kept!.planned.test.nemesis.script).toMatch(/^walk with waits of/);

@@ -343,7 +343,9 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
     !planned.database.writeSchedule;
   const missed =
     verdict.status === "valid"
-      ? describeMissed(listMissed(reached)) || (needsEffects ? describeIdleKinds(runs) : "")
+      ? describeMissed(listMissed(reached)) ||
+        (needsEffects ? describeIdleKinds(runs) : "") ||
+        describeUntestedPromises(planned)
       : "";
   const status = missed === "" ? verdict.status : "unknown";
 
@@ -384,6 +386,16 @@ function describeIdleKinds(runs: readonly RunResult[]): string {
       !optional.includes(f ?? "") && faults.every((one) => one.f !== f || one.effective === false),
   );
   return idle === undefined ? "" : `No ${idle.f} had an effect (${idle.evidence}).`;
+}
+
+/** A test of all trials must have each fault that the user's definition says the database survives. */
+function describeUntestedPromises({ test, database }: PlannedTest): string {
+  const { omitted = [], trials = [] } = test.nemesis;
+  const untested = omitted.find(({ what }) =>
+    database.tolerance.survives?.some((one) => one === what),
+  );
+  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) return "";
+  return `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
 }
 
 /** Returns null if no trial is to blame, as when a limit of the whole run was missed. */
