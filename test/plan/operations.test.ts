@@ -1,0 +1,133 @@
+/** What plans make of the actions, the versions and the client of a definition. */
+
+import { expect, test } from "vitest";
+import { createPlan } from "../../src/config/choose-plan.js";
+import { loadSuite } from "../../src/config/suite.js";
+import { listFaults, type Trial } from "../../src/core/trial.js";
+import { buildWalk, readWalk } from "../../src/plan/walk.js";
+import { project } from "../cli/suite-project.js";
+import { hideFolders } from "../wording.js";
+
+const ACTIONS = { compact: "true", replace: { do: "true", undo: "true", wipe: true } };
+
+async function load(fields: object, run = {}) {
+  const database = {
+    name: "store",
+    start: { command: "node" },
+    client: { command: "node" },
+    failover: "1s",
+    ...fields,
+  };
+  return (await loadSuite(project(JSON.stringify({ database, run })), 1)).tests;
+}
+
+async function drawWalks(fields: object) {
+  const { planned } = (await load(fields)).at(-1)!;
+  const { drawWalk } = createPlan(planned).arrange!({ leader: null });
+  return { planned, walks: Array.from({ length: 30 }, (_, number) => drawWalk(number)) };
+}
+
+test("a gate has a trial for each action, and a test for upgrades and each further kind of request", async () => {
+  const client = { command: "node", operations: ["read", "write", "transact", "watch"] };
+  const tests = await load({ client, actions: ACTIONS, previous: { start: { command: "sh" } } });
+  expect(
+    tests.map(({ planned: { test } }) => [
+      test.workload.name,
+      test.nemesis.faults.includes("upgrade"),
+    ]),
+  ).toEqual([
+    ["unique-register", false],
+    ["unique-register", true],
+    ["list-append", false],
+    ["watch", false],
+  ]);
+  expect(createPlan(tests[0]!.planned).known.map(({ name }) => name)).toEqual(
+    expect.arrayContaining(["compact", "replace"]),
+  );
+
+  expect(await load({ client }, { workload: "register" })).toHaveLength(1);
+  expect(await load({ client, promises: { transactions: null, watch: false } })).toHaveLength(1);
+});
+
+test("walks have each action before, during and after outages, and their lines give the same walk", async () => {
+  const { planned, walks } = await drawWalks({
+    actions: ACTIONS,
+    previous: { image: "old", allowsDowngrade: true },
+  });
+  const steps = walks.flatMap((walk) => readWalk(walk, planned)!.steps);
+  expect(
+    new Set(steps.flatMap(({ action }) => (action ? action.name + action.when : []))).size,
+  ).toBe(6);
+  for (const walk of walks) expect(buildWalk(planned, readWalk(walk, planned)!)).toEqual(walk);
+});
+
+test("a member is removed only while it is away, and is back before the next step", async () => {
+  const { planned, walks } = await drawWalks({ actions: { replace: ACTIONS.replace } });
+  for (const walk of walks) {
+    for (const { action, away } of readWalk(walk, planned)!.steps)
+      if (action) expect(away).toEqual([action.node]);
+
+    const active = new Set<string>();
+    for (const action of walk.actions) {
+      if ("inject" in action) active.add(action.as);
+      if (!("revert" in action)) continue;
+
+      active.delete(action.revert);
+      if (action.revert.includes("replace"))
+        expect([active.size, action.limitMs]).toEqual([0, undefined]);
+    }
+  }
+});
+
+test.each([false, true])(
+  "each walk upgrades all nodes, and goes back only if allowed (%s)",
+  async (allowsDowngrade) => {
+    const { walks } = await drawWalks({ previous: { image: "old", allowsDowngrade } });
+    const listChanges = (walk: Trial) =>
+      listFaults([walk])
+        .map(({ fault }) => fault)
+        .filter((fault) => fault.f === "upgrade");
+
+    for (const walk of walks)
+      expect(
+        listChanges(walk)
+          .slice(-3)
+          .flatMap(({ who }) => who)
+          .toSorted(),
+      ).toEqual(["n1", "n2", "n3"]);
+    expect(walks.flatMap(listChanges).some(({ to }) => to === "previous")).toBe(allowsDowngrade);
+  },
+);
+
+test("mistakes in actions and versions are refused", async () => {
+  const mistakes = [
+    { actions: { compact: "ctl {hots}" } },
+    { actions: { compact: { path: "/compact", to: "n9" } } },
+    { actions: { kill: "true" } },
+    { actions: { replace: { do: "true", wipe: true } } },
+    { previous: { start: { args: ["{prot}"] } } },
+    { previous: {} },
+  ];
+  const messages = mistakes.map((fields) =>
+    load(fields).then(
+      () => expect.unreachable(),
+      ({ message }: Error) => hideFolders(message),
+    ),
+  );
+  expect(await Promise.all(messages)).toMatchInlineSnapshot(`
+    [
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: run: actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: run: invalid value for actions.compact.to: "n9" (expected one of n1, n2, n3)",
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: database.actions.kill: expected a name such as move-leader, and none of partition, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, action, all, none, walk",
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: database.actions.replace: expected a line of shell, { command, args }, a request such as { path: /compact }, a function, or { do, undo, wipe } with two of these",
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: run: previous.start: unknown placeholder {prot} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: database.previous: expected start or image",
+    ]
+  `);
+});

@@ -1,0 +1,56 @@
+// A store for the actions of operators: node operated-store.mjs HOST PORT DIRECTORY NAME PRIMARY
+// n1 keeps a log, and the other nodes pass all requests on to it. POST /compact rewrites the log.
+// VERSION=1 calls the field of a value "v". BUG switches a defect on.
+
+import * as fs from "node:fs";
+import { createServer } from "node:http";
+import { text } from "node:stream/consumers";
+
+const [host, port, directory, name, primary] = process.argv.slice(2);
+const { BUG, VERSION } = process.env;
+const file = `${directory}/log`;
+const values = new Map();
+
+const format = ([key, value]) =>
+  `${JSON.stringify({ key, [VERSION === "1" ? "v" : "value"]: value })}\n`;
+
+function rewrite(entries) {
+  fs.writeFileSync(`${file}.new`, entries.map(format).join(""), { flush: true });
+  fs.renameSync(`${file}.new`, file);
+}
+
+for (const line of fs
+  .readFileSync(file, { encoding: "utf8", flag: "a+" })
+  .split("\n")
+  .slice(0, -1)) {
+  const { key, v, value = v } = JSON.parse(line);
+  const isIgnored = BUG === "ignores-old-format" && VERSION !== "1" && v !== undefined;
+  if (!isIgnored) values.set(key, value);
+}
+rewrite([...values]);
+
+async function handle(method, path, body) {
+  if (name !== "n1") {
+    const request = { method, body: body || undefined, signal: AbortSignal.timeout(1000) };
+    const response = await fetch(`http://${primary}${path}`, request);
+    return [response.status, await response.text()];
+  }
+  if (method === "GET") return values.has(path) ? [200, values.get(path)] : [404, "no such key"];
+
+  if (method === "PUT") {
+    fs.appendFileSync(file, format([path, body]), { flush: BUG !== "never-syncs" });
+    values.set(path, body);
+  } else if (path === "/compact") {
+    rewrite(BUG === "compacts-to-nothing" ? [] : [...values]);
+  } else {
+    return [404, "no such action"];
+  }
+  return [200, "ok"];
+}
+
+createServer((request, response) => {
+  void text(request)
+    .then((body) => handle(request.method, request.url, body))
+    .catch(() => [503, "no answer from n1"])
+    .then(([status, body]) => response.writeHead(status).end(body));
+}).listen(Number(port), host);

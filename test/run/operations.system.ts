@@ -1,0 +1,90 @@
+/** Actions, upgrades and power failures on real processes, as an ordinary user. */
+
+import { copyFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { dropProgress, freshDir, isInvalid, repeatUntil } from "../cli/kvtest.js";
+import { kvtestAsUser } from "../cli/ordinary-user.js";
+
+const ACTIONS = { actions: { compact: { path: "/compact" } } };
+const PREVIOUS = { previous: { start: { env: { VERSION: "1" } } }, writesUntilSnapshot: 100 };
+
+function runGate(fields: object, run: object, bug = "") {
+  const dir = freshDir();
+  copyFileSync(join(import.meta.dirname, "operated-store.mjs"), join(dir, "store.mjs"));
+  const args = ["store.mjs", "{host}", "{port}", "{data}", "{name}", "{n1.host}:{n1.port}"];
+  const database = {
+    name: "store",
+    start: { command: "node", args, env: { BUG: bug } },
+    http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } },
+    failover: "never",
+    edgeCases: [],
+    ...fields,
+  };
+  const suite = { database, run: { nodes: 2, rate: 100, timeout: "2s", ...run } };
+  writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
+  return kvtestAsUser(["ci", "--quiet", "--fail-fast", "--jobs", "1"], dir);
+}
+
+test.each([
+  ["compact", "compacts-to-nothing", ACTIONS],
+  ["rolling upgrade", "ignores-old-format", PREVIOUS],
+  ["power failure of all nodes", "never-syncs", { survives: ["power-failure"] }],
+])(
+  "the trial %s fails a store that %s, and passes its correct twin",
+  async (trials, bug, fields) => {
+    const correct = await runGate(fields, { trials });
+    expect(correct.exitCode, correct.stdout + correct.stderr).toBe(0);
+
+    // The end of another test's sandbox syncs the whole file system.
+    const broken = await repeatUntil(isInvalid, async () => runGate(fields, { trials }, bug), 1);
+    expect(broken.exitCode).toBe(1);
+  },
+);
+
+test("the story of a walk names its actions and the version of each node", async () => {
+  const faults = [
+    "walk with waits of 3000ms",
+    "n2 cut off, compact on n1 during that, until write at n1",
+    "n2 paused, upgrade n1, until read at n1, 6 reads",
+  ].join("; ");
+  const { exitCode, stdout } = await runGate(
+    { ...ACTIONS, ...PREVIOUS },
+    { faults },
+    "ignores-old-format",
+  );
+  expect(exitCode, stdout).toBe(1);
+  expect(stdout.replaceAll(/\s+/g, " ")).toMatch(
+    /version: n1 and n2\..*compact on n1.*n1 upgraded.*version: n1\./,
+  );
+});
+
+test("an action that never succeeds is no pass", async () => {
+  const { exitCode, stdout } = await runGate(
+    { actions: { compact: { path: "/compcat" } } },
+    { trials: "compact" },
+  );
+  expect([exitCode, stdout]).toEqual([2, expect.stringContaining("/compcat")]);
+});
+
+test("a promise that was not tested is no pass", async () => {
+  const fields = { survives: ["clock"], withoutFaults: ["partition", "kill", "pause", "delay"] };
+  const { exitCode, stdout } = await runGate(fields, {});
+  expect([exitCode, stdout]).toEqual([2, expect.stringContaining("hardware.clock")]);
+});
+
+test("a program that does not exist is refused before anything starts", async () => {
+  const results = [
+    await runGate({ actions: { compact: "X=1 storectl compact {host}" } }, {}),
+    await runGate({ previous: { start: { command: "./store-1" } } }, {}),
+  ];
+  expect(results.map(({ exitCode }) => exitCode)).toEqual([254, 254]);
+  expect(results.map(({ stderr }) => dropProgress(stderr))).toMatchInlineSnapshot(`
+    [
+      "kvtest: this machine cannot run the test:
+      invalid value for actions.compact: "storectl" (expected a program on the PATH of this machine, or the path of an executable file)",
+      "kvtest: this machine cannot run the test:
+      invalid value for previous.start: "./store-1" (expected a program on PATH, or its path)",
+    ]
+  `);
+});
