@@ -54,10 +54,10 @@ test("if a worker dies, its run fails, and another worker continues with the nex
       (found) => found.length === 1,
     );
     process.kill(pid, "SIGKILL");
-    expect(await lost).toMatchObject({
-      result: null,
-      error: "the process of the run ended without a result (SIGKILL)",
-    });
+    expect((await lost)?.result).toBeNull();
+    expect((await lost)?.error).toMatchInlineSnapshot(
+      `"the process of the run ended without a result (SIGKILL)"`,
+    );
     expect(await runner.evaluate(job(2), "outcome")).toMatchObject({
       result: expect.any(Object),
       error: null,

@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, listProcesses } from "./kvtest.js";
+import { linesWith } from "../wording.js";
 
 /**
  * An in-memory register store, and a client that throws in a socket callback instead of completing
@@ -56,8 +57,10 @@ test("an exception in a callback of a client library makes its operation indefin
   const { exitCode, stdout, stderr } = await kvtest(["ci", "kvtest.config.mjs"], dir);
   expect(stdout + stderr).toContain("1 passed");
   expect(exitCode).toBe(0);
-  expect(stderr).toContain(
-    "uncaught exception in the client library, client of n1 replaced: bug in a callback",
+  expect(
+    linesWith(stderr, "bug in a callback").split("\n")[0]!.replace(/n\d/, "n#"),
+  ).toMatchInlineSnapshot(
+    `"kvtest: uncaught exception in the client library, client of n# replaced: bug in a callback"`,
   );
   const lines = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").trim().split("\n");
   // The exception may also hit a probe, which is not an operation of the history.
@@ -69,7 +72,7 @@ test("an exception in a callback of a client library makes its operation indefin
   for (const completion of thrown) {
     expect(completion).toMatchObject({
       type: "info",
-      error: "error: uncaught exception in the client library: bug in a callback",
+      error: expect.stringMatching(/^error: .*: bug in a callback$/),
     });
   }
   expect(listProcesses(dir)).toEqual([]);

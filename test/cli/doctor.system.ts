@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { installCommand, detectPackageManager } from "../../src/cluster/packages.js";
 import type { EnvironmentCheck } from "../../src/setup/doctor/check-environment.js";
 import { freshDir, program } from "./kvtest.js";
+import { hideFolders, hideNumbers, linesWith } from "../wording.js";
 
 interface DoctorReport {
   readonly healthy: boolean;
@@ -46,9 +47,15 @@ test("the doctor succeeds on this machine, and prints what it measured", async (
   });
   expect(exitCode, stdout).toBe(0);
   expect(stdout).toMatch(/^ok +Node\.js +v\d+/m);
-  expect(stdout).toMatch(/^ok +ports +100 at once on 127\.0\.0\.1/m);
-  expect(stdout).toMatch(/^ok +disk +\d.* GB free here; a sync takes \d+\.\d\d ms/m);
-  expect(stdout).toContain("kvtest run works on this machine.");
+  expect(hideNumbers(linesWith(stdout, "127.0.0.1"))).toMatchInlineSnapshot(
+    `"ok        ports               # at once on #, of # to #"`,
+  );
+  expect(hideNumbers(linesWith(stdout, " ms"))).toMatchInlineSnapshot(
+    `"ok        disk                # GB free here; a sync takes # ms, at most # ms"`,
+  );
+  expect(linesWith(stdout, "kvtest run")).toMatchInlineSnapshot(
+    `"kvtest run works on this machine."`,
+  );
 });
 
 test("a missing program is reported with its consequences and the command that installs it", async () => {
@@ -88,15 +95,17 @@ test("an installed program that does not work is reported as broken", async () =
   // Tests of etcd and Redis also need network namespaces, which may be missing on this machine.
   expect(getFinding(report, "etcd").detail).toMatch(/^etcd Version: 3\.5\.0/);
   expect(getFinding(report, "redis").status).toBe("broken");
-  expect(getFinding(report, "redis").detail).toMatch(/^does not run: cannot open shared object/);
+  expect(getFinding(report, "redis").detail.split(";")[0]).toMatchInlineSnapshot(
+    `"does not run: cannot open shared object"`,
+  );
   expect(getFinding(report, "libfaketime")).toMatchObject({
     status: "broken",
     detail: expect.stringContaining("the clock stayed in 20") as never,
   });
-  expect(getFinding(report, "disk faults")).toMatchObject({
-    status: "broken",
-    detail: expect.stringMatching(/require ptrace, which is denied.*SYS_PTRACE/) as never,
-  });
+  expect(getFinding(report, "disk faults").status).toBe("broken");
+  expect(getFinding(report, "disk faults").detail).toMatchInlineSnapshot(
+    `"disk faults require ptrace, which is denied (strace: ptrace(PTRACE_TRACEME, ...): Operation not permitted); allow it with sysctl kernel.yama.ptrace_scope=0, or in a container with --cap-add SYS_PTRACE"`,
+  );
   expect(getFinding(report, "Chromium")).toMatchObject({ status: "ok", detail: "Chromium 1.2.3" });
 });
 
@@ -114,11 +123,10 @@ test("on macOS, features that require Linux are reported without an install comm
       "downloads in builds",
     ].map((name) => [name, "missing", null]),
   );
-  expect(getFinding(report, "etcd")).toMatchObject({
-    status: "broken",
-    detail: "etcd Version: 3.5.0; namespaces require Linux",
-    install: null,
-  });
+  expect(getFinding(report, "etcd")).toMatchObject({ status: "broken", install: null });
+  expect(getFinding(report, "etcd").detail).toMatchInlineSnapshot(
+    `"etcd Version: 3.5.0; namespaces require Linux"`,
+  );
 });
 
 test("a program that hangs does not hang the doctor", async () => {
@@ -185,10 +193,11 @@ test("--db-bin without any program is refused, also if the definition lists none
   const result = await execa(process.execPath, [program, "run", "--db", file, "--db-bin", bin], {
     reject: false,
   });
-  expect(result).toMatchObject({
-    exitCode: 254,
-    stderr: expect.stringContaining("programs of mine, but it has none"),
-  });
+  expect(result.exitCode, result.stderr).toBe(254);
+  expect(hideFolders(result.stderr)).toMatchInlineSnapshot(`
+  "kvtest: this machine cannot run the test:
+    --db-bin <dir>: expected a directory with the programs of mine, but it has none"
+`);
 });
 
 test("doctor looks for a known database in --db-bin", async () => {

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { kvtest, kvtestHere } from "./kvtest.js";
 import { createQuirkyProject } from "./suite-project.js";
+import { linesWith } from "../wording.js";
 
 const rest = "tests: [{ name: short, run: { time-limit: 1s } }]";
 
@@ -26,5 +27,7 @@ test("a pattern that is no regular expression is refused", async () => {
   const dir = createQuirkyProject("", { fields: 'failOnLog: ["panic ("]', rest });
   const { exitCode, stderr } = await kvtestHere(["ci"], dir);
   expect(exitCode).toBe(254);
-  expect(stderr).toMatch(/failOnLog.*"panic \(": expected a regular expression/);
+  expect(linesWith(stderr, "failOnLog")).toMatchInlineSnapshot(
+    `"line 10: database.failOnLog.0: "panic (": expected a regular expression, such as "panic:""`,
+  );
 });

@@ -6,6 +6,7 @@ import type { Undo } from "../../nemesis/host/undo-journal.js";
 import { createJournal, journalFolder, listJournals } from "../../src/run/journals.js";
 import { killRun } from "./killed.js";
 import { freshDir, kvtest } from "./kvtest.js";
+import { lastLine } from "../wording.js";
 
 const children: ChildProcess[] = [];
 afterEach(() => {
@@ -44,7 +45,7 @@ test("heal reverts and lists the faults of a run, and has nothing to do the seco
   const first = await kvtest(["heal", run]);
   expect(first.exitCode, first.stderr).toBe(0);
   expect(first.stdout).toContain(`continue process ${pid}`);
-  expect(first.stdout).toContain("nothing is left to revert");
+  expect(lastLine(first.stdout)).toMatchInlineSnapshot(`"nothing is left to revert"`);
   // A process that was continued is runnable ("R") until it has had its turn on a processor.
   await expect.poll(() => stateOf(pid)).toBe("S");
   const { stdout } = await kvtest(["heal", run, "--json"]);

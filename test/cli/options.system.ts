@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
+import { linesWith } from "../wording.js";
 
 const dir = freshDir();
 const here = (line: string) => kvtestHere(line.split(" "), dir);
@@ -28,7 +29,10 @@ test("beside a suite, run and sweep test its database and say so", async () => {
     "run --time-limit 1 --rate 50 --seed 1 --quiet".split(" "),
     dir,
   );
-  expect(stderr).toContain("testing the database of kvtest.config.yaml");
+  expect(linesWith(stderr, "kvtest.config.yaml")).toMatchInlineSnapshot(`
+    "testing the database of kvtest.config.yaml (--db reference selects the reference store)
+    kvtest: this command ignores run.nemesis and tests in kvtest.config.yaml (kvtest ci does not)"
+  `);
   expect(stdout).toMatch(/reproduce .* --db kvtest.config.yaml/);
   expect(JSON.parse(readLatest("config.json"))).toMatchObject({
     database: { name: "notes" },

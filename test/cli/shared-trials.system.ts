@@ -15,6 +15,7 @@ import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { Trial } from "../../src/core/trial.js";
 import { kvtest, listProcesses, repoRoot, until } from "./kvtest.js";
 import { project } from "./suite-project.js";
+import { hideNumbers } from "../wording.js";
 
 const TRIALS = ["leader paused", "no fault", "one follower isolated", "one follower paused"];
 const createSuite = (more = ""): string =>
@@ -75,7 +76,9 @@ test("a test that ends at its first violation says how many of its trials have r
   );
   const { exitCode, attempt } = await runSuite(dir, "--jobs", "1", "--fail-fast");
   expect(exitCode).toBe(1);
-  expect(attempt.details.at(-1)).toMatch(/^The test ended after \d of \d\d trials\.$/);
+  expect(hideNumbers(attempt.details.at(-1)!)).toMatchInlineSnapshot(
+    `"The test ended after # of # trials."`,
+  );
 });
 
 test("a store that cannot run twice runs once", async () => {

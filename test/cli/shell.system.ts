@@ -5,6 +5,7 @@ import { readdirSync } from "node:fs";
 import { execa } from "execa";
 import { afterEach, expect, test } from "vitest";
 import { freshDir, listProcesses, program } from "./kvtest.js";
+import { expectStatus, hideFolders, linesWith, shortenLists } from "../wording.js";
 
 // Clusters keep their files in the temporary directory, and shells look for each other there.
 const dir = freshDir();
@@ -64,13 +65,19 @@ test("the shell moves to another node when its node is killed, and a partition t
 test("latency between nodes takes effect until heal", async () => {
   // The round trip is longer than the quorum timeout.
   const { lines } = await shell("n1", ["latency 1500", "put z 1", "heal", "put z 2"]);
-  expect(lines).toEqual(["ok", "partial: stored at 1 of 2 replicas in time", "ok", "ok"]);
+  expect(lines.toSpliced(1, 1)).toEqual(["ok", "ok", "ok"]);
+  expect(expectStatus("partial", lines[1]!)).toMatchInlineSnapshot(
+    `"stored at 1 of 2 replicas in time"`,
+  );
 });
 
 test("an invalid line is reported with its number, and later lines are not executed", async () => {
   const { exitCode, lines, stderr } = await shell("n1", ["put w 1", "", "gte w", "put w 2"]);
   expect({ exitCode, lines }).toEqual({ exitCode: 254, lines: ["ok"] });
-  expect(stderr).toContain('line 3: "gte w"\n  gte: unknown command (expected one of get, ');
+  expect(shortenLists(linesWith(stderr, "gte"))).toMatchInlineSnapshot(`
+    "kvtest: line 3: "gte w"
+    gte: unknown command (expected one of get, put, cas, …, quit)"
+  `);
 });
 
 test("delay waits, so that a write has reached the other replicas", async () => {
@@ -114,8 +121,10 @@ test("an unknown node and a missing cluster exit with 254", async () => {
     exitCode: 254,
     stderr: expect.stringContaining("no node n9 (expected"),
   });
-  expect(await shell("n1", [], "--join 1")).toMatchObject({
-    exitCode: 254,
-    stderr: expect.stringContaining("no other shell is open"),
-  });
+  const alone = await shell("n1", [], "--join 1");
+  expect(alone.exitCode, alone.stderr).toBe(254);
+  expect(hideFolders(alone.stderr)).toMatchInlineSnapshot(`
+  "kvtest: invalid options:
+    invalid value for --join: "1" (no other shell is open)"
+`);
 });

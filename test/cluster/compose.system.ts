@@ -16,6 +16,7 @@ import {
 } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { buildImage } from "../database/build-image.js";
+import { hideFolders, linesWith } from "../wording.js";
 
 function copyStore(name: string): string {
   const dir = freshDir();
@@ -50,8 +51,8 @@ test.runIf(HAS_NAMESPACES)(
     const before = readOwn();
     const { exitCode, stdout, stderr } = await runIn(dir, KILL);
     expect(exitCode, stdout + stderr).toBe(0);
-    expect(stderr).toContain(
-      "store, init, gateway: the programs of this machine stand in for node:20-slim",
+    expect(linesWith(stderr, "node:20-slim")).toMatchInlineSnapshot(
+      `"store, init, gateway: the programs of this machine stand in for node:20-slim"`,
     );
     expect(stderr).toContain("tests: left out");
     expect(readOwn()).toEqual(before);
@@ -87,10 +88,10 @@ test.runIf(HAS_NAMESPACES)(
 
     // A value from a run directory could be a command.
     const repeated = await kvtestHere(["run", "--like", run, "--db", "db.yaml"], dir);
-    expect([repeated.exitCode, repeated.stderr]).toEqual([
-      254,
-      expect.stringContaining("LOG is not a plain word"),
-    ]);
+    expect(repeated.exitCode, repeated.stderr).toBe(254);
+    expect(hideFolders(linesWith(repeated.stderr, "LOG"))).toMatchInlineSnapshot(
+      `"its setting LOG is not a plain word or number: use the command in its report"`,
+    );
   },
 );
 

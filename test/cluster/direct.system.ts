@@ -64,6 +64,9 @@ test("a run with kills is valid, and a partition is rejected before the start", 
   expect([exitCode, JSON.parse(stdout).because]).toEqual([0, expect.anything()]);
   const refused = await kvtestHere([...flags, "--nemesis", "partition"]);
   expect(refused.exitCode).toBe(254);
-  expect(refused.stderr).toContain("the system has no network to inject faults into");
+  expect(refused.stderr.split(";")[0]).toMatchInlineSnapshot(`
+    "kvtest: invalid options:
+      partition: the system has no network to inject faults into"
+  `);
   expect(listProcesses(out)).toEqual([]);
 });

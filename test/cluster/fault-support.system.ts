@@ -50,5 +50,7 @@ test("a running cluster supports the faults that it has commands for", () => {
   const stated = describeAttachedSupport(["kill", "start", "pause"], false);
   const live = describeSupport({ targets: [{ name: "n1", kill: done, start: done, pause: done }] });
   expect(withoutReasons(stated)).toEqual(withoutReasons(live));
-  expect(stated.reasons?.pause).toMatch(/^no way to resume a node; .*--node-command/);
+  expect(stated.reasons?.pause).toMatchInlineSnapshot(
+    `"no way to resume a node; a running cluster supports kill and pause, with --node-command kill=... and start=..., or pause=... and resume=..."`,
+  );
 });

@@ -7,6 +7,7 @@ import { explainNoNetem } from "../../nemesis/network/shared-devices.js";
 import { connectHosts } from "../../src/cluster/remote-host.js";
 import { repeatUntil, freshDir, isDecided, until } from "../cli/kvtest.js";
 import { explainNoHosts, type SshHosts, startSshHosts } from "./ssh-hosts.js";
+import { linesWith } from "../wording.js";
 
 const unavailable = explainNoHosts();
 if (unavailable !== null) console.log(`skipped: nodes on remote hosts: ${unavailable}`);
@@ -144,10 +145,12 @@ test("every host that cannot be used is reported with the reason", async () => {
     "Error: db-1: no route to db-1",
     "Error: db-2: no route to db-2",
   ]);
-  expect(await reasons("env HOST={} PATH=/nowhere /bin/sh -c /bin/sh")).toEqual([
-    "Error: db-1: Node.js was not found in the PATH of non-interactive shells",
-    "Error: db-2: Node.js was not found in the PATH of non-interactive shells",
-  ]);
+  expect(await reasons("env HOST={} PATH=/nowhere /bin/sh -c /bin/sh")).toMatchInlineSnapshot(`
+    [
+      "Error: db-1: Node.js was not found in the PATH of non-interactive shells",
+      "Error: db-2: Node.js was not found in the PATH of non-interactive shells",
+    ]
+  `);
 });
 
 /** A server that greets everybody on its port and on a second one, and serves as a register. */
@@ -196,10 +199,10 @@ test.runIf(can)(
         expect(await ask("db-1", port, "setpriv --reuid=65534")).toBe("refused");
       }
       const second = await hosts.kvtest(...flags);
-      expect([second.exitCode, second.stderr]).toEqual([
-        254,
-        expect.stringContaining("db-1: port 7000 is in use"),
-      ]);
+      expect(second.exitCode, second.stderr).toBe(254);
+      expect(linesWith(second.stderr, "7000")).toMatchInlineSnapshot(
+        `"kvtest: db-1: port 7000 is in use, probably by another run; a host can serve one run at a time"`,
+      );
       expect(await ask("db-2", 7000), "the second run leaves the firewall alone").toBe("refused");
     } finally {
       // The namespace of the hosts has no other kvtest.

@@ -109,10 +109,11 @@ test("a fault that was reverted is not reverted again when the run ends", async 
 
 test("faults without a command, and nodes that do not answer, are reported", async () => {
   const killed = await run("--nemesis", "kill");
-  expect([killed.exitCode, killed.stderr]).toEqual([
-    254,
-    expect.stringContaining("no way to kill a node"),
-  ]);
+  expect(killed.exitCode, killed.stderr).toBe(254);
+  expect(killed.stderr).toMatchInlineSnapshot(`
+  "kvtest: invalid options:
+    kill: no way to kill a node; a running cluster supports kill and pause, with --node-command kill=... and start=..., or pause=... and resume=...; this cluster supports no faults"
+`);
   const gone = await kvtest(
     ["run", "--db", "ledger.ts", "--endpoints", "127.0.0.1:1", "--workload", "list-append"],
     dir,

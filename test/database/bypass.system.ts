@@ -8,6 +8,7 @@ import { findFreePorts } from "../../src/cluster/free-ports.js";
 import { freshDir } from "../cli/kvtest.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 import { runDatabase } from "./run-database.js";
+import { hideNumbers } from "../wording.js";
 
 async function isolateLeader(way: string, ...flags: readonly string[]) {
   const [port = 0] = await findFreePorts(3);
@@ -87,7 +88,7 @@ test("a partition is not confirmed if the processes of the nodes cannot be exami
   }));
   const watch = createBypassWatcher(nodes, "advice")([{ from: "n1", to: "n2" }]);
   watch.stop();
-  expect(await watch.explain()).toMatch(
-    /^kvtest could not confirm the partition, .* cannot be seen .*: advice$/,
+  expect(hideNumbers((await watch.explain())!)).toMatchInlineSnapshot(
+    `"kvtest could not confirm the partition, because the connections of the nodes cannot be seen on this machine (it needs /proc or lsof, and nodes of the same user): advice"`,
   );
 });

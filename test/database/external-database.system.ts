@@ -15,6 +15,7 @@ import {
   repoRoot,
   kvtestHere,
 } from "../cli/kvtest.js";
+import { linesWith, shortenLists } from "../wording.js";
 
 /** Creates a folder with the definition and the program of the fixture. */
 function createProject(): string {
@@ -119,12 +120,10 @@ tests:
 `,
   );
   const wrong = await kvtestHere(["ci"], dir);
-  expect([wrong.exitCode, wrong.stderr]).toEqual([
-    254,
-    expect.stringContaining(
-      'line 7: tests[2].run: invalid value for --set: "check=off" (this database has checks)',
-    ),
-  ]);
+  expect(wrong.exitCode, wrong.stderr).toBe(254);
+  expect(linesWith(wrong.stderr, "check=off")).toMatchInlineSnapshot(
+    `"line 7: tests[2].run: invalid value for --set: "check=off" (this database has checks)"`,
+  );
   const text = readFileSync(join(dir, "kvtest.config.yaml"), "utf8")
     .split("\n")
     .slice(0, 6)
@@ -222,17 +221,25 @@ test("problems of a definition are reported before anything is started", async (
     expect([exitCode, existsSync(join(dir, "runs"))], stderr).toEqual([254, false]);
     return stderr;
   };
-  expect(await errorOf("--db", "ledgre")).toContain(
-    'invalid value for --db: "ledgre" (expected one of reference, etcd',
-  );
+  expect(shortenLists(await errorOf("--db", "ledgre"))).toMatchInlineSnapshot(`
+    "kvtest: invalid database:
+      invalid value for --db: "ledgre" (expected one of reference, etcd, redis, …, maelstrom:PROGRAM, or the file of a definition or test such as ./mydb.ts)"
+  `);
   expect(await errorOf("--db", "./none.ts")).toContain("no such file");
-  expect(await errorOf("--db", "ledger.ts")).toContain(
-    "--workload register requires a client with read and write",
-  );
-  expect(await errorOf("--set", "checks=off")).toMatch(/"checks=off" .* other databases need --db/);
-  expect(await errorOf("--db", "ledger.ts", "--workload", "bank", "--mode", "raft")).toContain(
-    "--mode applies to the reference store only, not to ledger",
-  );
+  expect(await errorOf("--db", "ledger.ts")).toMatchInlineSnapshot(`
+    "kvtest: invalid options:
+      --workload register requires a client with read and write, which ledger does not have (expected one of list-append, rw-register, bank, long-fork, causal-reverse, monotonic, unique-ids, counter, pn-counter, eventual-counter, set, set-full, eventual-set, queue, total-queue)"
+  `);
+  expect(shortenLists(await errorOf("--set", "checks=off"))).toMatchInlineSnapshot(`
+    "kvtest: invalid options:
+      invalid value for --set: "checks=off" (the reference store has quorum-timeout, fsync, bug, …, other databases need --db)"
+  `);
+  expect(
+    await errorOf("--db", "ledger.ts", "--workload", "bank", "--mode", "raft"),
+  ).toMatchInlineSnapshot(`
+    "kvtest: invalid options:
+      --mode applies to the reference store only, not to ledger (--db reference selects it)"
+  `);
   writeFileSync(join(dir, "empty.yaml"), "name: empty\n");
   expect(await errorOf("--db", "empty.yaml")).toContain("empty.yaml: start:");
   const missing =

@@ -13,6 +13,7 @@ import { runInProject } from "../run/broken-stores.js";
 import { buildImage } from "./build-image.js";
 import { missingFor } from "./installed.js";
 import { runDatabase } from "./run-database.js";
+import { linesWith } from "../wording.js";
 
 const IMAGE = "localhost/kvtest-valkey:1";
 const isMissing =
@@ -66,10 +67,10 @@ test.skipIf(isMissing)(
 
 test.skipIf(isMissing)("an image without the programs of the database is refused", async () => {
   const { exitCode, stderr } = await kvtest(["run", "--db", "postgres", "--db-image", IMAGE]);
-  expect([exitCode, stderr]).toEqual([
-    254,
-    expect.stringContaining(`${IMAGE} does not contain postgres, initdb`),
-  ]);
+  expect(exitCode, stderr).toBe(254);
+  expect(linesWith(stderr, "initdb").replaceAll(IMAGE, "<image>")).toMatchInlineSnapshot(
+    `"<image> does not contain postgres, initdb, pg_basebackup"`,
+  );
 });
 
 test("the process that podman leaves behind for an ordinary user ends with kvtest", async () => {

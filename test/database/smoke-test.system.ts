@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
 import { freshDir, kvtest } from "../cli/kvtest.js";
+import { hideNumbers, linesWith } from "../wording.js";
 
 const RUN = [
   "run",
@@ -40,7 +41,9 @@ test("a node that is not ready is explained with its output and its ports", asyn
       stderr,
     ) ?? [];
   expect([exitCode, Number(actual) - Number(expected)], stderr).toEqual([254, 1]);
-  expect(stderr).toContain("allow more time with `readyWithin`");
+  expect(hideNumbers(linesWith(stderr, "readyWithin"))).toMatchInlineSnapshot(
+    `"if it is only slow, allow more time with \`readyWithin\` in the definition (kvtest init: --set readyWithin=#m)"`,
+  );
 });
 
 test("a node that crashes once in the smoke test fails the run", async () => {

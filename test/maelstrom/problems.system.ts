@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest } from "../cli/kvtest.js";
+import { hideFolders, hideNumbers, linesWith } from "../wording.js";
 
 /**
  * Tests a node that handles each request with the code `reply`, which can use `src`, `body`,
@@ -46,7 +47,11 @@ require("readline").createInterface({ input: process.stdin }).on("line", (line) 
 test("a reply with a missing field ends the test, and is shown with its request and the expected reply", async () => {
   const { exitCode, stderr } = await run("ok({});");
   expect(exitCode).toBe(1);
-  expect(stderr).toContain('n0 sent a malformed reply: it has no "echo"');
+  expect(hideNumbers(linesWith(stderr, '"echo"'))).toMatchInlineSnapshot(`
+    "n# sent a malformed reply: it has no "echo"
+    {"src":"c#","dest":"n#","body":{"type":"echo","echo":"Please echo #","msg_id":#}}
+    {"type": "echo_ok", "in_reply_to": #, "echo": "Please echo #"}"
+  `);
   expect(stderr).toMatch(/request:\n.*"type":"echo"/);
   expect(stderr).toMatch(/reply:\n.*"type":"echo_ok"/);
   expect(stderr).toMatch(/expected body:\n.*"echo": "Please echo 17"/);
@@ -92,7 +97,9 @@ test("nodes that do not reply to init, or with a malformed reply, cannot be test
   expect(silent.stderr).toContain("n0 did not reply to init within 10 s");
   expect(silent.stderr).toContain("hello from init");
   expect(silent.stderr).toContain("Does it flush the output after each message?");
-  expect(wrong.stderr).toContain('its "in_reply_to" is null, not 1');
+  expect(hideNumbers(linesWith(wrong.stderr, '"in_reply_to" is'))).toMatchInlineSnapshot(
+    `"n# sent a malformed reply: its "in_reply_to" is null, not #"`,
+  );
 });
 
 test("a program that cannot be executed is shown with the likely reason", async () => {
@@ -102,5 +109,7 @@ test("a program that cannot be executed is shown with the likely reason", async 
   ]);
   expect([mode.exitCode, first.exitCode]).toEqual([254, 254]);
   expect(mode.stderr).toContain("chmod +x");
-  expect(first.stderr).toContain("has no first line such as #!/usr/bin/env node");
+  expect(hideFolders(linesWith(first.stderr, "#!"))).toMatchInlineSnapshot(
+    `"<dir>/node.cjs has no first line such as #!/usr/bin/env node, so the shell executed it."`,
+  );
 });

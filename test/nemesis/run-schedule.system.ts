@@ -10,6 +10,7 @@ import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { reportRepetition } from "../cli/kvtest.js";
 import { waitUntil } from "./network/peers.js";
+import { expectStatus } from "../wording.js";
 
 const seed = Number(process.env["SEED"] ?? Date.now() % 1e6);
 console.log(`run-schedule: SEED=${seed}`);
@@ -181,11 +182,17 @@ test("ineffective and impossible faults are reported as such", async () => {
     [true, true],
     [false, false],
   ]);
-  expect(outcomes[0]!.evidence).toBe("0 bytes, 0 connections held on 0 of 4 links");
-  expect(outcomes[2]!.evidence).toBe("unsupported: no known leader within 50 ms");
+  expect(outcomes[0]!.evidence).toMatchInlineSnapshot(
+    `"0 bytes, 0 connections held on 0 of 4 links"`,
+  );
+  expect(expectStatus("unsupported", outcomes[2]!.evidence)).toMatchInlineSnapshot(
+    `"no known leader within 50 ms"`,
+  );
   expect(outcomes[3]!.evidence).toBe('unsupported: unknown node "n9"');
   expect(outcomes[5]!.evidence).toBe("unsupported: n3 is down already");
-  expect(outcomes[7]!.evidence).toContain('failed: no link from "n1" to "n9"');
+  expect(expectStatus("failed", outcomes[7]!.evidence)).toMatchInlineSnapshot(
+    `"no link from "n1" to "n9"; reverting it failed too: no link from "n1" to "n9""`,
+  );
   expect(events.find(({ id, phase }) => id === "f7" && phase === "begin")!.value).toEqual({
     nodes: ["n1"],
     skipped: ["n3 is down already"],
@@ -229,13 +236,8 @@ test("aborting undoes all active faults immediately, and starts no more", async 
   stop.abort();
   const { outcomes, broken } = await running;
   expect(ended.toSorted()).toEqual(["f1", "f2", "f3", "f4"]);
-  expect(outcomes[4]).toEqual({
-    id: "f5",
-    f: "kill",
-    begun: false,
-    effective: false,
-    evidence: "the run ended before the fault began",
-  });
+  expect(outcomes[4]).toMatchObject({ id: "f5", f: "kill", begun: false, effective: false });
+  expect(outcomes[4]!.evidence).toMatchInlineSnapshot(`"the run ended before the fault began"`);
   expect(broken).toEqual([]);
   await expectRecovered(cluster);
 });
@@ -285,9 +287,11 @@ test("revertAll reports what it cannot revert, and reverts everything else", asy
   for (const fault of [partition, { f: "kill", who: ["n2", "n3"] }] satisfies Fault[]) {
     expect((await injector.inject(fault)).kind).toBe("done");
   }
-  expect((await injector.revertAll()).map(({ message }) => message)).toEqual([
-    "start of n2 took longer than 5000 ms",
-  ]);
+  expect((await injector.revertAll()).map(({ message }) => message)).toMatchInlineSnapshot(`
+    [
+      "start of n2 took longer than 5000 ms",
+    ]
+  `);
   expect(await n3!.state()).toBe("running");
   await n2!.start();
   expect(await injector.revertAll(), "nothing is left to revert").toEqual([]);
@@ -420,7 +424,8 @@ test("a fault that waits for an election does not begin without one, and the rea
     system: { targets },
     onEvent: () => undefined,
   });
-  expect(leaderless.outcomes).toMatchObject([
-    { begun: false, evidence: expect.stringContaining("does not report its leader") },
-  ]);
+  expect(leaderless.outcomes).toMatchObject([{ begun: false }]);
+  expect(leaderless.outcomes[0]!.evidence).toMatchInlineSnapshot(
+    `"unsupported: the system does not report its leader"`,
+  );
 });

@@ -151,8 +151,8 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
 
   test("a valid run has its database in the heading and its latency on the first screen", async () => {
     const { page } = await open("first", samples.validRun());
-    expect(await page.locator("#subject").innerText()).toMatch(
-      /^kvtest's own reference store, leader mode .*nodes.*a write waits for 2/,
+    expect(await page.locator("#subject").innerText()).toMatchInlineSnapshot(
+      `"kvtest's own reference store, leader mode 5 nodes · leader n1 · a write waits for 2 of 4 followers · reads from the leader · replication delayed by 0.1 to 1000 ms"`,
     );
     const { y, height } = (await page.locator("#read-latency").boundingBox())!;
     expect(y + height).toBeLessThan(900);
@@ -226,10 +226,12 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
   test("a user's model is shown with its longest order, the states, and what does not fit", async () => {
     const { page } = await open("order", overdrawnRun());
     const rows = await page.locator("#picture tbody tr").allInnerTexts();
-    expect(rows.slice(-2)).toEqual([
-      '61\tclient 0\'s withdraw of 70 succeeded\t{"balance":50}',
-      "✕\tclient 1's withdraw of 80 succeeded\tthe model rejects it in that state",
-    ]);
+    expect(rows.slice(-2)).toMatchInlineSnapshot(`
+      [
+        "61	client 0's withdraw of 70 succeeded	{"balance":50}",
+        "✕	client 1's withdraw of 80 succeeded	the model rejects it in that state",
+      ]
+    `);
     expect(await page.locator("#picture .step").allTextContents()).toEqual([
       "56",
       "57",

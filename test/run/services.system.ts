@@ -267,10 +267,13 @@ test.each([
 });
 
 test("a workload is refused if the client lacks its methods", async () => {
-  await expect(run(() => ({ write: async () => undefined }), WATCH)).rejects.toThrow(
-    /requires a client with watch, which service does not have/,
-  );
+  await expect(
+    run(() => ({ write: async () => undefined }), WATCH),
+  ).rejects.toThrowErrorMatchingInlineSnapshot(`
+    [UsageError: invalid test:
+      --workload watch requires a client with watch, which service does not have (it supports no workload of kvtest)]
+  `);
   await expect(runTest({ database: "reference", ...WATCH })).rejects.toThrow(
-    /requires a client with watch, which kvtest's own reference store/,
+    /--workload watch .*reference/,
   );
 });

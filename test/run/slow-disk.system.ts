@@ -115,7 +115,9 @@ test.runIf(canRun)("without strace, a slow disk is refused before anything start
     },
   );
   expect(exitCode, output).toBe(254);
-  expect(output).toContain("disk faults require strace, which is not installed");
+  expect(output.split(";")[0]).toMatchInlineSnapshot(
+    `"kvtest: invalid options: disk: no way to inject disk faults into a node (disk faults require strace, which is not installed)"`,
+  );
 });
 
 test.runIf(canRun)(

@@ -127,7 +127,9 @@ test("killing or resuming a group that is gone succeeds, pausing it fails", asyn
   const target = createProcessGroupTarget("n1", child.pid);
   await target.kill();
   await target.resume();
-  await expect(target.pause()).rejects.toThrow("n1 can't be paused: none of its processes is left");
+  await expect(target.pause()).rejects.toThrowErrorMatchingInlineSnapshot(
+    `[Error: n1 can't be paused: none of its processes is left]`,
+  );
   expect(await createProcessGroupTarget("n2", () => null).state()).toBe("gone");
 });
 

@@ -215,8 +215,8 @@ test.runIf(can)(
     const system = { targets: nodes.map((name) => ({ name })), network: network.faults };
     if (network.faults.delay === undefined) {
       console.log("skipped: this kernel has no netem");
-      expect(explainUnsupported(describeSupport(system), { fault })).toBe(
-        "the network does not support this fault",
+      expect(explainUnsupported(describeSupport(system), { fault })).toMatchInlineSnapshot(
+        `"the network does not support this fault"`,
       );
       return;
     }

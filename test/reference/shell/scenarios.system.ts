@@ -41,15 +41,27 @@ test("a scenario with an unexpected result reports the differences", async () =>
     conclusion: "None.",
   });
   expect(result.asExpected).toBe(false);
-  expect(result.parts[0]!.steps.map(({ deviations }) => deviations)).toEqual([
-    [],
-    ["expected reply: 2"],
-    ['expected state of the replicas: {"x":["1","down"]}'],
-  ]);
+  expect(result.parts[0]!.steps.map(({ deviations }) => deviations)).toMatchInlineSnapshot(`
+    [
+      [],
+      [
+        "expected reply: 2",
+      ],
+      [
+        "expected state of the replicas: {"x":["1","down"]}",
+      ],
+    ]
+  `);
   expect(formatScenarioStep(result.parts[0]!.steps[1]!, 2)).toContain(
     "!! Unexpected result: expected reply: 2",
   );
-  expect(formatConclusion(result)).toContain("did not have the expected result");
+  expect(formatConclusion(result)).toMatchInlineSnapshot(`
+    "
+    => None.
+
+    This run did not have the expected result.
+    "
+  `);
 });
 
 test("the JSON output has every command, every reply and the state of every replica", async () => {
