@@ -31,8 +31,8 @@ export const nameFaultByTime = (kind: string, ms: number): string =>
 
 /**
  * The name of each fault that began, by its id. A fault is named after its trial if it is the only
- * fault of its kind there, as in `the partition "leader isolated"`. Otherwise it is named by its
- * time.
+ * fault of its kind in a script, as in `the partition "leader isolated"`. Otherwise it is named by
+ * its time.
  */
 export const nameFaults = memoize((history: History): ReadonlyMap<string, string> => {
   const trials = listTrials(history);
@@ -52,7 +52,7 @@ export const nameFaults = memoize((history: History): ReadonlyMap<string, string
   );
   if (trials.length < 2) return names;
 
-  for (const { name, from, to } of trials) {
+  for (const { name, from, to } of trials.filter(({ isWalk }) => !isWalk)) {
     const byKind = new Map<string, FaultEvent[]>();
     for (const begin of begins) {
       if (from < begin.index && begin.index < to) addTo(byKind, findKind(begin), begin);

@@ -10,7 +10,12 @@ import { formatCount } from "../../checker/base/text.js";
 import { shortenFiller } from "../../checker/edge-cases.js";
 import { findAnsweringNode, findOperation, type History } from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
-import { fieldsOf, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
+import {
+  fieldsOf,
+  listTrials,
+  readRunRecord,
+  type RecordedTrial,
+} from "../../checker/run/run-record.js";
 import type { Sentence } from "../../checker/sentence.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import { Encoding } from "../core/encoding.js";
@@ -58,29 +63,39 @@ export interface StoryEvent {
 /** More requests would not fit on a page. Those outside of the proof are then only counted. */
 const REQUESTS_MAX = 2000;
 
-/** Lists the steps that led to an occurrence. Returns null unless its proof lies within a walk. */
+/** Lists the steps that led to an occurrence. Returns null unless its proof lies within walks. */
 export function listStorySteps(
   occurrence: Placed & Pick<Example, "operations" | "picture" | "span">,
   history: History,
   config: TestSpec | null,
 ): readonly StoryStep[] | null {
   const { trial, key, operations: proof, picture, span = occurrence } = occurrence;
-  if (trial?.isWalk !== true) return null;
-  if ([occurrence.from, span.from, ...proof].some((index) => index < trial.from)) return null;
+  if (trial === null) return null;
+
+  // What one walk has left behind may show only in a later one.
+  const beginning = Math.min(occurrence.from, span.from, ...proof);
+  const earlier = listTrials(history).filter((one) => one.from <= trial.from);
+  const first = earlier.findLastIndex((one) => one.from <= beginning);
+  const walks = earlier.slice(first);
+  if (first < 0 || !walks.every(({ isWalk }) => isWalk)) return null;
+
+  const { from } = walks[0]!;
+  const isOfStep = (event: number): boolean =>
+    walks.some((walk) => walk.from < event && event < walk.stopped);
 
   // A read-back of all keys at once is not among the operations of the history.
   const drawn = picture.kind === "intervals" ? picture.operations : [];
   const ends = proof.map((invoked) => findOperation(history, invoked)?.completed ?? invoked);
   const to = Math.max(occurrence.to, span.to, ...ends);
   const requests = history.operations
-    .filter(({ invoked }) => trial.from < invoked && invoked <= to)
-    .filter((op) => op.invoked < trial.stopped || op.key === key || proof.includes(op.invoked))
+    .filter(({ invoked }) => from < invoked && invoked <= to)
+    .filter((op) => isOfStep(op.invoked) || op.key === key || proof.includes(op.invoked))
     .map(toShownOperation)
     .concat(drawn.filter(({ isReadBack }) => isReadBack));
 
   const { nodes, edgeCases } = readRunRecord(history)!;
   const faults = collectFaults(history)
-    .filter(({ begin }) => trial.from < begin.index && begin.index < to)
+    .filter(({ begin }) => from < begin.index && begin.index < to)
     .filter(({ done }) => !("nothing" in fieldsOf(done)))
     .toSorted((a, b) => Number(a.kind === "delay") - Number(b.kind === "delay"));
 
@@ -88,7 +103,7 @@ export function listStorySteps(
   const bounds = requests.flatMap(({ invoked, completed, type }) =>
     proof.includes(invoked) && type !== "info" ? [invoked, completed!] : invoked,
   );
-  const starts = findStepStarts({ ...trial, to }, faults, bounds);
+  const starts = findStepStarts({ walks, to }, faults, bounds);
   const findStep = (index: number): number => starts.findLastIndex((one) => one.index <= index);
 
   const noted = chooseNoted(
@@ -200,7 +215,7 @@ function isSuperseded(fault: RecordedFault, faults: readonly RecordedFault[], at
  * belong to one step, and `last` is the last of them. The end of a pause is an event within a step.
  */
 function findStepStarts(
-  trial: RecordedTrial,
+  { walks, to }: { readonly walks: readonly RecordedTrial[]; readonly to: number },
   faults: readonly RecordedFault[],
   bounds: readonly number[],
 ) {
@@ -210,10 +225,11 @@ function findStepStarts(
       .filter((fault) => fault.kind !== "pause")
       .filter((fault) => !isSuperseded(fault, faults, findRevert(fault).index))
       .map(findRevert),
-    { index: trial.reverted, time: trial.toMs * 1e6 },
-  ].filter(({ index }) => index <= trial.to);
+    ...walks.map(({ reverted, toMs }) => ({ index: reverted, time: toMs * 1e6 })),
+  ].filter(({ index }) => index <= to);
 
-  const starts = [{ index: trial.from, time: trial.fromMs * 1e6, last: trial.from }];
+  const { from, fromMs } = walks[0]!;
+  const starts = [{ index: from, time: fromMs * 1e6, last: from }];
   for (const { index, time } of changes.toSorted((a, b) => a.index - b.index)) {
     const current = starts.at(-1)!;
     const isNew = bounds.some((bound) => current.last < bound && bound < index);
@@ -232,8 +248,9 @@ function describeState(fault: RecordedFault, nodes: readonly string[], isOver: b
   if (kind === "pause") return `${targets} paused`;
   if (fieldsOf(damage)["kind"] === "lose-unsynced") return `power failure of ${targets}`;
   if (kind === "upgrade") return `${targets} ${to === "previous" ? "downgraded" : "upgraded"}`;
-  if (action === kind)
+  if (action === kind) {
     return `${kind} on ${targets}${fault.isEffective === false ? " (without success)" : ""}`;
+  }
 
   const cuts = groupCuts(readCutLinks(done)).map(({ left, right, canSend, canReceive }) => {
     const isFromAll = left.length + right.length === nodes.length;

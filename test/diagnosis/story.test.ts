@@ -52,11 +52,16 @@ test.each([
   expect(printSteps(run)[1]).toBe(`  > n1 acknowledges ${sent.replace("KEY", key)}.`);
 });
 
-test("a write from before the walk gets no story, which would leave out the faults since", () => {
-  const run = recordRun([
-    [WALK, write("n1", "x", 1), begin("kill 1", { nodes: ["n1"] }), end("kill 1")],
-    [WALK, read("n1", "x", 1), read("n1", "x", null)],
-  ]);
+test("the story of a write from an earlier walk begins there, and one from a script has none", () => {
+  const earlier = [write("n1", "x", 1), begin("kill 1", { nodes: ["n1"] }), end("kill 1")];
+  const later = [WALK, read("n1", "x", 1), read("n1", "x", null)];
+
+  const { steps } = diagnose(recordRun([WALK, earlier, later])).violations[0]!.story!;
+  expect(steps.flatMap(({ faults }) => faults)).toContainEqual(
+    expect.objectContaining({ id: "kill 1" }),
+  );
+
+  const run = recordRun([earlier, later]);
   expect(diagnose(run).violations[0]!.story).toBeUndefined();
   expect(print(run)).toContain("kill");
 });
