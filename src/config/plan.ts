@@ -84,7 +84,7 @@ export function planTest(
   // With upgrades, clusters begin with the previous version, which other trials are not about.
   const hasUpgrades = formatValue(trials)
     .split(/\s*,\s*/)
-    .includes(ROLLING_UPGRADE);
+    .some((name) => name.startsWith(ROLLING_UPGRADE));
   const { kinds, set, untested } = chooseFaultsOfPlan(calm.value, replanTest, {
     hasUpgrades,
   });

@@ -12,6 +12,8 @@ export const ADVICE = {
     "If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other.",
   "a-situation-was-not-reached":
     "Look at these trials in the report. If the failover takes longer than `failover` in the definition says, raise that field. If the database has no failover, write `failover: never`.",
+  "a-fault-had-no-effect":
+    "Correct what the reason names, or take that fault, action or promise out of the definition.",
   "the-run-failed":
     "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
   "the-run-was-interrupted": "Run it again, and let it finish.",

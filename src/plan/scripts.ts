@@ -376,9 +376,15 @@ export function actOnEachNode(
     REVERT_ALL,
     { until: "recovery" },
   ]);
-  const restart = mayKill && !cast.againstKillingAll ? [kill(...nodes), wait(RESTART_MS)] : [];
-  return { name, actions: [awaitWrites(WRITES_BEFORE_ELECTION), ...turns, ...restart] };
+  const trial = { name, actions: [awaitWrites(WRITES_BEFORE_ELECTION), ...turns] };
+  return mayKill && !cast.againstKillingAll ? addRestart(trial, nodes) : trial;
 }
+
+const addRestart = ({ name, actions }: Trial, nodes: readonly string[]): Trial => ({
+  name: `${name} and a full restart`,
+  family: name,
+  actions: [...actions, kill(...nodes), wait(RESTART_MS)],
+});
 
 /** Cuts the power of all nodes, of a majority and of one, each time right after an acknowledgement. */
 export function listPowerFailures({ nodes, hasRoles, againstKillingAll }: Cast): readonly Trial[] {
@@ -420,7 +426,7 @@ export function upgradeEachNode(
     { until: "recovery" },
     wait(deposedMs),
   ];
-  return {
+  const trial: Trial = {
     name: ROLLING_UPGRADE,
     actions: [
       { load: { requests: "fill" } },
@@ -428,9 +434,9 @@ export function upgradeEachNode(
       USUAL_LOAD,
       ...(mayGoBack ? [...change(nodes[0]!, "new"), ...change(nodes[0]!, "previous")] : []),
       ...nodes.flatMap((node) => change(node, "new")),
-      ...(mayKill && !againstKillingAll ? [kill(...nodes), wait(RESTART_MS)] : []),
     ],
   };
+  return mayKill && !againstKillingAll ? addRestart(trial, nodes) : trial;
 }
 
 /** How much longer each call of a slow disk takes. */

@@ -41,7 +41,7 @@ test("a gate has a trial for each action, and a test for upgrades and each furth
     ["list-append", false],
     ["watch", false],
   ]);
-  expect(createPlan(tests[0]!.planned).known.map(({ name }) => name)).toEqual(
+  expect(createPlan(tests[0]!.planned).known.map(({ family }) => family)).toEqual(
     expect.arrayContaining(["compact", "replace"]),
   );
 
@@ -64,8 +64,9 @@ test("walks have each action before, during and after outages, and their lines g
 test("a member is removed only while it is away, and is back before the next step", async () => {
   const { planned, walks } = await drawWalks({ actions: { replace: ACTIONS.replace } });
   for (const walk of walks) {
-    for (const { action, away } of readWalk(walk, planned)!.steps)
+    for (const { action, away } of readWalk(walk, planned)!.steps) {
       if (action) expect(away).toEqual([action.node]);
+    }
 
     const active = new Set<string>();
     for (const action of walk.actions) {
@@ -73,8 +74,9 @@ test("a member is removed only while it is away, and is back before the next ste
       if (!("revert" in action)) continue;
 
       active.delete(action.revert);
-      if (action.revert.includes("replace"))
+      if (action.revert.includes("replace")) {
         expect([active.size, action.limitMs]).toEqual([0, undefined]);
+      }
     }
   }
 });
@@ -88,13 +90,14 @@ test.each([false, true])(
         .map(({ fault }) => fault)
         .filter((fault) => fault.f === "upgrade");
 
-    for (const walk of walks)
+    for (const walk of walks) {
       expect(
         listChanges(walk)
           .slice(-3)
           .flatMap(({ who }) => who)
           .toSorted(),
       ).toEqual(["n1", "n2", "n3"]);
+    }
     expect(walks.flatMap(listChanges).some(({ to }) => to === "previous")).toBe(allowsDowngrade);
   },
 );

@@ -8,7 +8,7 @@ import { readRunRecord } from "../../../checker/run/run-record.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
-import { createPlan } from "../../config/choose-plan.js";
+import { createPlan, listFaultNames } from "../../config/choose-plan.js";
 import { requirePlan } from "../../config/plan.js";
 import type { RunTestOptions } from "../../config/run-test-options.js";
 import type { SuiteTest } from "../../config/suite.js";
@@ -268,7 +268,7 @@ async function runAttempt(input: AttemptInput, options: RunSuiteOptions): Promis
         })
       : await runUndivided(planned, run, input);
 
-    const joined = joinRuns(test, runs);
+    const joined = joinRuns(input, runs);
     updateLatestLink(out, relative(out, joined.dir));
     return {
       ...joined,
@@ -320,7 +320,7 @@ async function runUndivided(
 }
 
 /** The worst verdict decides. A defect that several clusters have found is described once. */
-function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
+function joinRuns({ test, isWanted }: SelectedTest, runs: readonly RunResult[]) {
   // A violation in a walk comes first, because it has a story and can be shrunk.
   const hasStory = ({ violations }: RunResult): boolean => violations[0]?.story !== undefined;
   const worst = selectDeciding(runs).toSorted((a, b) => Number(hasStory(b)) - Number(hasStory(a)));
@@ -341,12 +341,10 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
     canShareTrials(planned) &&
     verdict.expectedChecks.includes("tested") &&
     !planned.database.writeSchedule;
+  const unreached = describeMissed(listMissed(reached));
+  const idle = needsEffects ? describeIdleKinds(runs, { test, isWanted }) : "";
   const missed =
-    verdict.status === "valid"
-      ? describeMissed(listMissed(reached)) ||
-        (needsEffects ? describeIdleKinds(runs) : "") ||
-        describeUntestedPromises(planned)
-      : "";
+    verdict.status === "valid" ? unreached || idle || describeUntestedPromises(planned) : "";
   const status = missed === "" ? verdict.status : "unknown";
 
   return {
@@ -365,7 +363,9 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
       ...(missed !== "" && {
         title: "neither passed nor failed",
         reason: missed,
-        nextStep: "a-situation-was-not-reached" as const,
+        nextStep: unreached
+          ? ("a-situation-was-not-reached" as const)
+          : ("a-fault-had-no-effect" as const),
       }),
       reached,
       scorecard: joinScorecards(runs.map((run) => scoreVerdict(run.verdict))),
@@ -376,8 +376,14 @@ function joinRuns(test: SuiteTest, runs: readonly RunResult[]) {
 }
 
 /** Of clusters that share a plan, one must show an effect of each kind of fault that needs one. */
-function describeIdleKinds(runs: readonly RunResult[]): string {
-  const { optional = [] } = runs[0]!.config.nemesis;
+function describeIdleKinds(
+  runs: readonly RunResult[],
+  { test: { planned }, isWanted }: Omit<SelectedTest, "index">,
+): string {
+  // In walks an action may always meet an outage. It must succeed in the part that has its script.
+  const { actions = [] } = planned.database.support.faults;
+  const scripts = createPlan(planned).known.filter((trial) => !trial.isWalk && isWanted(trial));
+  const optional = actions.filter((name) => !listFaultNames(scripts).includes(name));
   const faults = runs.flatMap(
     ({ verdict }) => findDetails(verdict.verdicts, "tested")?.faults ?? [],
   );
