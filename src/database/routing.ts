@@ -186,8 +186,8 @@ function createLeaderCheck(
   }: RoutingOptions & { readonly outages: readonly Outage[] },
   write: (node: string) => Promise<Completion>,
 ): (node: string) => Promise<boolean> {
-  const findLatest = (node: string, how: Outage["how"]): Outage | undefined =>
-    outages.findLast((outage) => outage.how === how && outage.nodes.includes(node));
+  const findLatest = (node: string, ...hows: Outage["how"][]): Outage | undefined =>
+    outages.findLast((outage) => hows.includes(outage.how) && outage.nodes.includes(node));
   const isCutOff = (node: string): boolean =>
     outages.some((one) => !one.isOver && one.how === "cut off" && one.nodes.includes(node));
 
@@ -220,13 +220,14 @@ function createLeaderCheck(
   return async (node) => {
     if (hasLed.has(node) && !followersAnswer) return true;
 
-    const crash = findLatest(node, "down");
+    const crash = findLatest(node, "down", "restarting");
+    const mayCrashAgain = crash?.how === "restarting" && !crash.isOver;
     const pause = findLatest(node, "paused");
     const beganPaused = pause?.isOver === false;
     const { type, error = "" } = await write(node);
     const name = error.split(":")[0]!;
     if (type === "ok" || name === "unsupported") {
-      leading.set(node, crash);
+      if (!mayCrashAgain) leading.set(node, crash);
       hasLed.add(node);
       return true;
     }
@@ -237,7 +238,11 @@ function createLeaderCheck(
 
     // A follower would have refused the write, unless it was paused.
     const wasPaused = beganPaused || findLatest(node, "paused") !== pause;
-    return !wasPaused && leading.has(node) && leading.get(node) === findLatest(node, "down");
+    return (
+      !wasPaused &&
+      leading.has(node) &&
+      leading.get(node) === findLatest(node, "down", "restarting")
+    );
   };
 }
 

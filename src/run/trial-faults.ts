@@ -22,6 +22,8 @@ export class TrialFaults {
   readonly #running = new Set<RunningFault>();
   /** The faults since all were last reverted. */
   #injected: TimedFault[] = [];
+  /** By the id of a fault whose nodes come and go: what to call at its end. */
+  readonly #onEnd = new Map<string, (() => void) | undefined>();
   #triggerFaults = (): void => undefined;
 
   /** All faults end when the signal of `run` is aborted. */
@@ -100,12 +102,24 @@ export class TrialFaults {
     const { id, f, phase, value } = event;
     if (phase === "end" && value["effective"] === true) this.effective.push(f);
 
+    this.#noteComingAndGoing(event);
+
     const clients = listClients(this.#injected.findLast((one) => one.id === id)!.fault).map(
       numberOfClient,
     );
     const hitsClients = phase === "begin" && clients.length > 0;
     this.#run.history.fault(hitsClients ? { ...event, value: { ...value, clients } } : event);
     this.#run.observer.fault(event);
+  }
+
+  /** Nodes that restart or pause again and again have no outage, but may be silent at any time. */
+  #noteComingAndGoing({ id, f, phase, value }: ScheduleEvent): void {
+    if (phase === "end") return this.#onEnd.get(id)?.();
+
+    const absent = findAbsentNodes(f, value, this.#run.test.nodes);
+    if (absent?.how === "restarting" || (absent?.how === "paused" && "flap" in value)) {
+      this.#onEnd.set(id, this.#run.clients.noteOutage?.(absent));
+    }
   }
 
   /** Called when a fault is in effect. Returns the function to call just before it is reverted. */

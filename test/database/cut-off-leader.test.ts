@@ -62,6 +62,7 @@ test.each([
   ["paused", "earlier", "ok"],
   ["paused", "now", "fail"],
   ["down", "earlier", "fail"],
+  ["restarting", "earlier", "fail"],
 ] as const)(
   "if followers answer reads, and a former leader that is %s %s leaves a write open, its read ends as %s",
   async (how, when, type) => {
