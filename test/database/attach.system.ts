@@ -164,3 +164,19 @@ test.skipIf(missingFor("redis"))(
     }
   },
 );
+
+test("the actions of a definition reach the nodes of a running cluster", async () => {
+  const actions = {
+    ping: { method: "GET", path: "/health", to: "any" },
+    fail: "echo {name}; false",
+  };
+  const cluster = await AttachedCluster.open(["n1"], {
+    name: "ledger",
+    attach: { endpoints: [endpoint] },
+    actions,
+  });
+  const { ping, fail } = cluster.addActions(dir).system.actions!;
+  expect(await ping!.run("n1")).not.toBeNull();
+  await expect(fail!.run("n1")).rejects.toThrow("n1");
+  await cluster.stop();
+});

@@ -4,7 +4,7 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
@@ -92,3 +92,42 @@ test("the process that podman leaves behind for an ordinary user ends with kvtes
     (left) => left.length === 0,
   );
 });
+
+test.skipIf(isMissing)(
+  "a node is upgraded from an image to a program of this machine",
+  async () => {
+    const dir = freshDir();
+    const args = [
+      "--port",
+      "{port}",
+      "--dir",
+      "{data}",
+      "--appendonly",
+      "yes",
+      "--protected-mode",
+      "no",
+    ];
+    const database = {
+      name: "store",
+      start: { command: "redis-server", args },
+      previous: { image: IMAGE, start: { command: "valkey-server" } },
+      redis: {
+        read: { send: "GET {key}" },
+        write: { send: "SET {key} {value}", ok: [{ reply: "OK" }] },
+      },
+      edgeCases: [],
+      writesUntilSnapshot: 100,
+    };
+    const run = { nodes: 1, rate: 100, trials: "rolling upgrade" };
+    writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run }));
+
+    const { exitCode, output } = await runInProject(dir, ["ci", "--quiet"], {});
+    expect(exitCode, output).toBe(0);
+    expect(readFileSync(join(dir, "runs/latest/kvtest.log"), "utf8")).toMatch(
+      /valkey-server --port[^]*redis-server --port/,
+    );
+    await expect
+      .poll(() => podman("ps", "--all", "--format", "{{.Names}}"))
+      .not.toContain("kvtest");
+  },
+);
