@@ -13,6 +13,7 @@ import { completeGrudge, isolate } from "../../nemesis/schedule/grudge.js";
 import type { Version } from "../../nemesis/system.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
 import { type Action, type Trial } from "../core/trial.js";
+import { RECENT_KEYS } from "../workload/single-requests.js";
 import {
   type Cast,
   cut,
@@ -437,6 +438,44 @@ export function upgradeEachNode(
     ],
   };
   return mayKill && !againstKillingAll ? addRestart(trial, nodes) : trial;
+}
+
+/** The name of the trials of `listHalfDoneWrites`. */
+export const HALF_DONE_WRITES = "half-done writes";
+
+/**
+ * Shows why overlapping quorums are not linearizable (Kleppmann, "Designing Data-Intensive
+ * Applications", figure 9-6). Some writes reach only one node. It then returns them, and the others
+ * are asked before its slow messages can repair them. Walks hardly ever come upon this order.
+ */
+export function listHalfDoneWrites(cast: Cast): readonly Trial[] {
+  const { nodes, holdMs, hasRoles } = cast;
+  const node = nodes[0]!;
+  const others = listOthers(cast, node);
+  const latencyMs = Math.round(LAG_SHARE * holdMs);
+  const requests = { count: RECENT_KEYS, limitMs: holdMs };
+
+  // The messages must be lost. A partition that only holds them would deliver them afterwards.
+  const losses: readonly Fault[] = [
+    { f: "partition", pattern: "by-hand", grudge: isolate(node, nodes), mode: "reset" },
+    { f: "kill", who: others },
+  ];
+  return losses.map((loss) => ({
+    name: HALF_DONE_WRITES,
+    hasRoles: hasRoles || undefined,
+    actions: [
+      { load: { requests: "none" } },
+      inject(loss),
+      { send: "write", to: [node], ...requests },
+      inject({ f: "delay", links: listLinks([node], others), latencyMs }),
+      revert(loss),
+      wait(holdMs),
+      { send: "read", to: [node], ...requests },
+      { send: "read", to: others, ...requests },
+      // If reads are local, only a write gives the slow links something to delay.
+      { send: "write", to: nodes, ...requests },
+    ],
+  }));
 }
 
 /** How much longer each call of a slow disk takes. */

@@ -45,8 +45,10 @@ import {
 import {
   actOnEachNode,
   CLIENT_SCRIPTS,
+  HALF_DONE_WRITES,
   killAll,
   listPowerFailures,
+  listHalfDoneWrites,
   listSlowDiskCrashes,
   measureFailover,
   PLANNED_KINDS,
@@ -412,7 +414,11 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
     const ofNodes = hitsNodes ? SCRIPTS[kind]!(cast) : [];
     const ofDisks = kind === "kill" && hasSlowDisks ? listSlowDiskCrashes(cast) : [];
 
-    return [...ofClients, ...ofNodes, ...ofDisks]
+    // These trials are for sweeps, which ask for them by name.
+    const isAsked = kind === "delay" && nemesis.trials?.includes(HALF_DONE_WRITES) === true;
+    const ofQuorums = isAsked ? listHalfDoneWrites(cast) : [];
+
+    return [...ofClients, ...ofNodes, ...ofDisks, ...ofQuorums]
       .filter((trial) => listFaults([trial]).every(({ fault }) => isWanted(input, fault.f)))
       .map((trial, i) => ({
         ...trial,

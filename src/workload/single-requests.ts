@@ -28,7 +28,7 @@ interface State {
 }
 
 /** Reads and changes go to so many of the latest keys. */
-const RECENT_KEYS = 6;
+export const RECENT_KEYS = 6;
 
 const WRITES = ["create", "create", "create", "create", "cas", "overwrite", "delete"] as const;
 

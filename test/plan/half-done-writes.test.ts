@@ -1,0 +1,22 @@
+import { expect, test } from "vitest";
+import { runTest } from "../../src/config/run-test.js";
+import { planReference } from "../config/plan-test.js";
+
+test.each([
+  ["quorum", "invalid"],
+  ["abd", "valid"],
+  ["raft", "valid"],
+])("with half-done writes, the majorities of %s are %s", async (mode, status) => {
+  const planned = planReference({
+    simulate: true,
+    mode,
+    nodes: 3,
+    rate: 20,
+    workload: "unique-register",
+    nemesis: "kill,delay",
+    trials: "half-done writes",
+    expect: "linearizable",
+  });
+  const { verdict } = await runTest(planned, { out: null });
+  expect(verdict.status, verdict.because).toBe(status);
+});
