@@ -11,6 +11,7 @@
  */
 
 import type { Json } from "../../checker/base/json.js";
+import { checkConvergence } from "../../checker/run/convergence.js";
 import type { ReplicaWait, FailedService } from "../../checker/run/run-record.js";
 import type { WaitState } from "../core/log.js";
 import { PROBE_PREFIX } from "./prober.js";
@@ -71,9 +72,10 @@ export async function compareReplicas(
   const comparison = new Comparison(run, replicas, keys);
 
   // Missing writes are always waited for, because their loss would otherwise be blamed on the next
-  // trial.
+  // trial. Agreement is not waited for again once the replicas have diverged.
+  const isUndecided = replicas.isRequired && !run.hasDiverged;
   const isWorthWaiting = (): boolean =>
-    (replicas.isLast || replicas.isRequired || comparison.lacksWrites()) && !tracker.hasFailed;
+    (replicas.isLast || isUndecided || comparison.lacksWrites()) && !tracker.hasFailed;
 
   // Writing counts as lost if it has worked since the faults were reverted, but every probe fails.
   const listLostServices = (): readonly FailedService[] => {
@@ -88,6 +90,11 @@ export async function compareReplicas(
   const expectedMs = findConvergenceLimit(run.test.limits ?? []);
   let limit: ReplicaWait["limit"];
   const chooseRepairPatience = (): number => {
+    if (run.hasDiverged) {
+      limit = "shortened";
+      return LOST_AFTER_MS;
+    }
+
     const shortMs = chooseProgressPatience(run);
     if (expectedMs !== null) limit = "expected";
     else if (time.nowMs() - startMs >= shortMs) {
@@ -100,10 +107,10 @@ export async function compareReplicas(
     // The user is waiting for a violation that is proven already.
     if (run.refuted?.signal.aborted) return REST_MS / 2;
     if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
-    if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
+    if (!isWorthWaiting()) return run.hasDiverged ? FIRST_PAUSE_MS : SHORT_PATIENCE_MS;
     if (comparison.isReplicating) return chooseRepairPatience();
 
-    const mayDiverge = comparison.hasProbed && replicas.isRequired;
+    const mayDiverge = comparison.hasProbed && isUndecided;
     return chooseRecoveryPatience(run, mayDiverge || listLostServices().length > 0);
   };
 
@@ -182,7 +189,16 @@ export async function compareReplicas(
       shortfall !== null && { shortfall }),
   });
   if (outcome === "not-replicating") recordLost(run, listLostServices(), waitedMs);
+  if (outcome === "stalled" && comparison.differing.length > 0) noteDivergence(run);
   return outcome === "agreed" || outcome === "stalled";
+}
+
+/** The checker decides whether replicas have diverged, because a busy machine may excuse them. */
+function noteDivergence(run: Run): void {
+  const soFar = !run.hasDiverged && run.readHistory?.();
+  if (!soFar || checkConvergence(soFar).status !== "invalid") return;
+
+  run.hasDiverged = true;
 }
 
 /** The latest states of the replicas, and the probes that were sent to them. */

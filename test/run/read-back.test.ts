@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
 import { runTest } from "../../src/config/run-test.js";
 import type { Trial } from "../../src/core/trial.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
@@ -153,4 +154,24 @@ test("the lost additions of a counter are counted, but no trial is said to have 
   const { verdict, column } = await run({ ...LOSSY, workload: "counter" });
   expect(verdict.lostWrites!.count).toBeGreaterThan(0);
   expect(new Set(column("lost writes"))).toEqual(new Set(["?"]));
+});
+
+test("replicas that have diverged are waited for only once, and lost writes are still counted", async () => {
+  const store = { mode: "quorum", set: { "read-repair": "off" }, expect: "converges" };
+  const planned = planReference({
+    ...store,
+    simulate: true,
+    nodes: 3,
+    rate: 50,
+    trials: "one node down",
+  });
+  const { history, verdict } = await runTest(planned, { out: null });
+  const [first, ...later] = readRunRecord(history)!.waits.filter(
+    ({ outcome }) => outcome !== "agreed",
+  );
+
+  expect([verdict.status, verdict.lostWrites?.count]).toEqual(["invalid", 0]);
+  expect(first!.waitedMs).toBeGreaterThanOrEqual(60_000);
+  expect(later.length).toBeGreaterThan(1);
+  expect(later.reduce((ms, { waitedMs }) => ms + waitedMs, 0)).toBeLessThan(5000);
 });
