@@ -27,6 +27,7 @@ let guardian: Guardian | undefined;
 interface JobControls {
   readonly aborted: AbortController;
   onPicked?: (picked: Trial | null) => void;
+  goOn?: () => void;
 }
 const jobs = new Map<number, JobControls>();
 
@@ -34,8 +35,9 @@ process.on("message", (message: Numbered<MessageToWorker>) => {
   const { id } = message;
   if (message.kind === "abort") jobs.get(id)?.aborted.abort();
   else if (message.kind === "picked") jobs.get(id)?.onPicked?.(message.picked);
+  else if (message.kind === "go-on") jobs.get(id)?.goOn?.();
   else if (message.kind === "job") {
-    work(id, message.job, message.picksTrials)
+    work(id, message.job, message)
       .finally(() => jobs.delete(id))
       .catch((error: unknown) => fail(message.job.sharesWorker === true ? id : ALL_JOBS, error));
   } else if (message.kind === "release") {
@@ -65,7 +67,7 @@ async function releaseCluster(seat: number): Promise<void> {
 async function work(
   id: number,
   { test, options, evaluation, seat, needsNewCluster, sharesWorker = false }: WorkerJob,
-  picksTrials: boolean,
+  { picksTrials, givesWay }: { readonly picksTrials: boolean; readonly givesWay: boolean },
 ): Promise<void> {
   const controls: JobControls = { aborted: new AbortController() };
   jobs.set(id, controls);
@@ -78,6 +80,12 @@ async function work(
       controls.onPicked = resolve;
       send({ id, kind: "pick", measured });
     });
+  const giveWay = (ms: number): Promise<void> =>
+    new Promise((resolve) => {
+      controls.goOn = resolve;
+      send({ id, kind: "give-way", ms });
+    });
+  const control = { signal, observer, giveWay: givesWay ? giveWay : undefined };
 
   const planned = await unpackTest(test);
   const keeper = seat === undefined ? undefined : (keepers.get(seat) ?? new ClusterKeeper());
@@ -87,10 +95,10 @@ async function work(
   let result;
   if (evaluation === undefined) {
     const picking = picksTrials && { pickTrial };
-    result = await runTest(planned, { ...options, signal, observer, ...picking });
+    result = await runTest(planned, { ...options, ...control, ...picking });
   } else {
     const { evaluateTest } = await import("./batch/evaluations.js");
-    const runOptions = options && { ...options, signal, observer, keeper };
+    const runOptions = options && { ...options, ...control, keeper };
     result = await evaluateTest(planned, runOptions, evaluation);
   }
 

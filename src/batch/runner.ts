@@ -53,6 +53,9 @@ export interface RunRequest {
   readonly usesLearned?: boolean;
   /** Called if the run only waits for its database, and a second cluster would not disturb it. */
   readonly onWaiting?: () => void;
+  readonly giveWay?: RunTestOptions["giveWay"];
+  /** Receives the progress of this run. Default: the observer of the runner. */
+  readonly observer?: Partial<RunObserver>;
   readonly onLateness?: RunObserver["lateness"];
   readonly onLearned?: RunObserver["learned"];
 }
@@ -156,6 +159,8 @@ export class Runner {
       usesLearned = false,
       onWaiting,
       onLateness,
+      giveWay,
+      observer: given = this.#options.observer,
     }: RunRequest,
     evaluation: Name,
     stop?: AbortSignal,
@@ -195,11 +200,11 @@ export class Runner {
         this.#send(
           test,
           { options, evaluation, keepsCluster, runsPerCluster, sharesWorker },
-          { signal: stop, observer: watching },
+          { signal: stop, observer: watching, giveWay },
         ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
       const waiting = onWaiting && (await isPrivate(test)) ? onWaiting : () => undefined;
       const observer = {
-        ...completeObserver(this.#options.observer),
+        ...completeObserver(given),
         learned,
         waiting,
         lateness: onLateness,

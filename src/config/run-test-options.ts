@@ -8,7 +8,14 @@ import type { RunOptions } from "../run/run-options.js";
 export interface RunTestOptions
   extends Pick<
     RunOptions,
-    "failFast" | "learned" | "isAdditional" | "messages" | "suite" | "keeper" | "earlierCommands"
+    | "failFast"
+    | "learned"
+    | "giveWay"
+    | "isAdditional"
+    | "messages"
+    | "suite"
+    | "keeper"
+    | "earlierCommands"
   > {
   /** The directory that gets the run directory. Default: "runs". */
   readonly out?: string;

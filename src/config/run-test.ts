@@ -39,6 +39,7 @@ const OPTION_NAMES = [
   "informational",
   "pickTrial",
   "learned",
+  "giveWay",
   "isAdditional",
   "keeper",
   "earlierCommands",
@@ -109,6 +110,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
     observer: given,
     command = formatLikeCommand(planned),
     pickTrial,
+    giveWay,
     ...rest
   } = options;
 
@@ -138,7 +140,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
     const job = { test: packTest(planned), options: { ...rest, out, command, earlierCommands } };
     // The cast is safe, because the child runs this same function and sends back its result.
-    const result = (await worker.run(job, { signal, observer, pickTrial })) as RunResult;
+    const result = (await worker.run(job, { signal, observer, pickTrial, giveWay })) as RunResult;
     return { ...result, warnings };
   }
 
@@ -172,6 +174,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
         like: canRepeatTrials(planned) ? formatLikeCommand(planned) : undefined,
         allowUntested: allowsUntested(planned),
         observer,
+        giveWay,
         hosts,
         earlierCommands,
         // A cluster that shares its trials takes no trial before it is ready, so its start can be

@@ -22,7 +22,7 @@ import type { RunTestOptions } from "./run-test-options.js";
 import { loadOrigin } from "./suite.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
-export type Controls = Pick<RunTestOptions, "signal" | "observer" | "pickTrial">;
+export type Controls = Pick<RunTestOptions, "signal" | "observer" | "pickTrial" | "giveWay">;
 
 export interface WorkerJob {
   readonly test: PortableTest;
@@ -51,10 +51,15 @@ export type Numbered<Message> = Message & { readonly id: number };
 export const ALL_JOBS = 0;
 
 export type MessageToWorker =
-  | { readonly kind: "job"; readonly job: WorkerJob; readonly picksTrials: boolean }
+  | {
+      readonly kind: "job";
+      readonly job: WorkerJob;
+      readonly picksTrials: boolean;
+      readonly givesWay: boolean;
+    }
   | { readonly kind: "picked"; readonly picked: Trial | null }
   | { readonly kind: "release"; readonly seat: number }
-  | { readonly kind: "abort" | "close" };
+  | { readonly kind: "go-on" | "abort" | "close" };
 
 export type MessageFromWorker =
   | {
@@ -63,6 +68,7 @@ export type MessageFromWorker =
       readonly args: readonly unknown[];
     }
   | { readonly kind: "pick"; readonly measured: Measured }
+  | { readonly kind: "give-way"; readonly ms: number }
   | LastMessage;
 
 type LastMessage =
@@ -111,12 +117,18 @@ export class TestWorker {
 
   /** @throws what the run throws, or an Error if the process ends without a result */
   async run(job: WorkerJob, controls: Controls): Promise<unknown> {
-    const { signal, pickTrial } = controls;
+    const { signal, pickTrial, giveWay } = controls;
     const id = ++this.#lastJob;
     // A run in memory has nothing to revert, and does not read its messages.
     const abort = (): void =>
       job.options === null ? killChild(this.child) : this.#send({ id, kind: "abort" });
-    this.#send({ id, kind: "job", job, picksTrials: pickTrial !== undefined });
+    this.#send({
+      id,
+      kind: "job",
+      job,
+      picksTrials: pickTrial !== undefined,
+      givesWay: giveWay !== undefined,
+    });
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
 
@@ -132,7 +144,10 @@ export class TestWorker {
     await this.#awaitResult(id, {});
   }
 
-  async #awaitResult(id: number, { observer: given, pickTrial }: Controls): Promise<unknown> {
+  async #awaitResult(
+    id: number,
+    { observer: given, pickTrial, giveWay }: Controls,
+  ): Promise<unknown> {
     const observer = completeObserver(given);
     const last = await new Promise<LastMessage | string>((resolve) => {
       const onMessage = (message: Numbered<MessageFromWorker>): void => {
@@ -144,6 +159,8 @@ export class TestWorker {
           void pickTrial?.(message.measured).then((picked) =>
             this.#send({ id, kind: "picked", picked }),
           );
+        } else if (message.kind === "give-way") {
+          void giveWay?.(message.ms).then(() => this.#send({ id, kind: "go-on" }));
         } else {
           this.child.off("message", onMessage);
           resolve(message);

@@ -13,6 +13,7 @@
 import type { Json } from "../../checker/base/json.js";
 import { checkConvergence } from "../../checker/run/convergence.js";
 import type { ReplicaWait, FailedService } from "../../checker/run/run-record.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
 import type { WaitState } from "../core/log.js";
 import { PROBE_PREFIX } from "./prober.js";
 import { recordLost } from "./recovery.js";
@@ -118,6 +119,7 @@ export async function compareReplicas(
   let actedMs = startMs;
   let isRepaired = false;
   let isEndless = false;
+  let lentMs = 0;
   const look = async () => {
     const hasChanged = await comparison.read();
     if (comparison.isAgreed()) return true;
@@ -125,7 +127,8 @@ export async function compareReplicas(
     const limitMs = isWorthWaiting()
       ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run)
       : 0;
-    isEndless = hasChanged && time.nowMs() - startMs > limitMs + PATIENCES_MAX * SHORT_PATIENCE_MS;
+    const ownMs = time.nowMs() - startMs - lentMs;
+    isEndless = hasChanged && ownMs > limitMs + PATIENCES_MAX * SHORT_PATIENCE_MS;
     if (hasChanged) {
       actedMs = time.nowMs();
       return isEndless || "progress";
@@ -152,13 +155,32 @@ export async function compareReplicas(
     return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
   };
 
-  const stopAnnouncing = announceWait(run, () => "the nodes do not agree yet", choosePatience);
+  // Once the replicas rest, other runs may have the machine between two looks. The next look may then
+  // be late, which would spoil the measurement for "converges within".
+  let isGivingWay = false;
+  const pause = async (ms: number): Promise<void> => {
+    const beganMs = time.nowMs();
+    const isLong = comparison.hasLookedForProbes && choosePatience() > LOST_AFTER_MS;
+    if (run.giveWay === undefined || !isLong || expectedMs !== null) {
+      await sleepUntil(beganMs + ms, signal, time);
+      return;
+    }
+
+    isGivingWay = true;
+    await run.giveWay(ms);
+    lentMs += time.nowMs() - beganMs - ms;
+  };
+
+  // An announcement may end the run to save time, but a run that gives way holds up no other.
+  const describeLack = (): string => (isGivingWay ? "" : "the nodes do not agree yet");
+  const stopAnnouncing = announceWait(run, describeLack, choosePatience);
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the nodes to agree",
     describe: () => comparison.describe(),
     patienceMs: choosePatience,
     look,
     pauseMs: choosePause,
+    pause,
   }).finally(stopAnnouncing);
   if (signal.aborted) return false;
 
@@ -229,6 +251,10 @@ class Comparison {
   /** Whether new writes arrive and the replicas are equal, so that what they lack is lost. */
   get isLoss(): boolean {
     return this.isReplicating && this.differing.length === 0;
+  }
+
+  get hasLookedForProbes(): boolean {
+    return this.isReplicating || this.#probes.length > 1;
   }
 
   get hasProbed(): boolean {

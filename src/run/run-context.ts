@@ -53,6 +53,8 @@ export interface RunInput extends RunnableTest, StartedDatabase {
   readonly failover?: Failover;
   /** Likewise, its rate and whether it has a leader. */
   readonly known?: Learned["baseline"];
+  /** See `RunOptions.giveWay`. */
+  readonly giveWay?: (ms: number) => Promise<void>;
   /** Set once the replicas were seen to diverge, so that no later wait can change that verdict. */
   hasDiverged?: boolean;
   /** Where the nodes and the run keep their files, if they have any. */

@@ -42,6 +42,7 @@ test("kvtest run has the options of a test and of runTest", () => {
     suite: false,
     pickTrial: false,
     learned: false,
+    giveWay: false,
     isAdditional: false,
     keeper: false,
     earlierCommands: false,
