@@ -67,11 +67,14 @@ export class ProgressLine
   }
 
   /** Shows a new run, and forgets the one before. Its status begins with `title`. */
-  beginRun(title: string): void {
+  beginRun(title: string, phase: keyof typeof PHASES = "start"): void {
     this.#title = title;
+    this.#summary = null;
+    this.#counts = null;
+    this.#last = { at: performance.now(), answered: Infinity };
     this.#waits.clear();
     this.#active.clear();
-    this.phase("start", "");
+    this.phase(phase, "");
   }
 
   waitContinues(what: string, timeoutMs: number): void {

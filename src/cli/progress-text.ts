@@ -4,30 +4,6 @@ import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
 import type { RerunProgress } from "../batch/shrink/reruns.js";
 import type { SharedProgress } from "../batch/ci/share-trials.js";
-import type { FinishedTask } from "../batch/sweep/sweep-plan.js";
-
-/** Estimates the remaining time from the runs so far. */
-export class TimeEstimate {
-  readonly #jobs: number;
-  readonly #tookMs: number[];
-
-  constructor(jobs: number, earlier: readonly FinishedTask[] = []) {
-    this.#jobs = jobs;
-    this.#tookMs = earlier.filter(({ result }) => result !== null).map(({ tookMs }) => tookMs);
-  }
-
-  get finished(): number {
-    return this.#tookMs.length;
-  }
-
-  /** Counts a finished run, and describes the time that is left. Returns "" after the last run. */
-  left({ tookMs }: FinishedTask, totalRuns: number): string {
-    this.#tookMs.push(tookMs);
-    const mean = this.#tookMs.reduce((sum, ms) => sum + ms, 0) / this.#tookMs.length;
-    const left = Math.max(0, totalRuns - this.finished);
-    return left === 0 ? "" : `, about ${formatRoughly((mean * left) / this.#jobs)} left`;
-  }
-}
 
 /** Such as `12 of 16 trials done, 31 walks, 9 clusters, about 40 s left; running: majority lost`. */
 export function describeTrials(progress: SharedProgress): string {
@@ -59,7 +35,7 @@ export function describeReruns({ phase, tally, needed, running }: RerunProgress)
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";
 
 /** Formats a duration in seconds up to 90 s, in minutes up to 90 min, and in hours beyond that. */
-const formatRoughly = (ms: number): string => {
+export const formatRoughly = (ms: number): string => {
   const seconds = Math.ceil(ms / 1000);
   if (seconds < 90) return `${seconds} s`;
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;

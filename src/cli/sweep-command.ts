@@ -28,7 +28,7 @@ import { readVersionOfKvtest } from "../core/version.js";
 import type { EvaluationResult } from "../batch/evaluations.js";
 import { type MeasuredRun, runFigures } from "../batch/sweep/figures.js";
 import { recommendSetting, type SweepReport } from "../batch/sweep/recommendation.js";
-import { equalizeTrials } from "../batch/sweep/same-trials.js";
+import { addRefutations, equalizeTrials } from "../batch/sweep/same-trials.js";
 import { runSweep, type RunSweepOptions } from "../batch/sweep/run-sweep.js";
 import {
   formatSetting,
@@ -59,9 +59,10 @@ import {
   type SweepTask,
   remainingTasks,
   writePlan,
+  isMeasuring,
   joinOptions,
 } from "../batch/sweep/sweep-plan.js";
-import { formatSweepTable } from "../batch/sweep/sweep-text.js";
+import { formatRow, formatSweepTable } from "../batch/sweep/sweep-text.js";
 import { integer, parseValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
@@ -75,7 +76,7 @@ import type { PlannedTest } from "../config/loaded-test.js";
 import { requireLinux } from "../config/requirements.js";
 import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
-import { TimeEstimate, relativePath } from "./progress-text.js";
+import { formatRoughly, relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
@@ -127,7 +128,7 @@ export function sweepCommand(): Command {
     )
     .option(
       "--jobs <n>",
-      "parallel runs (default: 1, because more distort latencies; if simulated, one per core)",
+      "parallel runs (default: one measures at a time; if simulated, one per core)",
     )
     .option("--seed <n>", "seed of the first run of each setting")
     .option("--resume <dir>", "continue an interrupted sweep")
@@ -146,6 +147,8 @@ A sweep tests every combination of values for the options of kvtest run:
   --set WRITE_QUORUM=1..3    three settings of the database; also lists
 Without any of these, --mode leader and --mode quorum compare their quorums.
 Unless faults are named, each setting gets --nemesis ${DEFAULT_FAULTS.join("+")}.
+A second run then tries to refute each "yes", with walks and slow links,
+unless --trials or --faults names the trials. Ctrl-C prints the table so far.
 The recommended setting meets what --expect says; by default that no
 acknowledged write is lost or missed by a read.
 The default workload is ${WORKLOAD} on ${KEYS} keys, without compare-and-set
@@ -182,7 +185,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
       : await readSweep(flags, flags.resume);
 
   if (flags.list === true) {
-    for (const setting of prepared.plan.settings) {
+    for (const setting of prepared.plan.settings.filter((_, i) => isMeasuring(prepared.plan, i))) {
       process.stdout.write(`${formatSetting(setting)}\n`);
     }
     return EXIT.valid;
@@ -197,7 +200,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     log(`\n${name}: stopping the runs in progress (repeat to exit immediately)`),
   );
   const isSimulated = plan.fixed["simulate"] !== undefined;
-  const jobs = givenJobs ?? (isSimulated ? Math.min(JOBS_MAX, Math.ceil(countCores())) : 1);
+  const jobs = givenJobs ?? (isSimulated ? Math.min(JOBS_MAX, Math.ceil(countCores())) : null);
   const control = {
     dir,
     jobs,
@@ -264,7 +267,7 @@ interface PlannedSetting extends Described {
 interface SweepControl {
   readonly databases: Databases;
   readonly dir: string;
-  readonly jobs: number;
+  readonly jobs: number | null;
   /** Whether simulated runs may be added for more samples. */
   readonly mayRepeat: boolean;
   readonly signal: AbortSignal;
@@ -279,12 +282,12 @@ async function runAll(
   tests: readonly PlannedSetting[],
   control: SweepControl,
 ): Promise<SweepReport> {
-  const { dir, jobs, mayRepeat, signal, log } = control;
+  const { dir, mayRepeat, signal, log } = control;
   let plan = initialPlan;
 
-  const summarize = (): SweepReport => {
+  const summarize = (finished = readFinished(dir, runFigures)): SweepReport => {
     // Parallel runs end in any order, which must not change the examples.
-    const ended = readFinished(dir, runFigures).toSorted((a, b) => a.repeat - b.repeat);
+    const ended = finished.toSorted((a, b) => a.repeat - b.repeat || a.setting - b.setting);
     const runs = ended.flatMap(
       ({ result, error = "", setting, repeat, dir: folder }): MeasuredRun | FailedRun | [] => {
         const config = tests[setting]?.config;
@@ -306,10 +309,10 @@ async function runAll(
     );
     await runSweep({
       ...control,
-      ...followRuns(plan, tasks.length, jobs),
+      ...followRuns(plan, tasks.length),
       plan,
       tasks,
-      onEnd: createProgressPrinter(plan, new TimeEstimate(jobs, earlier), log),
+      onEnd: createRowPrinter(plan, { earlier, summarize, log }),
     });
 
     // Add repetitions until the setting with the fewest writes has enough for its median.
@@ -339,7 +342,7 @@ async function runAll(
   }
   await runSweep({
     ...control,
-    ...followRuns(plan, tasks.length, jobs),
+    ...followRuns(plan, tasks.length),
     plan,
     tasks,
     withReports: true,
@@ -546,7 +549,8 @@ async function planSweep(
   const faults = chooseDefaultFaults(databases, { fixed: shared, settings, seed });
   const fixed = { ...shared, ...faults };
   const trials = equalizeTrials(databases, { fixed, settings, seed });
-  const tests = resolveSettings(databases, { fixed, settings, trials, seed }, problems);
+  const runs = addRefutations(databases, { fixed, settings, trials, seed });
+  const tests = resolveSettings(databases, { ...runs, fixed, seed }, problems);
   if (problems.length > 0) {
     throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
   }
@@ -569,8 +573,7 @@ async function planSweep(
     command,
     fixed,
     axes: axes.map(({ flag }) => flag),
-    settings,
-    trials,
+    ...runs,
     repeat,
     seed,
   };
@@ -667,48 +670,77 @@ function requireInteger(flag: string, text: string, max: number, min = 1): numbe
   return value;
 }
 
-/** Shows the runs in progress. If they run in turn, it also shows what the current one does. */
+/** Shows the runs in progress. If only one has the machine, it also shows what that one does. */
 function followRuns(
   plan: SweepPlan,
   count: number,
-  jobs: number,
 ): Pick<RunSweepOptions, "observer" | "onRunning"> {
   const progress = new ProgressLine(false);
+  const numbers = new Map<SweepTask, number>();
+  const listNames = (tasks: readonly SweepTask[]): string =>
+    tasks.map((task) => nameTask(plan, task)).join(", ");
+
   return {
     observer: progress.observeStatus(),
-    onRunning(running, ended) {
-      const names = running.map((task) => nameTask(plan, task)).join(", ");
+    onRunning({ running, waiting, ended }) {
+      const isNew = running.some((task) => !numbers.has(task));
+      for (const task of running) if (!numbers.has(task)) numbers.set(task, numbers.size + 1);
+
       // A simulation in memory reports no phases.
-      if (jobs > 1 || plan.fixed["simulate"] !== undefined) {
-        progress.summarize(
-          `${ended} of ${formatCount(count, "run")} done${names && `; running: ${names}`}`,
-        );
-      } else if (running.length > 0) {
-        progress.beginRun(`${ended + 1}/${count} ${names}`);
+      if (running.length === 1 && plan.fixed["simulate"] === undefined) {
+        const title = `${numbers.get(running[0]!)}/${count} ${listNames(running)}`;
+        // A measuring run comes back in the read-back in which it gave way.
+        const resumed = isMeasuring(plan, running[0]!.setting) ? "read" : "run";
+        progress.beginRun(title, isNew ? "start" : resumed);
+        return;
       }
+
+      const parts = [`${ended} of ${formatCount(count, "run")} done`];
+      if (running.length > 0) parts.push(`running: ${listNames(running)}`);
+      if (waiting.length > 0) parts.push(`waiting for the replicas of ${listNames(waiting)}`);
+      progress.summarize(parts.join("; "));
     },
   };
 }
 
 /** Names a run by the values in which the settings differ. */
-function nameTask({ settings, axes }: SweepPlan, { setting }: SweepTask): string {
+function nameTask(plan: SweepPlan, { setting }: SweepTask): string {
+  const { settings, axes } = plan;
   const varied = Object.entries(settings[setting] ?? {}).filter(([field]) => axes.includes(field));
-  return formatSettingShort(Object.fromEntries(varied));
+  const name = formatSettingShort(Object.fromEntries(varied));
+  return isMeasuring(plan, setting) ? name : `${name} with walks`;
 }
 
-/** Prints a line for each finished run, with the remaining runs and time. */
-function createProgressPrinter(
-  plan: SweepPlan,
-  pace: TimeEstimate,
-  log: (line: string) => void,
-): (done: FinishedTask<EvaluationResult<"figures">>) => void {
-  const totalRuns = plan.settings.length * plan.repeat;
-  return (done) => {
-    const left = pace.left(done, totalRuns);
-    const outcome =
-      done.result === null ? `FAILED: ${done.error ?? ""}` : (done.dir ?? done.result.status);
-    const count = `${String(pace.finished).padStart(String(totalRuns).length)}/${totalRuns}`;
-    const name = nameTask(plan, done);
-    log(`${count}  ${name}  ${(done.tookMs / 1000).toFixed(1)} s  ${outcome}${left}`);
+type Finished = FinishedTask<EvaluationResult<"figures">>;
+
+interface RowPrinting {
+  /** The runs that had ended before. */
+  readonly earlier: readonly Finished[];
+  readonly summarize: (finished: readonly Finished[]) => SweepReport;
+  readonly log: (line: string) => void;
+}
+
+/** After each run, prints what all runs of its setting have shown so far, and the remaining time. */
+function createRowPrinter(plan: SweepPlan, { earlier, summarize, log }: RowPrinting) {
+  const total = plan.settings.length * plan.repeat;
+  const todo = remainingTasks(plan, earlier).length;
+  const beganMs = performance.now();
+  const ended: Finished[] = [];
+  const findMeasured = ({ setting }: SweepTask): number => plan.refutes?.[setting] ?? setting;
+
+  const describe = (done: Finished): string => {
+    if (done.error !== undefined) return `FAILED: ${done.error}`;
+    const own = [...earlier, ...ended].filter((run) => findMeasured(run) === findMeasured(done));
+    const report = summarize(own);
+    return formatRow(report, report.settings.find(({ runs }) => runs > 0)!);
+  };
+
+  return (done: Finished): void => {
+    ended.push(done);
+    const left = todo - ended.length;
+    const leftMs = (left * (performance.now() - beganMs)) / ended.length;
+    const count = `${String(total - left).padStart(String(total).length)}/${total}`;
+    const time = left === 0 ? "" : ` (about ${formatRoughly(leftMs)} left)`;
+    log(escapeInvisible(`${count}  ${nameTask(plan, done)}: ${describe(done)}${time}`));
   };
 }

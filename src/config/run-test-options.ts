@@ -11,6 +11,7 @@ export interface RunTestOptions
     | "failFast"
     | "learned"
     | "giveWay"
+    | "hasDiverged"
     | "isAdditional"
     | "messages"
     | "suite"

@@ -40,6 +40,7 @@ const OPTION_NAMES = [
   "pickTrial",
   "learned",
   "giveWay",
+  "hasDiverged",
   "isAdditional",
   "keeper",
   "earlierCommands",

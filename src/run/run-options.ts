@@ -28,6 +28,8 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly learned?: Learned;
+  /** Whether another run has shown that the replicas of this test diverge. Default: no. */
+  readonly hasDiverged?: boolean;
   /**
    * Called instead of sleeping while the run waits for replicas that rest. It resolves after `ms` or
    * later, when the run has the machine to itself again. Default: the run sleeps.

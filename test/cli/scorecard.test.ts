@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import { formatNumber } from "../../checker/base/text.js";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
 import { formatTaskCommand } from "../../src/batch/sweep/sweep-plan.js";
-import type { Scorecard } from "../../src/diagnosis/scorecard.js";
+import { joinScorecards, type Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
 import { recountScores } from "../report/recount-figures.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
@@ -54,7 +54,9 @@ async function compareOutputs(command: string): Promise<Scorecard> {
 
   const terminal = squeeze(await kvtest(`check ${folder}`));
   const rows = read("runs/index.html").split("<tr>");
-  const indexRow = stripTags(rows.find((row) => row.includes(`/${basename(folder)}/`))!);
+  const indexRow = stripTags(
+    rows.find((row) => row.includes(`/${encodeURIComponent(basename(folder))}/`))!,
+  );
   const page = stripTags(
     /<section id="scorecard".*?<\/section>/s.exec(read(folder, "report.html"))![0],
   );
@@ -100,8 +102,12 @@ oneIn(6).each([
 
   const violated: string[] = [];
   for (const [setting, { properties }] of settings.entries()) {
-    const command = formatTaskCommand(plan, { setting, repeat: 0 }).replace("npx kvtest ", "");
-    const scorecard = await compareOutputs(command);
+    const commands = [setting, plan.refutes!.indexOf(setting)].map((index) =>
+      formatTaskCommand(plan, { setting: index, repeat: 0 }).replace("npx kvtest ", ""),
+    );
+    const command = commands.join("\n");
+    const walked = JSON.parse(await kvtest(`${commands[1]} --json`)) as { scorecard: Scorecard };
+    const scorecard = joinScorecards([await compareOutputs(commands[0]!), walked.scorecard]);
     const cells = table[setting]!.slice(1, 5);
     expect(page).toContain(` ${cells.join(" ")} `);
 

@@ -45,6 +45,8 @@ test("Ctrl-C leaves no process behind, and --resume continues the sweep", async 
   const ended = await running;
   expect(ended.exitCode).toBe(2);
   expect(ended.stdout).toContain(`continue  npx kvtest sweep --resume ${folder}`);
+  expect(ended.stderr).toMatch(/^1\/2 +W=0: linearizable yes, /m);
+  expect(ended.stdout).toMatch(/^W=0 +yes .*\nW=1 +\? /m);
   expect(listProcesses(dir)).toEqual([]);
   // The directory of the interrupted run is removed. Only the link "latest" still points to it.
   const finished = listRuns();
@@ -56,6 +58,27 @@ test("Ctrl-C leaves no process behind, and --resume continues the sweep", async 
   expect([report.finished, report.planned]).toEqual([2, 2]);
   expect(readdirSync(join(dir, folder, "runs"))).toEqual(expect.arrayContaining(finished));
   expect(doneIn(sweeps()[0] ?? "")).toBe(2);
+});
+
+test("a setting runs while another waits for its replicas, but their trials never overlap", async () => {
+  const dir = freshDir();
+  const store = "--mode quorum --nodes 3 --write-quorum 1,2 --set read-repair=off --rate 50";
+  const words = `sweep ${store} --expect fresh --seed 1 --json --trials`.split(" ");
+  const { stdout } = await kvtest([...words, "n2 down"], dir);
+  const report = JSON.parse(stdout) as SweepOutput;
+
+  const phases = report.settings.flatMap(({ name, folders }) =>
+    readFileSync(join(dir, report.dir, "runs", folders[0]!, "kvtest.log"), "utf8")
+      .trim()
+      .split("\n")
+      .map((line) => JSON.parse(line) as { time: string; msg: string })
+      .flatMap(({ time, msg }) => {
+        const [, phase] = /"(start|final|check)"/.exec(msg) ?? [];
+        return phase === undefined ? [] : { time, event: `${name} ${phase}` };
+      }),
+  );
+  const events = phases.toSorted((a, b) => a.time.localeCompare(b.time)).map(({ event }) => event);
+  expect(events.slice(0, 4)).toEqual(["W=1 start", "W=1 final", "W=2 start", "W=2 final"]);
 });
 
 test("a sweep recommends by what its file expects, and says that the file simulates", async () => {

@@ -93,6 +93,22 @@ longTest("the table of three replicas fits a terminal, and says what theory says
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
 });
 
+longTest(
+  "overlapping quorums are shown not to be linearizable, and still recommended",
+  async () => {
+    const store = "--mode quorum --nodes 3 --read-quorum 2,3 --write-quorum 2";
+    const words = `sweep --simulate ${store} --rate 50 --time-limit 2 --runs 1 --jobs 1 --seed 1 --json`;
+    const { stdout, exitCode } = await kvtestHere(words.split(" "), freshDir());
+    const { settings, recommendation } = JSON.parse(stdout) as SweepOutput;
+
+    expect(settings.map(({ properties }) => properties[0]!.state)).toEqual([
+      "violated",
+      "not seen",
+    ]);
+    expect([exitCode, recommendation.setting]).toEqual([0, 0]);
+  },
+);
+
 test("a mode alone is compared in its sensible settings, and given options stay", async () => {
   const list = async (words: string) =>
     (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");

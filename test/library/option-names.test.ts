@@ -43,6 +43,7 @@ test("kvtest run has the options of a test and of runTest", () => {
     pickTrial: false,
     learned: false,
     giveWay: false,
+    hasDiverged: false,
     isAdditional: false,
     keeper: false,
     earlierCommands: false,

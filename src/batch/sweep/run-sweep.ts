@@ -1,9 +1,19 @@
-/** Executes the remaining runs of a sweep, several in parallel. */
+/**
+ * Executes the remaining runs of a sweep.
+ *
+ * The runs that measure come first. Real ones take turns, so that no neighbour's load is in their
+ * latencies, but one that waits for its replicas gives way to the next. The runs that only look for
+ * violations follow side by side.
+ */
 
 import { basename, join } from "node:path";
-import type { RunObserver } from "../../core/observer.js";
+import { setTimeout } from "node:timers/promises";
+import { READS_AGREE } from "../../../checker/run/convergence.js";
+import type { PlannedTest } from "../../config/loaded-test.js";
+import type { Learned, RunObserver } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { EvaluationResult } from "../evaluations.js";
+import { followMachine, watchRoom } from "../machine.js";
 import { type Databases, planSetting } from "./settings.js";
 import {
   type FinishedTask,
@@ -12,10 +22,11 @@ import {
   type SweepTask,
   findTaskSeed,
   formatTaskCommand,
+  isMeasuring,
   joinOptions,
 } from "./sweep-plan.js";
 import { openResults } from "../results-file.js";
-import { type Runner, type RunRequest, withRunner } from "../runner.js";
+import { limitJobs, type Runner, type RunRequest, withRunner } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
 
 export interface RunSweepOptions {
@@ -25,37 +36,135 @@ export interface RunSweepOptions {
   readonly tasks: readonly SweepTask[];
   /** Whether simulated runs get a folder with a report too. Default: false. */
   readonly withReports?: boolean;
-  /** Number of runs in parallel. */
-  readonly jobs: number;
+  /** Number of runs in parallel, or null for as many as disturb no measurement. */
+  readonly jobs: number | null;
   /** If aborted, runs in progress are stopped and not recorded. */
   readonly signal: AbortSignal;
-  /** Receives the progress of all runs. */
+  /** Receives the progress of the runs that have not given way. */
   readonly observer?: Partial<RunObserver>;
-  /** Called with the runs in progress and the number of ended ones, whenever they change. */
-  readonly onRunning?: (running: readonly SweepTask[], ended: number) => void;
+  /** Called whenever the runs in progress change. */
+  readonly onRunning?: (progress: SweepProgress) => void;
   readonly onEnd: (done: FinishedTask<EvaluationResult<"figures">>) => void;
+}
+
+interface SweepProgress {
+  readonly running: readonly SweepTask[];
+  /** The runs that have given way while they wait for their replicas. */
+  readonly waiting: readonly SweepTask[];
+  readonly ended: number;
 }
 
 /** Resolves when all runs have finished or the signal was aborted. No process is left then. */
 export function runSweep(options: RunSweepOptions): Promise<void> {
-  const { dir, tasks, jobs, signal, observer, onRunning, onEnd } = options;
-  const append = openResults(join(dir, SWEEP_FILES.done));
-  const running = new Set<SweepTask>();
-  let endedCount = 0;
+  const { dir, plan, tasks, signal } = options;
+  const measuring = tasks.filter(({ setting }) => isMeasuring(plan, setting));
+  const refuting = tasks.filter(({ setting }) => !isMeasuring(plan, setting));
 
-  const runTask = async (runner: Runner, task: SweepTask): Promise<void> => {
+  return withRunner({ label: dir, signal }, async (runner) => {
+    const sweep = new RunningSweep(runner, options);
+    await sweep.run(measuring);
+    await sweep.run(refuting);
+  });
+}
+
+class RunningSweep {
+  readonly #runner: Runner;
+  readonly #options: RunSweepOptions;
+  readonly #append: (line: object) => void;
+  /** How late the timers of each run in progress are, or null while its cluster starts. */
+  readonly #lateMs = new Map<SweepTask, number | null>();
+  readonly #waiting = new Set<SweepTask>();
+  /** What the runs of each setting have shown, so that its walks need not wait for it again. */
+  readonly #shown = new Map<
+    number | null | undefined,
+    { learned: Learned; hasDiverged: boolean }
+  >();
+  #ended = 0;
+
+  constructor(runner: Runner, options: RunSweepOptions) {
+    this.#runner = runner;
+    this.#options = options;
+    this.#append = openResults(join(options.dir, SWEEP_FILES.done));
+  }
+
+  /** Either all of the tasks measure, or none does. */
+  async run(tasks: readonly SweepTask[]): Promise<void> {
+    const { dir, plan, jobs, signal } = this.#options;
+    let mayOverlap = jobs === null;
+    for (const task of tasks) {
+      const planned = mayOverlap && this.#plan(task);
+      mayOverlap = planned && !planned.test.simulated && (await limitJobs(planned, null)) === null;
+    }
+    const measures = tasks.every(({ setting }) => isMeasuring(plan, setting));
+
+    const scheduler = new Scheduler(jobs ?? 1, signal);
+    const queue = [...tasks];
+    const hasRoom = watchRoom(dir);
+    const takeTask = (): SweepTask | undefined =>
+      this.#waiting.size === 0 || hasRoom(this.#lateMs.size) ? queue.shift() : undefined;
+
+    const listLateness = () =>
+      this.#lateMs.size === scheduler.places ? [...this.#lateMs.values()] : null;
+    const stopFollowing =
+      mayOverlap && !measures ? followMachine(scheduler, { dir, listLateness }) : null;
+
+    await scheduler
+      .run(takeTask, (task, stepAside, comeBack) => {
+        const giveWay = async (ms: number): Promise<void> => {
+          this.#waiting.add(task);
+          this.#report();
+          stepAside();
+          await setTimeout(ms);
+          await comeBack();
+          this.#waiting.delete(task);
+          this.#report();
+        };
+        return this.#runTask(task, mayOverlap && measures ? giveWay : undefined);
+      })
+      .finally(() => stopFollowing?.());
+  }
+
+  async #runTask(task: SweepTask, giveWay: RunRequest["giveWay"]): Promise<void> {
+    const { signal, withReports, observer, onEnd } = this.#options;
     const began = performance.now();
-    running.add(task);
-    onRunning?.([...running], endedCount);
-    const ended = await runner.evaluate(toRequest(options, task), "figures");
-    running.delete(task);
-    onRunning?.([...running], ++endedCount);
+    const learned: Learned = {};
+    const request: RunRequest = {
+      ...this.#toRequest(task),
+      giveWay,
+      observer: {
+        ...observer,
+        progress: (counts) => {
+          if (!this.#waiting.has(task)) observer?.progress?.(counts);
+        },
+        waitContinues: (what, timeoutMs) => {
+          if (!this.#waiting.has(task)) observer?.waitContinues?.(what, timeoutMs);
+        },
+      },
+      onLateness: (ms) => this.#lateMs.set(task, ms),
+      onLearned: (facts) => Object.assign(learned, facts),
+    };
+
+    this.#lateMs.set(task, null);
+    this.#report();
+    const ended = await this.#runner.evaluate(request, "figures");
+    this.#lateMs.delete(task);
+    this.#waiting.delete(task);
+    this.#ended++;
+    this.#report();
 
     // A run that was cut short has a result if it has found a violation. Its figures lack the
     // later trials, so they cannot be compared with those of other settings.
     if (ended === null || signal.aborted) return;
     // A repetition for its report has a result already, which a failure must not replace.
-    if (options.withReports === true && ended.result === null) return;
+    if (withReports === true && ended.result === null) return;
+
+    // A simulation depends only on its seed, so that its command repeats it exactly.
+    if (ended.result !== null && !request.test.test.simulated) {
+      const hasDiverged = ended.result.scorecard.some(
+        ({ name, status }) => ["converges", READS_AGREE].includes(name) && status === "invalid",
+      );
+      this.#shown.set(task.setting, { learned, hasDiverged });
+    }
 
     const done = {
       ...task,
@@ -64,36 +173,40 @@ export function runSweep(options: RunSweepOptions): Promise<void> {
       result: ended.result,
       error: ended.error ?? undefined,
     };
-    append(done);
+    this.#append(done);
     onEnd(done);
-  };
-
-  const queue = [...tasks];
-  return withRunner({ label: dir, signal, observer }, (runner) =>
-    new Scheduler(jobs, signal).run(
-      () => queue.shift(),
-      (task) => runTask(runner, task),
-    ),
-  );
-}
-
-function toRequest(
-  { dir, plan, databases, withReports = false }: RunSweepOptions,
-  task: SweepTask,
-): RunRequest {
-  const planned = planSetting(databases, joinOptions(plan, task.setting), findTaskSeed(plan, task));
-  if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
-
-  if (planned.value.test.simulated === true && !withReports) {
-    return { test: planned.value, kept: null };
   }
-  // Recording messages would distort the latencies that a sweep measures.
-  return {
-    test: planned.value,
-    kept: {
-      out: join(dir, SWEEP_FILES.runs),
-      command: formatTaskCommand(plan, task),
-      messages: "none",
-    },
-  };
+
+  #report(): void {
+    const running = [...this.#lateMs.keys()].filter((task) => !this.#waiting.has(task));
+    this.#options.onRunning?.({ running, waiting: [...this.#waiting], ended: this.#ended });
+  }
+
+  #plan(task: SweepTask): PlannedTest {
+    const { plan, databases } = this.#options;
+    const planned = planSetting(
+      databases,
+      joinOptions(plan, task.setting),
+      findTaskSeed(plan, task),
+    );
+    if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
+    return planned.value;
+  }
+
+  #toRequest(task: SweepTask): RunRequest {
+    const { dir, plan, withReports = false } = this.#options;
+    const test = this.#plan(task);
+    if (test.test.simulated === true && !withReports) return { test, kept: null };
+
+    // Recording messages would distort the latencies that a sweep measures.
+    return {
+      test,
+      kept: {
+        ...this.#shown.get(plan.refutes?.[task.setting]),
+        out: join(dir, SWEEP_FILES.runs),
+        command: formatTaskCommand(plan, task),
+        messages: "none",
+      },
+    };
+  }
 }

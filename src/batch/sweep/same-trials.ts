@@ -1,8 +1,9 @@
 /** Gives all settings of a sweep the same trials, and enough to show their differences. Pure. */
 
+import { WALK } from "../../../checker/run/run-record.js";
 import { PLAN_OPTIONS } from "../../config/options.js";
 import { createPlan } from "../../config/choose-plan.js";
-import { MAJORITY_LOST } from "../../plan/scripts.js";
+import { HALF_DONE_WRITES, MAJORITY_LOST } from "../../plan/scripts.js";
 import { type Databases, isAboutFaults, planSetting, type Setting } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
@@ -49,6 +50,43 @@ export function equalizeTrials(
     const trials = chosen.get(group)!;
     return trials === "" ? {} : { trials };
   });
+}
+
+/**
+ * Scripts under load measure a setting, but they miss violations that need a rare order of events.
+ * So each setting whose trials kvtest has chosen is listed once more, with trials that try to refute
+ * what the first run has left standing. They have a cluster of their own, because walks need a relay
+ * between the nodes, which would add to the latencies.
+ */
+export function addRefutations(
+  databases: Databases,
+  plan: Required<Pick<SweepPlan, "fixed" | "settings" | "trials" | "seed">>,
+): Pick<SweepPlan, "settings" | "trials" | "refutes"> {
+  const { fixed, settings, trials, seed } = plan;
+
+  const chooseOptions = (setting: Setting): Setting | undefined => {
+    const planned = planSetting(databases, { ...fixed, ...setting }, seed);
+    if (!planned.ok) return undefined;
+
+    const { test, database } = planned.value;
+    const delay = database.tolerance.withoutFaults?.includes("delay") ? [] : ["delay"];
+    const nemesis = [...new Set([...test.nemesis.faults, ...delay])].join();
+    const choices: Setting[] = [
+      { nemesis, trials: `${WALK},${HALF_DONE_WRITES}` },
+      { trials: WALK },
+    ];
+    return choices.find((one) => planSetting(databases, { ...fixed, ...setting, ...one }, seed).ok);
+  };
+
+  const added = settings.flatMap((setting, index) => {
+    const options = "trials" in trials[index]! && chooseOptions(setting);
+    return options ? { setting, index, options } : [];
+  });
+  return {
+    settings: [...settings, ...added.map(({ setting }) => setting)],
+    trials: [...trials, ...added.map(({ options }) => options)],
+    refutes: [...settings.map(() => null), ...added.map(({ index }) => index)],
+  };
 }
 
 /** Lists the families of the standard trials that a setting would have. */

@@ -15,7 +15,7 @@ import { truncate } from "../../diagnosis/format.js";
 import type { MeasuredRun } from "./figures.js";
 import { judgeProperties, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
-import type { SweepPlan } from "./sweep-plan.js";
+import { isMeasuring, type SweepPlan } from "./sweep-plan.js";
 import { hideInOptions } from "../../core/secrets.js";
 
 /** The percentiles of the runs of a setting, averaged by their numbers of samples. */
@@ -138,6 +138,8 @@ export function summarizeSweep(
   const bySetting = groupBy(runs, ({ setting }) => setting);
   const runsOf = (indexes: readonly number[]): readonly MeasuredRun[] =>
     indexes.flatMap((index) => bySetting.get(index) ?? []);
+  const measuredOf = (indexes: readonly number[]): readonly MeasuredRun[] =>
+    runsOf(indexes.filter((index) => isMeasuring(plan, index)));
 
   const properties = judgeProperties(
     plan,
@@ -146,15 +148,15 @@ export function summarizeSweep(
       guarantees: group.map((index) => described[index]!.guarantees),
     })),
   );
-  const trials = compareTrials(groups.map(runsOf));
+  const trials = compareTrials(groups.map(measuredOf));
 
   const settings = groups.map((group, i): SettingSummary => {
     const own = runsOf(group);
     const setting = hideInOptions(select(group[0]!, keys));
     const { meanings = {}, assumes = null } = described[group[0]!]!.guarantees;
     const planned = group.length * plan.repeat;
-    const read = summarizeKind(own, "read");
-    const write = summarizeKind(own, "write");
+    const read = summarizeKind(measuredOf(group), "read");
+    const write = summarizeKind(measuredOf(group), "write");
     const [unknown = null] = [
       ...failed.filter((run) => group.includes(run.setting)).map(explainFailure),
       ...own.filter(({ status }) => status === "unknown").map(explainUnknown),
@@ -162,7 +164,7 @@ export function summarizeSweep(
     const works =
       own.length >= planned &&
       write.ok > 0 &&
-      (read.ok > 0 || own.every((run) => run.read === null)) &&
+      (read.ok > 0 || measuredOf(group).every((run) => run.read === null)) &&
       own.every(({ problem }) => problem?.isFailure !== true);
 
     return {

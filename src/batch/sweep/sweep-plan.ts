@@ -43,6 +43,11 @@ const planSchema = z.object({
   /** For each setting, the option that gives it the same trials as the others. Default: none. */
   trials: z.array(settingSchema).readonly().optional(),
   /**
+   * For each setting, null if its runs measure it. Otherwise it repeats the setting with this index,
+   * and its runs only look for violations. Default: all measure.
+   */
+  refutes: z.array(z.int().nonnegative().nullable()).readonly().optional(),
+  /**
    * Runs per setting. Run n of every setting uses seed + n, so that settings are compared with the
    * same random draws.
    */
@@ -156,6 +161,10 @@ export function formatTaskCommand(plan: SweepPlan, task: SweepTask): string {
  */
 export const isClosedLoop = ({ fixed }: Pick<SweepPlan, "fixed">): boolean =>
   fixed["rate"] === "max";
+
+/** Whether the runs of the setting with this index measure its speed and availability. */
+export const isMeasuring = ({ refutes }: Pick<SweepPlan, "refutes">, index: number): boolean =>
+  (refutes?.[index] ?? null) === null;
 
 const taskId = ({ setting, repeat }: SweepTask): string => `${setting} ${repeat}`;
 

@@ -68,6 +68,16 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   return { head, rows, legend };
 }
 
+/** The row of one setting as a line that needs no head, for the time before the table. */
+export function formatRow(summary: SweepSummary, setting: SettingSummary): string {
+  const { head, rows } = tabulateSweep({ ...summary, settings: [setting] });
+  // What is guaranteed, and which failures are named, depends on the other settings.
+  return rows[0]!
+    .map((cell, i) => `${head[i]} ${cell}`)
+    .filter((_, i) => !["setting", "guarantees", "survives"].includes(head[i]!))
+    .join(", ");
+}
+
 /** Gives the reason of each "?" once, with all settings that have it. */
 function explainOpenCells(
   settings: readonly SettingSummary[],
