@@ -7,7 +7,7 @@ import { lastLine, linesWith } from "../wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 /** The number of nodes is invalid, so that nothing runs even if the plan is trusted. */
-async function resume(fixed: object, args: readonly string[] = []): Promise<string> {
+async function resume(fixed: object, args: readonly string[] = [], trials = [{}]): Promise<string> {
   const dir = freshDir();
   const header = {
     format: 1,
@@ -21,7 +21,7 @@ async function resume(fixed: object, args: readonly string[] = []): Promise<stri
   };
   writeFileSync(
     join(dir, "plan.json"),
-    JSON.stringify({ ...header, fixed, settings: [{ nodes: "0" }] }),
+    JSON.stringify({ ...header, fixed, trials, settings: [{ nodes: "0" }] }),
   );
   const start = { command: "store", env: { RUN: "" } };
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
@@ -76,4 +76,8 @@ test("the value of a switch cannot be another option", async () => {
   ).toMatchInlineSnapshot(
     `"invalid value for --allow-untested: "--db-bin=runs/bin" (expected true or false) (nodes 0)"`,
   );
+});
+
+test("a program cannot hide among the trials of a setting", async () => {
+  expect(await resume({ db: "redis" }, [], [{ dbBin: "runs/bin" }])).toContain("trials.0.dbBin");
 });

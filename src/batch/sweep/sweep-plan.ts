@@ -40,8 +40,11 @@ const planSchema = z.object({
   /** The flags with several values. */
   axes: z.array(z.string()).readonly(),
   settings: z.array(settingSchema).min(1).readonly(),
-  /** For each setting, the option that gives it the same trials as the others. Default: none. */
-  trials: z.array(settingSchema).readonly().optional(),
+  /** For each setting, the options that give it the same trials as the others. Default: none. */
+  trials: z
+    .array(z.record(z.string().regex(/^(?:trials|nemesis)$/), z.string()))
+    .readonly()
+    .optional(),
   /**
    * For each setting, null if its runs measure it. Otherwise it repeats the setting with this index,
    * and its runs only look for violations. Default: all measure.
