@@ -108,11 +108,7 @@ const KEYS = "50";
 const DEFAULT_FAULTS = ["partition", "kill"];
 const JOBS_MAX = 64;
 const PROBLEMS_MAX = 20;
-/**
- * Without `--runs`, simulated runs are repeated until each setting has this many writes, which give
- * the median latency to within a tenth.
- */
-const WRITES_MIN = 1000;
+/** Without `--runs`, a simulated setting runs at most this often for the sake of its median. */
 const REPEAT_MAX = 5;
 /**
  * Simulated runs have no folder. At most this many runs with a violation are repeated to get a
@@ -124,7 +120,7 @@ export function sweepCommand(): Command {
   const command = new Command()
     .option(
       "--runs <n>",
-      "runs per setting and fault (default: 1; up to 5 if simulated runs have few writes)",
+      "runs per setting and fault (default: 1; up to 5 if a simulated median is uncertain)",
     )
     .option(
       "--jobs <n>",
@@ -315,12 +311,12 @@ async function runAll(
       onEnd: createRowPrinter(plan, { earlier, summarize, log }),
     });
 
-    // Add repetitions until the setting with the fewest writes has enough for its median.
-    const { settings, finished, planned } = summarize();
-    const fewestWrites = Math.min(
-      ...settings.map(({ write }) => write.latency?.samples ?? WRITES_MIN),
-    );
-    const repeat = Math.min(REPEAT_MAX, Math.ceil((plan.repeat * WRITES_MIN) / fewestWrites));
+    // Add repetitions until each setting has enough writes for its median.
+    const { finished, planned } = summarize();
+    const needed = readFinished(dir, runFigures)
+      .filter((run) => run.repeat === 0 && isMeasuring(plan, run.setting))
+      .map(({ result }) => result?.neededRuns ?? 1);
+    const repeat = Math.min(REPEAT_MAX, Math.max(...needed));
     const isSimulated = plan.fixed["simulate"] !== undefined;
     const isComplete = !signal.aborted && finished >= planned;
     if (!mayRepeat || !isSimulated || !isComplete || repeat <= plan.repeat) break;

@@ -5,6 +5,9 @@
 
 import * as z from "zod";
 import { isEvidence } from "../../../checker/judge.js";
+import { quantile, sortNumbers } from "../../../checker/quantile.js";
+import { SERVED } from "../../../checker/run/latency.js";
+import { classifyOperations } from "../../../checker/run/samples.js";
 import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
 import { listTrials, type RecordedTrial } from "../../../checker/run/run-record.js";
@@ -59,6 +62,8 @@ export const runFigures = z.object({
   /** What to do about an unknown verdict. Absent for others. */
   advice: z.string().optional(),
   faults: z.number(),
+  /** How many such runs the median latency of writes needs. */
+  neededRuns: z.number().optional(),
   /** Null if there were no faults. */
   reached: z.nullable(reachedSchema),
   /** The figures of reads. Within them too, null means "not measured". */
@@ -106,10 +111,37 @@ export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
           },
     advice: nextStep === null ? undefined : ADVICE[nextStep],
     faults: faults.length,
+    neededRuns: countNeededRuns(listCalmWrites(history)),
     reached: findReached([verdict]),
     read: read && selectFigures(read, listTrials(history)),
     write: write && selectFigures(write, listTrials(history)),
   };
+}
+
+/** The latencies of the writes that were served outside of faults, in ms. */
+function listCalmWrites(history: JudgedHistory["history"]): readonly number[] {
+  const { rows, result, startMs, endMs } = classifyOperations(history);
+  const { faults } = measurePerformance(history);
+  const isCalm = (row: number): boolean =>
+    faults.every(({ fromMs, toMs }) => endMs[row]! < fromMs || toMs < startMs[row]!);
+  return rows.write
+    .filter((row) => result[row] === SERVED && isCalm(row))
+    .map((row) => endMs[row]! - startMs[row]!);
+}
+
+/**
+ * How many runs with such latencies give their median to within a tenth, and the 100 samples of a
+ * 99th percentile. Whatever the distribution, the true median lies within √n ranks of the median of
+ * n samples in 19 of 20 cases.
+ */
+export function countNeededRuns(latenciesMs: readonly number[]): number {
+  const sorted = sortNumbers(latenciesMs);
+  const medianMs = quantile(sorted, 0.5);
+  if (!(medianMs > 0)) return 1;
+
+  const share = 1 / Math.sqrt(sorted.length);
+  const errorMs = (quantile(sorted, 0.5 + share) - quantile(sorted, 0.5 - share)) / 2;
+  return Math.ceil(Math.max((errorMs / (medianMs / 10)) ** 2, 100 / sorted.length));
 }
 
 /** Returns the share of the due operations that were sent, or null if that is not known. */
