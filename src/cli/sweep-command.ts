@@ -148,7 +148,8 @@ unless --trials or --faults names the trials. Ctrl-C prints the table so far.
 The recommended setting meets what --expect says; by default that no
 acknowledged write is lost or missed by a read.
 The default workload is ${WORKLOAD} on ${KEYS} keys, without compare-and-set
-if a mode does not promise it. The first chart is also saved as ${SWEEP_FILES.chart}.
+if a mode does not promise it. Beside the page, ${SWEEP_FILES.summary} has the data,
+and ${SWEEP_FILES.chart} the first chart.
 
 Examples:
   kvtest sweep --mode quorum --simulate
@@ -223,24 +224,22 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
 }
 
 function formatResult(dir: string, plan: SweepPlan, report: SweepReport): string {
-  const { title, sentences } = report.recommendation;
+  const { title, sentences, caveat } = report.recommendation;
   const columns = Math.max(40, Math.min(100, readTerminalStyle().columns));
   const faults =
     report.faults.length === 0 ? "without faults" : `under ${formatList(report.faults)}`;
   const lines = [
     "",
     ...wrap(
-      `Compared ${formatCount(report.settings.length, "setting")} of ${report.database}, ${faults}:`,
+      `Compared ${formatCount(report.settings.length, "setting")} of ${report.database}${report.finished === 0 ? "" : `, ${faults}`}:`,
       columns,
     ),
     "",
     ...formatSweepTable(report, columns),
     "",
     title,
-    ...sentences.flatMap((sentence) => wrap(sentence, columns)),
-    "",
+    ...wrap([sentences[0], caveat].filter(Boolean).join(" "), columns),
     `  page    ${relativePath(join(dir, SWEEP_FILES.page))}`,
-    `  data    ${relativePath(join(dir, SWEEP_FILES.summary))}`,
     ...(report.finished < report.planned ? [`  continue  ${formatResumeCommand(dir, plan)}`] : []),
   ];
   return lines.map((line) => escapeInvisible(line.replaceAll("\u00a0", " "))).join("\n");

@@ -8,7 +8,7 @@ import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
-import { formatSweepTable } from "../../src/batch/sweep/sweep-text.js";
+import { formatSweepTable, tabulateSweep } from "../../src/batch/sweep/sweep-text.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
 import { linesWith } from "../wording.js";
 
@@ -399,20 +399,15 @@ test("every setting without a verdict is named with its reason, and equal reason
   expect(page.split("<main")[1]!.match(/ended with an error: n2 did not start/g)).toHaveLength(1);
 });
 
-test("the legend is a list of the words that the table has", async () => {
+test("the legend of the page is a list of the words that the table has", async () => {
   const report = sweep(QUORUM, [
     { setting: quorums(3, 1), ms: 2 },
     { setting: quorums(2, 2), ms: 4 },
   ]);
-  const legend = report.table.split("\n\n")[1]!.split("\n");
-  expect(legend.map((line) => line.split(":")[0])).toEqual([
-    "R=3 W=1",
-    "guarantees",
-    "write, read",
-    "survives",
-  ]);
-  expect(legend[0]).toMatchInlineSnapshot(
-    `"R=3 W=1: reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas"`,
+  const words = tabulateSweep(report).legend.map(([word]) => word);
+  expect(words).toEqual(["guarantees", "write, read", "survives"]);
+  expect(report.settings[0]!.meaning).toMatchInlineSnapshot(
+    `"reads ask 3 of 3 replicas, writes wait for 1 of 3 replicas"`,
   );
   expect(await renderSweep(report)).toContain("<li><b>guarantees:</b> what theory");
 });

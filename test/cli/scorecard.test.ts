@@ -157,8 +157,9 @@ test("the stale reads of the trials add up to those of the scorecard", async () 
   expect(scorecard).toMatch(new RegExp(`stale reads +${formatNumber(total)} `));
 });
 
-test("a sweep says why a setting that is not linearizable has valid runs", async () => {
-  expect(squeeze(await sweep(TWO_QUORUMS))).toMatch(
+test("the page of a sweep says why a setting that is not linearizable has valid runs", async () => {
+  const [page] = /runs\/\S+\.html/.exec(await sweep(TWO_QUORUMS))!;
+  expect(stripTags(read(page)).replaceAll("&quot;", '"')).toMatch(
     /"linearizable" failed with [^.]*W=3[^.]* too, where a run only has to keep a weaker promise/,
   );
 });

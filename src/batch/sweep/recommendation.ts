@@ -23,7 +23,10 @@ export interface Recommendation {
   /** If no setting is guaranteed, the index of the best one that showed no violation. */
   readonly unproven: number | null;
   readonly title: string;
+  /** The first sentence is the reason. The page has them all. */
   readonly sentences: readonly string[];
+  /** The one further sentence that matters most, for the terminal. */
+  readonly caveat: string | null;
 }
 
 /** The content of `sweep.json`. */
@@ -77,6 +80,7 @@ export function recommendSetting(summary: SweepSummary): Recommendation {
       ? `Use ${chosen.name}`
       : `Try ${chosen.name}, but no setting guarantees ${goal}`,
     sentences: [...sentences, ...listNotes(summary)],
+    caveat: chooseCaveat(summary, [chosen]) ?? (isGuaranteed ? chosen.assumes : null),
   };
 }
 
@@ -95,10 +99,13 @@ function recommendNone(summary: SweepSummary): Recommendation {
   const leastViolated = keepLeast(working, (one) => countExpected(one, "violated"));
   const closest = chooseBest(keepLeast(leastViolated, sumHarm));
   const [problem] = settings.flatMap(({ problems }) => problems);
+  const lack = settings.every(({ runs, planned, unknown }) => runs < planned && unknown === null)
+    ? "has finished all its runs yet"
+    : "completed its runs with successful reads and writes and without a crash";
   const ending = problem === undefined ? "." : `: ${problem}`;
   const sentences = [
     closest === undefined
-      ? `No setting completed its runs with successful reads and writes and without a crash${ending}`
+      ? `No setting ${lack}${ending}`
       : `${nameOf(closest)} comes closest: ${describeRisks(closest)}.`,
     ...listNotes(summary),
   ];
@@ -109,23 +116,40 @@ function recommendNone(summary: SweepSummary): Recommendation {
   }
 
   const status = isInvalid ? "invalid" : "unknown";
-  return { status, setting: null, unproven: null, title, sentences };
+  const caveat = chooseCaveat(summary, closest === undefined ? settings : [closest]);
+  return { status, setting: null, unproven: null, title, sentences, caveat };
 }
 
+/** Chooses the note that explains the exit code, or else the first about the `named` settings. */
+function chooseCaveat(summary: SweepSummary, named: readonly SettingSummary[]): string | null {
+  const { settings, finished, planned } = summary;
+  if (finished >= planned) return listNotes({ ...summary, settings: named })[0] ?? null;
+
+  const incomplete = settings.filter((one) => one.runs < one.planned);
+  return describeUnknown(incomplete)[0] ?? describeMissing(summary);
+}
+
+const describeMissing = ({ finished, planned }: SweepSummary): string =>
+  `Only ${finished} of ${planned} runs have a result.`;
+
+const describeUnknown = (settings: readonly SettingSummary[]): readonly string[] =>
+  groupByReason(settings, "unknown").map(
+    ({ names, reason }) => `A run neither passed nor failed with ${names}: ${reason}`,
+  );
+
 /** Lists the caveats that apply whether or not a setting is recommended. */
-function listNotes({ settings, faults, finished, planned }: SweepSummary): readonly string[] {
+function listNotes(summary: SweepSummary): readonly string[] {
+  const { settings, faults, finished, planned } = summary;
   const notes = [
     // The table does not show every check of a run, so these say why a good row is passed over.
     ...groupByReason(settings, "invalid").map(
       ({ names, reason }) => `A run was INVALID with ${names}: ${reason}.`,
     ),
     ...describeAllowed(settings),
-    ...groupByReason(settings, "unknown").map(
-      ({ names, reason }) => `A run neither passed nor failed with ${names}: ${reason}`,
-    ),
+    ...describeUnknown(settings),
     ...describeUnequalLoad(settings),
   ];
-  if (finished < planned) notes.push(`Only ${finished} of ${planned} runs have a result.`);
+  if (finished < planned) notes.push(describeMissing(summary));
   if (faults.length === 0) {
     notes.push(
       "No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill.",

@@ -81,7 +81,7 @@ const describeCharts = ({ plan }: SweepReport): string =>
   `Latencies are without faults, on ${plan.fixed["simulate"] === undefined ? "this machine" : "a simulated network"}.`;
 
 function renderSettings(report: SweepReport): Html {
-  const { head, rows, legend } = tabulateSweep(report);
+  const { head, rows, marks, legend } = tabulateSweep(report);
   const { setting, unproven } = report.recommendation;
   const tags = new Map([
     [setting, "recommended"],
@@ -100,7 +100,9 @@ function renderSettings(report: SweepReport): Html {
     }),
   );
 
-  const notes = legend.map(([words, meaning]) => html`<li><b>${words}:</b> ${meaning}</li>`);
+  const notes = [...marks, ...legend].map(
+    ([words, meaning]) => html`<li><b>${words}:</b> ${meaning}</li>`,
+  );
   const content = html`${table}<ul class="plain note">${notes}</ul>`;
   return renderSection("settings", "Settings", "Open a setting for its details.", content);
 }

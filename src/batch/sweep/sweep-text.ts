@@ -12,15 +12,19 @@ import {
 } from "../../../checker/run/performance-text.js";
 import { wrap } from "../../diagnosis/diagnosis-text.js";
 import { formatGuarantees, formatProperty } from "./properties.js";
-import { isClosedLoop } from "./sweep-plan.js";
+import { isClosedLoop, isMeasuring } from "./sweep-plan.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
+
+type Note = readonly [words: string, meaning: string];
 
 interface SweepTable {
   readonly head: readonly string[];
   /** A row for each setting. */
   readonly rows: readonly (readonly string[])[];
-  /** Explains the words that the table has. */
-  readonly legend: readonly (readonly [words: string, meaning: string])[];
+  /** Explains the marks in its cells. */
+  readonly marks: readonly Note[];
+  /** Explains its columns. */
+  readonly legend: readonly Note[];
 }
 
 const MISSING = "-";
@@ -48,8 +52,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
     ...(hasTrials ? [describeSurvival(one, failures)] : []),
   ]);
 
-  const legend: [string, string][] = [
-    ...explainOpenCells(settings, failures),
+  const legend: Note[] = [
     [
       "guarantees",
       "what theory promises and no run refuted; the other columns are what the runs showed",
@@ -62,10 +65,18 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
       "the failures during which reads and writes go on, whether or not they are right",
     ]);
   }
-  if (rows.flat().some((cell) => cell.endsWith("s*"))) {
-    legend.push(["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")]);
+  if (plan.settings.some((_, i) => !isMeasuring(plan, i))) {
+    legend.push([
+      "yes, none",
+      "no run has refuted it; one run of a setting has faults under load, and a second has walks",
+    ]);
   }
-  return { head, rows, legend };
+
+  const marks = explainOpenCells(settings, failures);
+  if (rows.flat().some((cell) => cell.endsWith("s*"))) {
+    marks.push(["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")]);
+  }
+  return { head, rows, marks, legend };
 }
 
 /** The row of one setting as a line that needs no head, for the time before the table. */
@@ -84,7 +95,11 @@ function explainOpenCells(
   failures: readonly string[],
 ): [string, string][] {
   const byReason = new Map<string, string[]>();
-  for (const { name: setting, properties, trials } of settings) {
+  for (const { name: setting, properties, trials, runs } of settings) {
+    if (runs === 0) {
+      addTo(byReason, "no run has finished", setting);
+      continue;
+    }
     for (const { name, status, detail } of properties) {
       if (status === "unknown") addTo(byReason, `${name}: ${detail}`, setting);
     }
@@ -102,7 +117,7 @@ function explainOpenCells(
  * where it does not fit.
  */
 export function formatSweepTable(summary: SweepSummary, columns: number): readonly string[] {
-  const { head, rows, legend } = tabulateSweep(summary);
+  const { head, rows, marks } = tabulateSweep(summary);
   const titles = head.map((title) => (/^\w+ \w+$/.test(title) ? title.split(" ") : ["", title]));
   const headLines = [0, 1].map((line) => titles.map((words) => words[line]!));
   const table = [...headLines, ...rows].filter((row) => row.some(Boolean));
@@ -115,10 +130,8 @@ export function formatSweepTable(summary: SweepSummary, columns: number): readon
     ]),
   );
 
-  const example = summary.settings[0];
-  const entries = example?.meaning ? [[example.name, example.meaning], ...legend] : legend;
-  const notes = entries.flatMap(([words, meaning]) => wrap(`${words}: ${meaning}`, columns));
-  return [...formatTable(lines), "", ...notes];
+  const notes = marks.flatMap(([words, meaning]) => wrap(`${words}: ${meaning}`, columns));
+  return [...formatTable(lines), ...notes];
 }
 
 /** The last column keeps this width even if the table is then wider than the terminal. */
