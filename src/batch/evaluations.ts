@@ -5,7 +5,7 @@ import type { PlannedTest } from "../config/loaded-test.js";
 import type { RunTestOptions } from "../config/run-test-options.js";
 import { runTest } from "../config/run-test.js";
 import { readHistoryFile } from "../directory/history-file.js";
-import type { JudgedHistory } from "../run/result.js";
+import type { JudgedHistory, RunResult } from "../run/result.js";
 import { findHistory, readConfig } from "../directory/run-directory.js";
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
@@ -41,6 +41,8 @@ export interface EndedRun<Result> {
   readonly dir: string | null;
   /** Processor time of a run in memory, duration of any other. */
   readonly costMs: number;
+  /** Why the run broke off, if it did so after it had proven a violation. */
+  readonly brokeOff?: string;
   /** The first exception that a client library threw where no caller could catch it. */
   readonly thrown?: string;
 }
@@ -48,6 +50,10 @@ export interface EndedRun<Result> {
 /** Cuts an error down to what fits into a line of results. */
 export const shortenError = (text: string): string =>
   text.split("\n").slice(0, 3).join(" ").slice(0, 300);
+
+/** A run that fails after a violation has the reason as its last warning. */
+export const explainBreak = ({ interrupted, warnings }: RunResult): string | undefined =>
+  interrupted ? shortenError(warnings.at(-1) ?? "the run was interrupted") : undefined;
 
 /**
  * Runs a test and evaluates it. The run stays in memory if `options` is null. Returns null if the
@@ -77,7 +83,8 @@ export async function evaluateTest(
     },
   };
 
-  const { dir, interrupted, verdict } = await runTest(planned, { ...options, observer });
+  const ended = await runTest(planned, { ...options, observer });
+  const { dir, interrupted, verdict } = ended;
   if (interrupted && judgeWithoutLimits(verdict) !== "invalid") {
     rmSync(dir, { recursive: true, force: true });
     return null;
@@ -88,6 +95,7 @@ export async function evaluateTest(
     error: null,
     dir,
     costMs: performance.now() - began,
+    brokeOff: explainBreak(ended),
     thrown,
   };
 }

@@ -29,6 +29,7 @@ import {
   type EvaluationName,
   type EvaluationResult,
   EVALUATIONS,
+  explainBreak,
   readRun,
   shortenError,
 } from "./evaluations.js";
@@ -216,7 +217,13 @@ export class Runner {
       const { dir, verdict } = ended;
       const run = { ...(await readRun(dir)), verdict };
       const result = EVALUATIONS[evaluation].evaluate(run) as EvaluationResult<Name>;
-      return { result, error: null, dir, costMs: performance.now() - began };
+      return {
+        result,
+        error: null,
+        dir,
+        costMs: performance.now() - began,
+        brokeOff: explainBreak(ended),
+      };
     } catch (error) {
       // The failed run may have learned of a finding about unusual data that no verdict reports. So
       // what was learned is forgotten, and the next run makes the finding again.

@@ -289,7 +289,7 @@ async function runAll(
         if (config === undefined) return [];
         return result === null
           ? { setting, error }
-          : { ...result, config, setting, repeat, dir: folder };
+          : { ...result, config, setting, repeat, dir: folder, isPartial: error !== "" };
       },
     );
     const summary = summarizeSweep(plan, tests, runs);

@@ -1,8 +1,11 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { runFigures } from "../../src/batch/sweep/figures.js";
+import { readFinished, remainingTasks } from "../../src/batch/sweep/sweep-plan.js";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
-import { freshDir, kvtest, listProcesses, until } from "./kvtest.js";
+import { freshDir, kvtest, kvtestHere, listProcesses, until } from "./kvtest.js";
+import { createQuirkyProject } from "./suite-project.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 
@@ -92,4 +95,24 @@ test("a sweep recommends by what its file expects, and says that the file simula
   expect(exitCode, stdout + stderr).toBe(0);
   const page = join(dir, (JSON.parse(stdout) as SweepOutput).dir, "sweep.html");
   expect(readFileSync(page, "utf8")).toContain("a simulated network");
+});
+
+test("a run whose worker dies after a violation keeps that violation, and is still to do", async () => {
+  const dir = createQuirkyProject("ignores-updates");
+  const out = join(dir, "results");
+  const words = "sweep --nemesis none --set workload.keys=2 --time-limit 10m --json --out";
+  const running = kvtest([...words.split(" "), out], dir);
+  onTestFinished(() => void running.kill("SIGINT"));
+
+  const check = async () => {
+    const [sweep = ""] = existsSync(out) ? readdirSync(out) : [];
+    return (await kvtestHere(["check", join(out, sweep, "runs/latest")])).exitCode;
+  };
+  await until("a violation is recorded", check, (exitCode) => exitCode === 1);
+  const worker = listProcesses(out).findLast((line) => line.includes("src/worker.js"))!;
+  process.kill(Number.parseInt(worker), "SIGKILL");
+
+  const report = JSON.parse((await running).stdout) as SweepOutput;
+  expect([report.finished, report.settings[0]!.properties[0]!.state]).toEqual([0, "violated"]);
+  expect(remainingTasks(report.plan, readFinished(report.dir, runFigures))).toHaveLength(1);
 });

@@ -79,6 +79,8 @@ export interface MeasuredRun extends RunFigures {
   /** Index into the settings of the plan. */
   readonly setting: number;
   readonly repeat: number;
+  /** Set if the run broke off. Then only its violations count. */
+  readonly isPartial?: boolean;
   /** Name of the run's folder within `runs/`; null: it was simulated in memory. */
   readonly dir: string | null;
 }

@@ -85,7 +85,7 @@ const violates = ({ scorecard }: MeasuredRun, name: string): boolean =>
 function judgeProperty(name: string, { runs }: SettingRuns, guarantee: string | null): Property {
   const score = joinScores(
     name,
-    runs.map(({ scorecard }) => scorecard),
+    runs.filter((run) => !run.isPartial || violates(run, name)).map(({ scorecard }) => scorecard),
   );
 
   const violating = runs.filter((run) => violates(run, name));

@@ -156,7 +156,7 @@ class RunningSweep {
     // later trials, so they cannot be compared with those of other settings.
     if (ended === null || signal.aborted) return;
     // A repetition for its report has a result already, which a failure must not replace.
-    if (withReports === true && ended.result === null) return;
+    if (withReports === true && (ended.error ?? ended.brokeOff) !== undefined) return;
 
     // A simulation depends only on its seed, so that its command repeats it exactly.
     if (ended.result !== null && !request.test.test.simulated) {
@@ -171,7 +171,7 @@ class RunningSweep {
       tookMs: Math.round(performance.now() - began),
       dir: ended.dir === null ? null : basename(ended.dir),
       result: ended.result,
-      error: ended.error ?? undefined,
+      error: ended.error ?? ended.brokeOff,
     };
     this.#append(done);
     onEnd(done);

@@ -123,7 +123,9 @@ export function summarizeSweep(
   described: readonly Described[],
   ended: readonly (MeasuredRun | FailedRun)[],
 ): SweepSummary {
-  const runs = ended.filter((run): run is MeasuredRun => !("error" in run));
+  const judged = ended.filter((run): run is MeasuredRun => !("error" in run));
+  const runs = judged.filter(({ isPartial }) => !isPartial);
+  const partial = judged.filter(({ isPartial }) => isPartial);
   const failed = ended.filter((run) => "error" in run);
 
   // Settings of the plan that differ only in their faults form a group, which is one row.
@@ -138,13 +140,17 @@ export function summarizeSweep(
   const bySetting = groupBy(runs, ({ setting }) => setting);
   const runsOf = (indexes: readonly number[]): readonly MeasuredRun[] =>
     indexes.flatMap((index) => bySetting.get(index) ?? []);
+  const judgedOf = (indexes: readonly number[]): readonly MeasuredRun[] => [
+    ...runsOf(indexes),
+    ...partial.filter(({ setting }) => indexes.includes(setting)),
+  ];
   const measuredOf = (indexes: readonly number[]): readonly MeasuredRun[] =>
     runsOf(indexes.filter((index) => isMeasuring(plan, index)));
 
   const properties = judgeProperties(
     plan,
     groups.map((group) => ({
-      runs: runsOf(group),
+      runs: judgedOf(group),
       guarantees: group.map((index) => described[index]!.guarantees),
     })),
   );
@@ -183,9 +189,12 @@ export function summarizeSweep(
       works,
       trials: trials[i]!,
       assumes,
-      invalid: own.filter(({ status }) => status === "invalid").map(explainInvalid)[0] ?? null,
+      invalid:
+        judgedOf(group)
+          .filter(({ status }) => status === "invalid")
+          .map(explainInvalid)[0] ?? null,
       reached: sumReached(own.map(({ reached }) => reached)),
-      folders: own.flatMap(({ dir }) => dir ?? []),
+      folders: judgedOf(group).flatMap(({ dir }) => dir ?? []),
     };
   });
 

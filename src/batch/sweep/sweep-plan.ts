@@ -80,6 +80,7 @@ const finishedTask = <Result>(result: z.ZodType<Result>) =>
     tookMs: z.number(),
     /** What was kept of the run; null if it failed, for the reason in `error`. */
     result: result.nullable(),
+    /** Beside a result, it says why the run broke off after it had proven a violation. */
     error: z.string().exactOptional(),
   });
 
@@ -132,7 +133,7 @@ export function readPlan(dir: string): SweepPlan | { readonly problem: string } 
 
 /**
  * Reads the finished tasks with results of this form. Skips damaged lines. If a task was repeated,
- * the last result counts.
+ * the last result counts. A run that broke off stays in the list, so that its violation is not lost.
  */
 export function readFinished<Result>(
   dir: string,
@@ -143,7 +144,9 @@ export function readFinished<Result>(
 
   const byTask = new Map<string, FinishedTask<Result>>();
   for (const line of readResults(file, finishedTask(result)).lines) {
-    if (line !== undefined) byTask.set(taskId(line), line);
+    if (line === undefined) continue;
+    const hasBrokenOff = line.result !== null && line.error !== undefined;
+    byTask.set(hasBrokenOff ? `${taskId(line)} ${line.dir}` : taskId(line), line);
   }
   return [...byTask.values()];
 }
@@ -172,7 +175,7 @@ export const isMeasuring = ({ refutes }: Pick<SweepPlan, "refutes">, index: numb
 const taskId = ({ setting, repeat }: SweepTask): string => `${setting} ${repeat}`;
 
 /**
- * Lists the runs without a result, including failed ones. Repetitions are the outer loop, so that
+ * Lists the runs that have not ended, including failed ones. Repetitions are the outer loop, so that
  * an interrupted sweep covers every setting, and a temporarily slow machine affects all settings
  * alike.
  */
@@ -180,7 +183,9 @@ export function remainingTasks(
   { settings, repeat }: SweepPlan,
   done: readonly FinishedTask[],
 ): readonly SweepTask[] {
-  const finished = new Set(done.filter(({ result }) => result !== null).map(taskId));
+  const finished = new Set(
+    done.filter(({ result, error }) => result !== null && error === undefined).map(taskId),
+  );
   return Array.from({ length: repeat }, (_, n) =>
     settings.map((__, setting) => ({ setting, repeat: n })),
   )
