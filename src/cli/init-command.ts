@@ -383,7 +383,7 @@ async function learnFailover(
       return say("not measured, because the trial ended early; kvtest ci measures it");
     }
     if (ms === null) {
-      say(`none: keys stayed blocked for ${patience} while one node was away, twice`);
+      say(`none: keys stayed blocked for ${patience} while one node was away`);
       return "never";
     }
     say(`the other nodes served every key within ${formatDuration(ms)}`);

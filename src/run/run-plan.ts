@@ -85,7 +85,8 @@ async function runTrials(run: Run): Promise<void> {
   while (canGoOn && next.done !== true) {
     const trial = next.value;
     run.onTrials?.([...done, trial]);
-    let outcome = await runTrial(run, trial);
+    const isFirstTakeover = needsTakeover(trial) && !done.some(needsTakeover);
+    let outcome = await (isFirstTakeover ? tryFirstTakeover : runTrial)(run, trial);
 
     // A replica may not have been ready to take over, so it gets some time and a second chance.
     const stuck = findBlocked(trial, outcome);
@@ -121,6 +122,26 @@ async function runTrials(run: Run): Promise<void> {
   });
 }
 
+const needsTakeover = ({ aims }: Trial): boolean => aims?.includes("all-served") === true;
+
+/** Of the usual limit of nine failovers, this leaves time for an election that ends in a tie. */
+const FIRST_TAKEOVER_SHARE = 1 / 3;
+
+/**
+ * In a new cluster, the followers may not be able to vote yet, and then no wait helps. So the first
+ * takeover is given up early. That decides nothing, because the second chance has the whole time.
+ */
+async function tryFirstTakeover(run: Run, trial: Trial): Promise<TrialOutcome> {
+  const actions = trial.actions.map((action) =>
+    "until" in action && action.until === "takeover" && action.limitMs !== undefined
+      ? { ...action, limitMs: Math.ceil(FIRST_TAKEOVER_SHARE * action.limitMs) }
+      : action,
+  );
+  const outcome = await runTrial(run, { ...trial, actions });
+  // A repetition of this run gets the limits of the plan.
+  return { ...outcome, actions: trial.actions.slice(0, outcome.actions.length) };
+}
+
 /** A situation may be missed by chance, so its trials get a second turn after all others. */
 async function* repeatMissed(
   run: Run,
@@ -140,9 +161,9 @@ async function* repeatMissed(
 }
 
 /** Finds an outage in which keys stayed blocked, although the trial needs them to be served. */
-function findBlocked({ aims }: Trial, { outages, hasStalled }: TrialOutcome): Outage | undefined {
+function findBlocked(trial: Trial, { outages, hasStalled }: TrialOutcome): Outage | undefined {
   // A trial has no further outage after it has stalled.
-  const last = hasStalled && aims?.includes("all-served") ? outages.at(-1) : undefined;
+  const last = hasStalled && needsTakeover(trial) ? outages.at(-1) : undefined;
   return last && findFailoverMs(last.keys) === null ? last : undefined;
 }
 

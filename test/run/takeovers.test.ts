@@ -142,6 +142,15 @@ test("keys that stay blocked twice are no pass, unless the definition says that 
   expect((await runShards(never, { failoverMs: null })).verdict).toMatch(/^valid/);
 });
 
+test("an overdue first takeover is given up early, and a slow one succeeds at the second try", async () => {
+  const { history, verdict } = await runShards({ takeoverMs: () => 15_000 });
+  const [first, second] = listOutages(history);
+
+  expect(verdict).toMatch(/^valid/);
+  expect(first!.toMs - first!.fromMs).toBeLessThan(10_000);
+  expect(findFailoverMs(second!.keys)).toBeGreaterThanOrEqual(15_000);
+});
+
 test("a replica that was not ready at first gets a second chance", async () => {
   const takeoverMs = (outage: number) => (outage === 0 ? Infinity : 1000);
   expect((await runShards({ takeoverMs })).verdict).toMatch(/^valid/);
