@@ -160,7 +160,7 @@ async function measureServices(
   return { services, failed };
 }
 
-/** No round of `measureRate` begins after this time, and each round stops sending after it. */
+/** The length of a period of `measureRate`. Each round also stops sending after this time. */
 const ROUND_MS = 1000;
 /** In a round, each client sends at most this many writes, each followed by a read. */
 const WRITES_PER_CLIENT = 3;
@@ -180,12 +180,23 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
   const isEnough = ({ rate }: Round): boolean =>
     LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
 
-  try {
+  const measurePeriod = async (): Promise<Round> => {
     const startMs = time.nowMs();
     let best = await runRound(run, probes);
-    // A database that has just started may need some rounds to reach its speed.
     while (!isEnough(best) && time.nowMs() - startMs < ROUND_MS) {
       const next = await runRound(run, probes);
+      if (next.rate > best.rate) best = next;
+    }
+    return best;
+  };
+
+  try {
+    let best = await measurePeriod();
+    // A database that has just started may be cold. Its rate counts once a further period has been
+    // no faster, within the margin that the load leaves anyway.
+    for (let isWarming = true; isWarming && !isEnough(best); ) {
+      const next = await measurePeriod();
+      isWarming = LOAD_SHARE * next.rate > best.rate;
       if (next.rate > best.rate) best = next;
     }
     if (isEnough(best)) return Math.max(1, Math.floor(best.rate));

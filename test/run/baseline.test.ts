@@ -105,6 +105,19 @@ test.each(["n2 down, n3 isolated", "no fault", "misses many writes", "long parti
   },
 );
 
+test("a store that is slow only in its first seconds gets the rate of the test", async () => {
+  const queue = createQueue();
+  let warmMs = Infinity;
+  const { record } = await runStore(
+    (op, node, send, time) => {
+      if (op.key === "probeB0") warmMs = Math.min(warmMs, time.nowMs() + 1800);
+      return time.nowMs() < warmMs ? queue(op, node, send, time) : send();
+    },
+    { trials: "n3 isolated" },
+  );
+  expect(record.load?.rate).toBe(200);
+});
+
 test("a store that is only far away keeps its load", async () => {
   const { record } = await runStore((_op, _node, send, time) => sleep(200, time).then(send));
   expect([record.baseline?.rate, record.load?.rate]).toEqual([null, 200]);
