@@ -94,7 +94,7 @@ export interface Run extends ConnectedRun {
   /** The failover is added to the baseline when a trial has measured it. */
   baseline: Baseline;
   /** The operations per second of the trials, or null for as many as possible. */
-  readonly rate: number | null;
+  rate: number | null;
   /**
    * How many requests may be open at a time where kvtest itself goes at full speed: in read-backs,
    * and in some trials.

@@ -136,6 +136,10 @@ export class RunTracker {
     return this.#hasFailed || this.#refuted?.aborted === true;
   }
 
+  get hasHadFault(): boolean {
+    return this.#faultsSince !== null;
+  }
+
   add(event: HistoryEvent): void {
     if (isOpEvent(event)) {
       if (isDump(event)) return;

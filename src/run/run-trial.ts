@@ -210,7 +210,7 @@ class ActionInterpreter {
 
       if ("until" in action && action.until === "recovery") {
         const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
-        if (!mustEnd()) await this.#wait(action);
+        if (!mustEnd()) await this.#wait(action).finally(this.#easeLoad());
         if (this.#hasStalled) {
           this.#untested.push({
             what: `some outages of ${name}`,
@@ -229,6 +229,43 @@ class ActionInterpreter {
     return actions;
   }
 
+  /**
+   * The workload may swamp a database that was quick for the probes of the baseline, for example if
+   * requests for one key wait for each other. So until the returned function is called, the rate of
+   * the run is halved whenever requests have timed out. After the first fault it stays, because an
+   * overload that a fault leaves behind is a finding. Limits are about the rate that was asked for.
+   */
+  #easeLoad(): () => void {
+    const { test, tracker, time, pacer, history, observer, rate: firstRate } = this.#run;
+    let { timeouts } = tracker;
+
+    const look = (): void => {
+      const { rate } = this.#run;
+      if (rate === null || rate <= this.#lightRate || this.#load.requests !== undefined) return;
+      if (tracker.hasHadFault || test.limits !== undefined) return;
+
+      if (tracker.timeouts > timeouts) {
+        const lower = Math.max(this.#lightRate, Math.floor(rate / 2));
+        this.#run.rate = lower;
+        this.#whole.rate = lower;
+        pacer.setRate(lower, history.now(), true);
+        if (rate === firstRate) {
+          this.#untested.push({
+            what: `faults at ${test.rate} operations per second`,
+            why: "requests timed out before any fault, so kvtest lowered the rate",
+          });
+        }
+        observer.warning(
+          `requests time out before any fault, so the clients send ${lower} operations per second instead of ${rate}`,
+        );
+      }
+      timeouts = tracker.timeouts;
+      cancel = time.after(2 * test.timeoutMs, look);
+    };
+    let cancel = time.after(2 * test.timeoutMs, look);
+    return () => cancel();
+  }
+
   async #perform(action: Action): Promise<void> {
     const { time, signal } = this.#run;
     if ("load" in action) {
@@ -244,7 +281,7 @@ class ActionInterpreter {
       else if ("send" in action) await this.#send(action);
       else if ("repeat" in action) await this.#repeat(action);
       else if ("pass" in action) await this.#pass(action);
-      else await this.#wait(action);
+      else await this.#wait(action).finally(this.#easeLoad());
       this.#dueMs = time.nowMs();
     }
   }

@@ -118,6 +118,27 @@ test("a store that is slow only in its first seconds gets the rate of the test",
   expect(record.load?.rate).toBe(200);
 });
 
+test("a store that only the workload swamps gets less load, and then its faults", async () => {
+  let arrivals: number[] = [];
+  const serve: Serve = async (op, node, send, time) => {
+    arrivals = arrivals.filter((ms) => ms > time.nowMs() - 300);
+    if (op.f === "write" && !op.key!.startsWith("probe")) arrivals.push(time.nowMs());
+    if (arrivals.length < 12) return send();
+
+    await sleep(100, time);
+    return { type: "fail", value: op.value, node, error: "timeout" };
+  };
+  const options = {
+    nemesis: "pause",
+    trials: "each node away",
+    rate: 300,
+    set: "workload.cas=off",
+  };
+  const { history, verdict } = await runStore(serve, options);
+  expect(history.faults, verdict).not.toEqual([]);
+  expect(verdict).toMatch(/^valid.* 300 /);
+});
+
 test("a store that is only far away keeps its load", async () => {
   const { record } = await runStore((_op, _node, send, time) => sleep(200, time).then(send));
   expect([record.baseline?.rate, record.load?.rate]).toEqual([null, 200]);
