@@ -24,8 +24,8 @@ export interface EdgeCase {
   readonly pads?: readonly [string, string];
   /** Whether the pads are put after the key instead. Default: no. */
   readonly isPaddedAtEnd?: boolean;
-  /** The share of its keys that get the edge case. Default: all. */
-  readonly share?: number;
+  /** If set, exactly the keys that begin with this get the edge case. */
+  readonly prefix?: string;
   /** The keys that get the edge case whatever they draw. */
   readonly keys?: readonly string[];
 }
@@ -41,8 +41,9 @@ export const shortenFiller = (text: string): string =>
 export const EDGE_CASES = {
   "text values": { value: (n) => `v${n}` },
   "long values": { value: (n) => fill(300, n) },
-  "large values": { value: (n) => fill(5000, n) },
-  "very large values": { first: fill(70_000, 0), share: 0.25 },
+  // Among the usual keys, these two would be most of a log. So they have a trial of their own.
+  "large values": { value: (n) => fill(5000, n), prefix: "large" },
+  "very large values": { first: fill(70_000, 0), prefix: "huge" },
   "values with line breaks": { value: (n) => `a\nb\r\nc${n}` },
   "values with quotes": { value: (n) => `"a" 'b' \\c${n}` },
   "values with separators": { value: (n) => ` a,b;c:d|e=f&g+h%20\t<${n}> ` },
@@ -85,6 +86,9 @@ export type EdgeCaseName = keyof typeof EDGE_CASES;
 /** The names of all edge cases. The order matters, because `findEdgeCase` draws a position. */
 export const EDGE_CASE_NAMES = Object.keys(EDGE_CASES) as readonly EdgeCaseName[];
 
+/** The edge cases that only the trial of large values sends. */
+export const LARGE_VALUES = ["large values", "very large values"] as const;
+
 /**
  * Each key draws one of so many positions, some of which lie beyond the end of the list. Another
  * number would give the keys of recorded runs other edge cases than they had.
@@ -102,13 +106,14 @@ const BY_KEY = new Map(
  * least a sixth of all keys.
  */
 export function findEdgeCase(key: string, used: readonly string[]): EdgeCaseName | null {
-  const fixed = BY_KEY.get(key);
+  const fixed =
+    BY_KEY.get(key) ?? LARGE_VALUES.find((name) => key.startsWith(EDGE_CASES[name].prefix));
   if (fixed !== undefined && used.includes(fixed)) return fixed;
 
   const name = EDGE_CASE_NAMES[uniformIndex(draw(0, 0, key), POSITIONS)];
   if (name === undefined || !used.includes(name)) return null;
-  const { share = 1 }: EdgeCase = EDGE_CASES[name];
-  return draw(0, 1, key) < share ? name : null;
+  const { prefix }: EdgeCase = EDGE_CASES[name];
+  return prefix === undefined ? name : null;
 }
 
 /**

@@ -175,7 +175,9 @@ export function planOnCluster(
   const { actions } = support.faults;
   const drawn = readNemesis(options, { ...cluster, actions, leaseMs: chosen?.leaseMs }, problems);
 
-  const input = { test: { ...cluster, nemesis: drawn }, database };
+  // A built-in workload of registers has a further trial, whose faults must be known here.
+  const builtIn = loaded.workload === undefined ? { isBuiltIn: true, check: chosen?.check } : {};
+  const input = { test: { ...cluster, nemesis: drawn, workload: builtIn }, database };
   const written = problems.length > 0 ? null : readWritten(loaded, input, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
   // long the run takes.

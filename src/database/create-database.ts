@@ -11,7 +11,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { DUMP } from "../../checker/history/operation.js";
 import type { DataCoverage, NodeExit, Remark } from "../../checker/run/run-record.js";
-import { EDGE_CASE_NAMES, type EdgeCaseName } from "../../checker/edge-cases.js";
+import { EDGE_CASE_NAMES, type EdgeCaseName, LARGE_VALUES } from "../../checker/edge-cases.js";
 import { describePlacement } from "../cluster/cluster.js";
 import { READ_ONLY } from "../cluster/node-files.js";
 import { listMissing } from "../cluster/packages.js";
@@ -130,7 +130,10 @@ function configure(
       ...(attach && { isAttached: true }),
       logs: "failures",
     },
-    support: describeDefinitionSupport(written, placed),
+    support: {
+      ...describeDefinitionSupport(written, placed),
+      takesLargeValues: LARGE_VALUES.some((name) => listWantedEdgeCases(written).includes(name)),
+    },
     promises: describePromises(written, placed.nodes),
     defaults,
     failOnLog: written.failOnLog,

@@ -22,7 +22,7 @@ export interface PlanInput {
     TestSpec,
     "nodes" | "timeLimitMs" | "nemesis" | "seed" | "simulated" | "recoveryTimeoutMs"
   > &
-    Partial<Pick<TestSpec, "workload" | "rate">>;
+    Partial<Pick<TestSpec, "rate">> & { readonly workload?: Partial<TestSpec["workload"]> };
   readonly database: Pick<ConfiguredDatabase, "support" | "tolerance" | "writeSchedule">;
 }
 

@@ -186,6 +186,43 @@ export const killAll = (name: string, nodes: readonly string[], warmUp = BUSY): 
   actions: [...warmUp, kill(...nodes), wait(RESTART_MS)],
 });
 
+/** The name of the only trial that writes large values. */
+export const LARGE = "large values";
+
+/**
+ * Large values are replicated and changed, reach a node that has missed them, and are read from the
+ * disks again, as far as the test has these `kinds` of faults. They are few, so that even a store that
+ * sends its whole log in each message can bear them.
+ */
+export function writeLargeValues(cast: Cast, kinds: readonly string[]): Trial {
+  const { nodes, holdMs, limitMs, hasRoles, againstKillingAll } = cast;
+  const absent = nodes.at(-1)!;
+  const to = nodes.length > 1 ? listOthers(cast, absent) : nodes;
+  const awaitWrite: Action = { repeat: "write", to, limitMs };
+  const requests: readonly Action[] = [
+    { send: "write-large", to, count: 4, limitMs: holdMs },
+    { send: "read", to: nodes, count: RECENT_KEYS, limitMs: holdMs },
+    { send: "write", to, count: 4, limitMs: holdMs },
+  ];
+
+  const actions: Action[] = [{ load: { requests: "none" } }, ...requests];
+  if (kinds.includes("partition") && nodes.length > 1) {
+    actions.push(
+      inject(cutOff(cast, absent)),
+      awaitWrite,
+      ...requests,
+      wait(holdMs),
+      REVERT_ALL,
+      awaitWrite,
+    );
+  }
+  actions.push(USUAL_LOAD);
+  if (kinds.includes("kill") && againstKillingAll === undefined) {
+    actions.push(kill(...nodes), wait(RESTART_MS));
+  }
+  return { name: LARGE, hasRoles: hasRoles || undefined, actions };
+}
+
 /** The end of the name of the trial that measures the failover. */
 export const MEASUREMENT = "away until the others go on";
 /**

@@ -10,6 +10,7 @@ import { invalidValue } from "../../checker/base/text.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
 import { findStatedFailover } from "../core/database.js";
+import { isRegister } from "../core/test-spec.js";
 import {
   findNeeds,
   UNCOUNTED_MESSAGES,
@@ -48,12 +49,14 @@ import {
   HALF_DONE_WRITES,
   killAll,
   listPowerFailures,
+  LARGE,
   listHalfDoneWrites,
   listSlowDiskCrashes,
   measureFailover,
   PLANNED_KINDS,
   SCRIPTS,
   upgradeEachNode,
+  writeLargeValues,
 } from "./scripts.js";
 import { saveRequests } from "./gate.js";
 import { drawWalk, listWalkKinds, WALKS } from "./walk.js";
@@ -470,10 +473,16 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
         ]
       : [];
 
+  const { workload } = input.test;
+  const hasLarge =
+    input.database.support.takesLargeValues && workload?.isBuiltIn && isRegister(workload);
+  const plannedKinds = nemesis.faults.filter((kind) => isPlanned(input, kind));
+
   return [
     CALM,
     ...listScripts(input, cast),
     ...(hasScripts ? [measurement, ...walks] : unmeasured),
+    hasLarge ? writeLargeValues(cast, plannedKinds) : null,
     isWanted(input, "kill") ? { ...restart, obstacle: cast.againstKillingAll } : null,
   ].filter((trial) => trial !== null);
 }
@@ -544,14 +553,16 @@ function select(
 /**
  * The seed shuffles the scripts, except that the trial without faults is the first, and the trial
  * that leaves many keys to read is the last. The measurement of the failover, and the trial that
- * every cluster runs, come next to these.
+ * every cluster runs, come next to these. Large values would burden all later trials, so they precede
+ * only the last one, which puts them into a snapshot.
  */
 function order(scripts: readonly Trial[], seed: number): readonly Trial[] {
   const rank = (trial: Trial): number => {
     if (trial.name === NO_FAULT) return 0;
     if (trial.measuresFailover) return 1;
     if (trial.isOnEveryCluster) return 3;
-    return hasLoad(trial, "fill") ? 4 : 2;
+    if (trial.name === LARGE) return 4;
+    return hasLoad(trial, "fill") ? 5 : 2;
   };
   return shuffle(scripts, createDraw(seed, 0, "trials"), "order").toSorted(
     (a, b) => rank(a) - rank(b),

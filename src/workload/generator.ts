@@ -24,8 +24,11 @@ export interface Invocation {
   readonly timeoutMs?: number;
 }
 
-/** The single requests of a walk. "read-latest" reads what the latest acknowledged write wrote. */
-export const REQUEST_KINDS = ["write", "read", "read-latest"] as const;
+/**
+ * The single requests of a trial. "read-latest" reads what the latest acknowledged write wrote, and
+ * "write-large" creates a key whose values are large.
+ */
+export const REQUEST_KINDS = ["write", "read", "read-latest", "write-large"] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
 
 export interface GeneratorContext {

@@ -5,6 +5,7 @@
 
 import { isArray } from "../../checker/base/json.js";
 import { uniformIndex } from "../../checker/base/random.js";
+import { EDGE_CASES } from "../../checker/edge-cases.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import { generateObservingOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
@@ -32,19 +33,26 @@ export const RECENT_KEYS = 6;
 
 const WRITES = ["create", "create", "create", "create", "cas", "overwrite", "delete"] as const;
 
-/** Generates the request that `context.wants` names, on keys that begin with "v". */
+/** Generates the request that `context.wants` names. Its usual keys begin with "v". */
 export const generateSingleRequests = (options: Options): Generator =>
   generateObservingOps<State>({
     seed: options.seed,
     state: { hasSentCas: false, sent: [], acknowledged: [] },
     op(n, random, _, state, { wants }) {
       if (wants === "write") return drawWrite(options.first + n, random, state, options);
+      if (wants === "write-large") return createLarge(options.first + n, options);
 
       const latest = wants === "read-latest" ? state.acknowledged.at(-1)?.key : undefined;
       return { f: "read", key: latest ?? state.sent[n % state.sent.length] ?? `v${options.first}` };
     },
     observe: noteWrite,
   });
+
+/** One of four such keys gets a very large value. */
+function createLarge(number: number, { values = Infinity }: Options): Op {
+  const { prefix } = EDGE_CASES[number % 4 === 3 ? "very large values" : "large values"];
+  return { f: "write", key: `${prefix}${number}`, value: number % values };
+}
 
 function drawWrite(
   number: number,

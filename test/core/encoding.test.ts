@@ -2,7 +2,14 @@ import { expect, test } from "vitest";
 import { findEdgeCase, EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { Encoding } from "../../src/core/encoding.js";
 
-const KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
+const USUAL_KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);
+const KEYS = [...USUAL_KEYS, "large1", "huge2"];
+
+test("no usual key gets a large value", () => {
+  const encoding = new Encoding("", EDGE_CASE_NAMES);
+  const large = KEYS.filter((key) => JSON.stringify(encoding.encodeValue(key, 1)).length > 4096);
+  expect(large).toEqual(["large1", "huge2"]);
+});
 
 test("every key and value is decoded to what was encoded, whichever value came first", () => {
   expect(new Set(KEYS.map((key) => findEdgeCase(key, EDGE_CASE_NAMES)))).toEqual(

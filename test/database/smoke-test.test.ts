@@ -725,6 +725,19 @@ function readCoverage(history: string): {
   return { edgeCases, untested: Object.fromEntries(untested.map(({ what, why }) => [what, why])) };
 }
 
+const LARGE = { trials: "large values", timeLimit: undefined };
+
+test.each([4096, 65_535])(
+  "the trial of large values finds a follower that keeps %i characters",
+  async (length) => {
+    const follower: Follower = (data, request) =>
+      keepTexts()(new Map([...data].map(([key, text]) => [key, text.slice(0, length)])), request);
+    const { status, history } = await runStore({ leader: keepTexts(), follower }, LARGE);
+    expect(status).toBe("invalid");
+    expect(history).toMatch(/"key":"huge\d+","value":"changed/);
+  },
+);
+
 test("a correct store gets every edge case and deletes, and its history has only small numbers", async () => {
   const [store, seen] = [keepTexts(), [] as string[]];
   const listens: Follower = (data, request) => {
@@ -741,6 +754,9 @@ test("a correct store gets every edge case and deletes, and its history has only
     "valid",
     { edgeCases: EDGE_CASE_NAMES, untested: {} },
   ]);
+
+  const large = await runStore(onBoth(listens, { http: { cas, dump, ...DELETE } }), LARGE);
+  expect(large.status, large.because).toBe("valid");
   for (const sent of [
     /^DELETE/,
     /"value":""/,

@@ -27,6 +27,7 @@ import {
 } from "../../core/trial.js";
 import { findReached } from "../../diagnosis/outline.js";
 import { isQuiet } from "../../plan/gate.js";
+import { LARGE } from "../../plan/scripts.js";
 import type { RunResult } from "../../run/result.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
@@ -407,9 +408,11 @@ class SharedTest {
     const ending = needsRestart ? restart : undefined;
     if (others.length > 0 && this.#takenPlaces > this.#scheduler.places) return ending;
 
-    const scripts = open.filter((trial) => isScript(trial) && !fills(trial));
+    // Large values would burden the later trials of their cluster.
+    const large = open.find(({ name }) => name === LARGE);
+    const scripts = open.filter((trial) => isScript(trial) && !fills(trial) && trial !== large);
     const fill = open.find(fills);
-    if (others.length === 0) return scripts[0] ?? ending ?? this.#chooseWalk(plan) ?? fill;
+    if (others.length === 0) return scripts[0] ?? ending ?? this.#chooseWalk(plan) ?? large ?? fill;
 
     // The longest scripts begin first, so that the test does not wait for one of them in the end.
     const byLength = scripts.toSorted((a, b) => estimateDuration([b]) - estimateDuration([a]));
@@ -417,7 +420,7 @@ class SharedTest {
 
     const scripted = others.filter(({ trials }) => isScript(trials.at(-1)));
     const quiet = 4 * scripted.length < others.length ? byLength.find(isQuiet) : undefined;
-    return quiet ?? this.#chooseWalk(plan) ?? fill ?? byLength[0];
+    return quiet ?? this.#chooseWalk(plan) ?? fill ?? byLength[0] ?? large;
   }
 
   /** The next trial for which the first cluster needs the machine to itself, if there is one. */
