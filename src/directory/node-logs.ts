@@ -24,6 +24,20 @@ const FAILURES = [
 export const reportsFailure = (line: string): boolean =>
   FAILURES.some((pattern) => pattern.test(line));
 
+/** Returns a function that finds the first failure that a node has logged since this call. */
+export function followFailures(dir: string): (node: string) => string | undefined {
+  const sizes = new Map(listLogs(dir).map(({ file }) => [file, lstatSync(file).size]));
+  return (node) =>
+    listLogs(dir, [node])
+      .flatMap(({ file }) =>
+        readLogFrom(file, sizes.get(file) ?? 0)
+          .bytes.toString()
+          .split("\n"),
+      )
+      .filter(reportsFailure)
+      .map((line) => hideSecrets(line))[0];
+}
+
 /** Reads the latest lines that each node of a Maelstrom test wrote to standard error. */
 export function readNodeLogs(
   dir: string,

@@ -2,6 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
+import type { Json } from "../../checker/base/json.js";
 import type { DataCoverage } from "../../checker/run/run-record.js";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { withOptions } from "../../src/config/loaded-test.js";
@@ -866,7 +867,7 @@ longTest(
     const { status, because } = await runStore({ leader: keepTexts(), follower: cuts }, flags);
     expect([status, because]).toEqual([
       "invalid",
-      expect.stringMatching(/long values: n2 returned k\d+ changed to .*\(255 characters\)/),
+      expect.stringMatching(/Long values: n2 returned k\d+ changed to .*\(255 characters\)/),
     ]);
   },
 );
@@ -900,6 +901,26 @@ test("a value that blocks one node is noticed, although the other node goes on",
   expect(warnings).toMatchInlineSnapshot(
     `"unusual keys and values (\`edgeCases: []\` sends none): no write succeeded any more at n2 ("HTTP 500 cannot apply")"`,
   );
+});
+
+test.each([
+  ["hangs", 1],
+  ["steps down", 0],
+])("a value after which the leader %s and is replaced harms %i nodes", async (ending, count) => {
+  const data = new Map<string, Json>();
+  let leader = "n1";
+  const client: Store["client"] = ({ name }) => ({
+    read: async (key) => data.get(key) ?? null,
+    async write(key, value) {
+      if (JSON.stringify(value).includes("😀")) leader = "n2";
+      if (name === leader) data.set(key, value);
+      else if (name === "n1" && ending === "hangs") await new Promise(() => {});
+      else throw new DefiniteError("not-leader", leader);
+    },
+  });
+  const more = { writeNodes: "leader", edgeCases: ["Unicode values"] };
+  const { warnings } = await runStore({ client, more });
+  expect(warnings.match(/edgeCases.* n1 /g) ?? []).toHaveLength(count);
 });
 
 const refuses =

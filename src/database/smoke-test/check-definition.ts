@@ -4,6 +4,7 @@
  */
 
 import type { StartContext } from "../../core/database.js";
+import { followFailures } from "../../directory/node-logs.js";
 import type { ChosenDatabase } from "../configure.js";
 import type { ReachableCluster } from "../reachable-cluster.js";
 import { listShellLimits } from "../templates/shell.js";
@@ -66,7 +67,8 @@ export async function checkDefinition(
   const hasOwnMeaning = client !== undefined && !test.workload.isBuiltIn;
   if (!smokeTest || context.skipsSmokeTest === true || hasOwnMeaning) return null;
 
-  const options = { definition, cwd, keyPrefix, signal, ...edgeCaseOptions };
+  const findLogged = followFailures(context.dir);
+  const options = { definition, cwd, keyPrefix, signal, observer, findLogged, ...edgeCaseOptions };
   try {
     const { survey, mistake } = await inspectCluster(cluster, options);
     if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);

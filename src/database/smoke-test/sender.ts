@@ -6,6 +6,7 @@ import { sleep } from "../../../nemesis/timeout.js";
 import type { Exchange } from "../../core/client.js";
 import { formatExchange, shorten } from "../../core/exchange-text.js";
 import { runForeignCode, runOwnCode } from "../../core/foreign-code.js";
+import { countMissing, logWait } from "../../core/log.js";
 import { awaitConnected, requireJson } from "../adapter-client.js";
 import {
   createDatabaseClient,
@@ -42,6 +43,9 @@ interface RepeatLimits {
 export class UnusableTemplate extends Error {
   declare readonly cause: Mistake;
 }
+
+/** The error of a request that has timed out. */
+export class NoReply extends Error {}
 
 /** The methods of a sender reject only with `UnusableTemplate`, or if the signal is aborted. */
 export class Sender {
@@ -146,6 +150,14 @@ export class Sender {
     const stop = new AbortController();
     let close = (): void => undefined;
     let cancelTimeout = (): void => undefined;
+    const endWait = logWait(
+      { time, observer: options.observer },
+      {
+        what: `${request.node} to answer a ${request.f} of the smoke test`,
+        describe: () => countMissing(1, [request.node]),
+        patienceMs: () => timeoutMs,
+      },
+    );
 
     try {
       let startMs = 0;
@@ -184,9 +196,10 @@ export class Sender {
       // A protocol may know why no reply was complete.
       const hasTimedOut = stop.signal.aborted && !(error instanceof TemplateError);
       const timeout = `no reply within ${timeoutMs / 1000} s`;
-      return { value: undefined, error: hasTimedOut ? new Error(timeout) : error };
+      return { value: undefined, error: hasTimedOut ? new NoReply(timeout) : error };
     } finally {
       cancelTimeout();
+      endWait("finished");
       try {
         close();
       } catch {

@@ -5,6 +5,7 @@
 
 import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
 import type { EdgeCaseName } from "../../../checker/edge-cases.js";
+import type { WaitObserver } from "../../core/log.js";
 import { PROBE_PREFIX } from "../../run/prober.js";
 import { type DatabaseDefinition, DefiniteError, listOperations } from "../definition.js";
 import type { ReachableCluster } from "../reachable-cluster.js";
@@ -92,6 +93,10 @@ export interface SmokeTestOptions {
   /** All keys that the smoke test writes begin with this prefix. */
   readonly keyPrefix: string;
   readonly signal: AbortSignal;
+  /** Shows the waits. Default: nobody does. */
+  readonly observer?: WaitObserver;
+  /** Finds a failure, such as a panic, that a node has logged during the smoke test. Default: none. */
+  readonly findLogged?: (node: string) => string | undefined;
   /** The edge cases to try. Default: none. */
   readonly edgeCases?: readonly EdgeCaseName[];
   /** If true, one edge case is tried after the other, so that harm can be traced to one of them. */

@@ -4,7 +4,7 @@
  *
  * An edge case is a kind of unusual key or value, such as a very long key. An edge case of keys has
  * pads: texts that are added to the name of a key. An edge case harms a store if a node exits after
- * it, or fewer nodes accept writes than before.
+ * it or hangs, or fewer nodes accept writes than before.
  */
 
 import type { Json } from "../../../checker/base/json.js";
@@ -31,7 +31,7 @@ import {
   listNodes,
   type Request,
 } from "./attempt.js";
-import { GRACE_MS, type Sender } from "./sender.js";
+import { GRACE_MS, NoReply, type Sender } from "./sender.js";
 import type { Survey, TriedEdgeCases } from "./survey.js";
 
 /**
@@ -166,11 +166,20 @@ async function findHarm(
   working: readonly string[],
 ): Promise<string | null> {
   const { exits, clientNodes, options, cluster } = survey;
+  // Another node may take over from one that hangs. Silence shows that only if the nodes that accept
+  // no writes usually say so.
+  const mustReply = !survey.results.firstWrites!.writes.some(isUnanswered);
+  const hangs = (attempt: Attempt): boolean =>
+    mustReply && isUnanswered(attempt) && working.includes(attempt.node);
   const isEnough = (attempts: readonly Attempt[]): boolean =>
-    attempts.filter(hasSucceeded).length >= Math.max(1, working.length);
+    !attempts.some(hangs) && attempts.filter(hasSucceeded).length >= Math.max(1, working.length);
 
   let writes: readonly Attempt[] = await sender.sendAll(listPlainWrites(survey, working));
-  if (!isEnough(writes) && exits.length === 0) {
+  // A node that hangs after it has reported its own failure is not merely slow.
+  const hasFailed = writes.some(
+    (write) => hangs(write) && options.findLogged?.(write.node) !== undefined,
+  );
+  if (!isEnough(writes) && exits.length === 0 && !hasFailed) {
     const others = listPlainWrites(
       survey,
       clientNodes.filter((node) => !working.includes(node)),
@@ -192,9 +201,13 @@ async function findHarm(
   }
   if (isEnough(writes) || exits.length > 0) return null;
 
-  const failed = writes.find((write) => !hasSucceeded(write))!;
-  return `no write succeeded any more at ${failed.node} ("${describeFailure(failed)}")`;
+  const failed = writes.find(hangs) ?? writes.find((write) => !hasSucceeded(write))!;
+  const logged = options.findLogged?.(failed.node);
+  const cause = logged === undefined ? "" : `; it has logged: ${shorten(logged)}`;
+  return `no write succeeded any more at ${failed.node} ("${describeFailure(failed)}")${cause}`;
 }
+
+const isUnanswered = ({ error }: Attempt): boolean => error instanceof NoReply;
 
 const sampleOf = ({ first, value }: EdgeCase): Json => first ?? value?.(1) ?? 1;
 const describeSample = (edgeCase: EdgeCase): string =>
@@ -254,6 +267,7 @@ async function repeatAlone(
 ): Promise<Problem | null> {
   // Without a reply there is nothing to compare, and each repetition could take a whole timeout.
   if (failed.reply === null) {
+    if (survey.options.findLogged?.(failed.node) !== undefined) return explainFailure(failed, true);
     const again = await sender.send(failed);
     if (hasSucceeded(again)) return null;
     if (again.reply === null) return explainFailure(again, true);
