@@ -220,7 +220,7 @@ function chooseComposeFile(dir: string): string | undefined {
   const files = own === null ? listNestedComposeFiles(dir) : [own];
   if (files.length > 1) {
     throw new UsageError("invalid options:", [
-      `found several Compose files (${files.join(", ")}): name one, as in kvtest init ${files[0]}, or add --start`,
+      `found several Compose files (${files.join(", ")}): name one, as in kvtest init ${quoteArgument(files[0]!)}, or add --start`,
     ]);
   }
   return files.map((file) => relative(dir, file))[0];

@@ -1,7 +1,7 @@
 /** Runs the command lines that kvtest prints, as a user would copy them. */
 
-import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { split } from "shlex";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, kvtestHere, until } from "./kvtest.js";
@@ -87,4 +87,69 @@ test("the first run that init suggests is possible with a single node", async ()
   expect(stdout, stderr).toMatch(/^(VALID|INVALID|UNKNOWN) /);
   expect(JSON.parse(readFileSync(join(dir, "runs/latest/config.json"), "utf8")).rate).toBe(200);
   expect((await kvtest([...ci!, "--list"], dir)).exitCode).toBe(0);
+});
+
+/** The arguments of the first command line that an error suggests. */
+function findHint(stderr: string): string[] {
+  const [hint] =
+    /(?<=(?:npx|such as:|as in:?|use) kvtest ).*?(?=, or |\)|\.?$)/m.exec(stderr) ?? [];
+  expect(hint, stderr).toBeDefined();
+  return split(hint!);
+}
+
+const COMPOSE = "services: { n1: { image: store } }";
+const NESTED = { "my cluster/compose.yaml": COMPOSE, "other/compose.yaml": COMPOSE };
+
+test.each<[string, Record<string, string>]>([
+  ["ci", {}],
+  ["run", { "compose.yaml": COMPOSE }],
+  ["init", NESTED],
+  ["init", { "cluster.yaml": COMPOSE }],
+])("the hint of a refused %s leads to the questions of init (%#)", async (command, files) => {
+  const dir = freshDir();
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(dir, name)), { recursive: true });
+    writeFileSync(join(dir, name), text);
+  }
+
+  // Without a terminal, init names the flags for which it would ask.
+  const { stderr } = await kvtest(findHint((await kvtest([command], dir)).stderr), dir);
+  expect(stderr.match(/(?<=^ +)--\w+/gm), stderr).toEqual(["--write", "--read"]);
+});
+
+test.each([
+  ["compare", "--list"],
+  ["--container run", "--help"],
+])("the hint of kvtest %s is accepted with %s", async (line, flag) => {
+  const dir = freshDir();
+  const hint = findHint((await kvtest(split(line), dir)).stderr);
+  const { exitCode, stderr } = await kvtest([...hint, flag], dir);
+  expect(exitCode, stderr).toBe(0);
+});
+
+test.each([["json"], ["quiet"], ["verbose"], ["out", "results"]])(
+  "a suite with the field %s is refused with a flag that ci has",
+  async (name, ...values) => {
+    const dir = freshDir();
+    writeFileSync(join(dir, "kvtest.config.yaml"), SUITE.replace("{", `{ ${name}: true,`));
+    const hint = findHint((await kvtest(["ci"], dir)).stderr);
+
+    writeFileSync(join(dir, "kvtest.config.yaml"), SUITE);
+    const { exitCode, stderr } = await kvtest([...hint, ...values, "--seed", "1"], dir);
+    expect(exitCode, stderr).toBe(1);
+  },
+);
+
+test("the draft of a failed init can be corrected and tried as its hint says", async () => {
+  const dir = createQuirkyProject("");
+  const requests = '--write "curl -X PUT localhost/a -d 7" --read "curl localhost/a"';
+  const { stderr } = await kvtest(
+    split(`init --nodes 1 --start "node misspelled.cjs {port} {data}" ${requests}`),
+    dir,
+  );
+
+  const draft = stderr.slice(stderr.indexOf("\ndatabase:"));
+  writeFileSync(join(dir, "kvtest.config.yaml"), draft.replace("misspelled", "store"));
+  const tried = await kvtest(findHint(stderr), dir);
+  expect(tried.exitCode, stderr + tried.stderr).toBe(0);
 });
