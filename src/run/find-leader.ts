@@ -32,6 +32,15 @@ export async function lookForLeader(run: ConnectedRun): Promise<string | null | 
 }
 
 /**
+ * The leader of the baseline, if the definition sends all writes to one node and says that no other
+ * takes over. Looking for it again by writes would take a second before each trial.
+ */
+export function findFixedLeader({ system, database, baseline }: Run): string | null {
+  const isFixed = database.support.hasFailover === false && database.tolerance.failoverMs === null;
+  return isFixed && system.leader === undefined ? baseline.leader : null;
+}
+
+/**
  * Whether the database can be asked for its leader at any time. Finding the leader by writing would
  * add operations that the history does not have.
  */

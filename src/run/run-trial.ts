@@ -29,7 +29,7 @@ import {
   listWaits,
   UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
-import { findLeader, noteLeader } from "./find-leader.js";
+import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
 import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
@@ -506,7 +506,7 @@ async function assignRoles(
   const { nodes } = run.test;
   let foundLeader = null as string | null;
   const hasLeader = async (): Promise<boolean> => {
-    foundLeader = await findLeader(run);
+    foundLeader = findFixedLeader(run) ?? (await findLeader(run));
     return foundLeader !== null;
   };
 
