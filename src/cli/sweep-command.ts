@@ -9,6 +9,7 @@
 import { join } from "node:path";
 import { Command } from "commander";
 import { formatCount, formatList, toKebabCase } from "../../checker/base/text.js";
+import { type Runner, withRunner } from "../batch/runner.js";
 import { countCores } from "../batch/scheduler.js";
 import { HIDDEN, hideInOptions } from "../core/secrets.js";
 import { PLAIN_VALUE } from "../database/configure.js";
@@ -206,7 +207,9 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     mayRepeat: prepared.mayRepeat,
     databases: prepared.databases,
   };
-  const report = await runAll(plan, prepared.tests, control).finally(() => shutdown.release());
+  const report = await withRunner({ label: dir, signal: shutdown.signal }, (runner) =>
+    runAll(plan, prepared.tests, { ...control, runner }),
+  ).finally(() => shutdown.release());
 
   showStatus("writing the page");
   writeJson(join(dir, SWEEP_FILES.summary), report);
@@ -260,6 +263,7 @@ interface PlannedSetting extends Described {
 }
 
 interface SweepControl {
+  readonly runner: Runner;
   readonly databases: Databases;
   readonly dir: string;
   readonly jobs: number | null;

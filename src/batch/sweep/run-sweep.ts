@@ -26,10 +26,11 @@ import {
   joinOptions,
 } from "./sweep-plan.js";
 import { openResults } from "../results-file.js";
-import { limitJobs, type Runner, type RunRequest, withRunner } from "../runner.js";
+import { limitJobs, type Runner, type RunRequest } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
 
 export interface RunSweepOptions {
+  readonly runner: Runner;
   readonly dir: string;
   readonly plan: SweepPlan;
   readonly databases: Databases;
@@ -54,21 +55,15 @@ interface SweepProgress {
   readonly ended: number;
 }
 
-/** Resolves when all runs have finished or the signal was aborted. No process is left then. */
-export function runSweep(options: RunSweepOptions): Promise<void> {
-  const { dir, plan, tasks, signal } = options;
-  const measuring = tasks.filter(({ setting }) => isMeasuring(plan, setting));
-  const refuting = tasks.filter(({ setting }) => !isMeasuring(plan, setting));
-
-  return withRunner({ label: dir, signal }, async (runner) => {
-    const sweep = new RunningSweep(runner, options);
-    await sweep.run(measuring);
-    await sweep.run(refuting);
-  });
+/** Resolves when all runs have finished or the signal was aborted. */
+export async function runSweep(options: RunSweepOptions): Promise<void> {
+  const { plan, tasks } = options;
+  const sweep = new RunningSweep(options);
+  await sweep.run(tasks.filter(({ setting }) => isMeasuring(plan, setting)));
+  await sweep.run(tasks.filter(({ setting }) => !isMeasuring(plan, setting)));
 }
 
 class RunningSweep {
-  readonly #runner: Runner;
   readonly #options: RunSweepOptions;
   readonly #append: (line: object) => void;
   /** How late the timers of each run in progress are, or null while its cluster starts. */
@@ -81,8 +76,7 @@ class RunningSweep {
   >();
   #ended = 0;
 
-  constructor(runner: Runner, options: RunSweepOptions) {
-    this.#runner = runner;
+  constructor(options: RunSweepOptions) {
     this.#options = options;
     this.#append = openResults(join(options.dir, SWEEP_FILES.done));
   }
@@ -146,7 +140,7 @@ class RunningSweep {
 
     this.#lateMs.set(task, null);
     this.#report();
-    const ended = await this.#runner.evaluate(request, "figures");
+    const ended = await this.#options.runner.evaluate(request, "figures");
     this.#lateMs.delete(task);
     this.#waiting.delete(task);
     this.#ended++;
