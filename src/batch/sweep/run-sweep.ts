@@ -14,6 +14,7 @@ import type { Learned, RunObserver } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { EvaluationResult } from "../evaluations.js";
 import { followMachine, watchRoom } from "../machine.js";
+import { runFigures } from "./figures.js";
 import { type Databases, planSetting } from "./settings.js";
 import {
   type FinishedTask,
@@ -24,6 +25,7 @@ import {
   formatTaskCommand,
   isMeasuring,
   joinOptions,
+  readFinished,
 } from "./sweep-plan.js";
 import { openResults } from "../results-file.js";
 import { limitJobs, type Runner, type RunRequest } from "../runner.js";
@@ -70,10 +72,7 @@ class RunningSweep {
   readonly #lateMs = new Map<SweepTask, number | null>();
   readonly #waiting = new Set<SweepTask>();
   /** What the runs of each setting have shown, so that its walks need not wait for it again. */
-  readonly #shown = new Map<
-    number | null | undefined,
-    { learned: Learned; hasDiverged: boolean }
-  >();
+  readonly #learned = new Map<number, Learned>();
   #ended = 0;
 
   constructor(options: RunSweepOptions) {
@@ -152,13 +151,7 @@ class RunningSweep {
     // A repetition for its report has a result already, which a failure must not replace.
     if (withReports === true && (ended.error ?? ended.brokeOff) !== undefined) return;
 
-    // A simulation depends only on its seed, so that its command repeats it exactly.
-    if (ended.result !== null && !request.test.test.simulated) {
-      const hasDiverged = ended.result.scorecard.some(
-        ({ name, status }) => ["converges", READS_AGREE].includes(name) && status === "invalid",
-      );
-      this.#shown.set(task.setting, { learned, hasDiverged });
-    }
+    if (ended.result !== null) this.#learned.set(task.setting, learned);
 
     const done = {
       ...task,
@@ -187,6 +180,21 @@ class RunningSweep {
     return planned.value;
   }
 
+  /** What the measuring runs have shown about the setting that this task tries to refute. */
+  #recall(task: SweepTask): RunRequest["kept"] {
+    const { dir, plan } = this.#options;
+    const measured = plan.refutes?.[task.setting] ?? null;
+    if (measured === null) return null;
+
+    const hasDiverged = readFinished(dir, runFigures)
+      .filter(({ setting }) => setting === measured)
+      .flatMap(({ result }) => result?.scorecard ?? [])
+      .some(
+        ({ name, status }) => ["converges", READS_AGREE].includes(name) && status === "invalid",
+      );
+    return { learned: this.#learned.get(measured), hasDiverged };
+  }
+
   #toRequest(task: SweepTask): RunRequest {
     const { dir, plan, withReports = false } = this.#options;
     const test = this.#plan(task);
@@ -196,7 +204,8 @@ class RunningSweep {
     return {
       test,
       kept: {
-        ...this.#shown.get(plan.refutes?.[task.setting]),
+        // A simulation depends only on its seed, so that its command repeats it exactly.
+        ...(!test.test.simulated && this.#recall(task)),
         out: join(dir, SWEEP_FILES.runs),
         command: formatTaskCommand(plan, task),
         messages: "none",
