@@ -10,11 +10,12 @@ import type { History } from "../history/operation.js";
 import { fieldsOf, listTrials } from "./run-record.js";
 
 /** These kinds are nouns. The others need the word "fault" after them, as in "the clock fault". */
-const NOUNS = ["partition", "kill", "shutdown", "pause", "delay", "action"];
+const NOUNS = ["partition", "kill", "shutdown", "pause", "delay", "power failure", "upgrade"];
 
 /** A kill with SIGTERM lets the node shut down, so its defects lie in other code than a crash's. */
 function findKind({ f, value }: FaultEvent): string {
-  const { signal, action } = fieldsOf(value);
+  const { signal, action, damage } = fieldsOf(value);
+  if (fieldsOf(damage)["kind"] === "lose-unsynced") return "power failure";
   if (action === f) return `action ${f}`;
   return f === "kill" && signal === "SIGTERM" ? "shutdown" : f;
 }
@@ -22,7 +23,7 @@ function findKind({ f, value }: FaultEvent): string {
 function nameKind(kind: string): string {
   // Jepsen's oldest nemeses only say "start" and "stop".
   if (kind === "start") return "the fault";
-  return `the ${kind}${NOUNS.includes(kind.split(" ")[0]!) ? "" : " fault"}`;
+  return `the ${kind}${NOUNS.includes(kind) || kind.startsWith("action ") ? "" : " fault"}`;
 }
 
 /** Such as `the partition at 3.204 s`. */
