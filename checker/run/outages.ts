@@ -2,9 +2,9 @@
  * The timeline of outages. An *outage* is a time in which a fault keeps some nodes away.
  *
  * Nothing here assumes that a cluster is one group with one leader. While nodes are away, a key is
- * *served* once another node has itself acknowledged a write of it, after any redirect. It was
- * served at once, or it was *taken over* after a time, or it stayed *blocked*. A run measures this
- * with a fixed set of probe keys.
+ * *served* once another node has itself acknowledged a write of it, after any redirect. Until then it is
+ * *blocked*. A run measures this with a fixed set of probe keys. The length of a wait does not show
+ * its reason, so nothing here compares a wait with a threshold.
  */
 
 import { countWhile } from "../base/lists.js";
@@ -16,11 +16,10 @@ import { columnsOf } from "../history/operation-columns.js";
 import {
   fieldsOf,
   outageStart,
-  probedKeys,
+  readProbedKeys,
   type OutageStart,
   type ProbedKeys,
   type RunRecord,
-  type ServedKey,
 } from "./run-record.js";
 import { listKinds } from "./services.js";
 import { effectsOf } from "./tested.js";
@@ -32,6 +31,8 @@ export interface Outage extends OutageStart {
   /** The event after which the fault was reverted, and its time. They are infinite until then. */
   to: number;
   toMs: number;
+  /** Whether the node that the database had last reported as its leader is among those away. */
+  readonly hasLeader: boolean;
   /** What became of the probe keys. All lists are empty if no probes were sent. */
   keys: ProbedKeys;
 }
@@ -42,6 +43,7 @@ export class Timeline {
   readonly outages: Outage[] = [];
   /** The outages that have not ended. */
   open: readonly Outage[] = [];
+  #leader = "";
 
   isAway(node: string | null): boolean {
     return this.open.some(({ nodes }) => nodes.includes(node ?? ""));
@@ -60,11 +62,14 @@ export class Timeline {
         fromMs: time / 1e6,
         to: Infinity,
         toMs: Infinity,
-        keys: { atOnce: [], takenOver: [], blocked: [] },
+        hasLeader: start.data.nodes.includes(this.#leader),
+        keys: { served: [], blocked: [] },
       });
       this.open = [...this.open, this.outages.at(-1)!];
+    } else if (f === "leader" && typeof value === "string") {
+      this.#leader = value;
     } else if (f === "keys") {
-      for (const outage of this.open) outage.keys = probedKeys.parse(fields);
+      for (const outage of this.open) outage.keys = readProbedKeys(fields);
     } else if (f === "back") {
       for (const outage of this.open.filter((open) => open.fault === fields["fault"])) {
         outage.to = index;
@@ -86,30 +91,38 @@ export const listOutages = memoize(({ run = [], faults }: History): readonly Out
 });
 
 /** The time until the last key was served, in ms. Null if a key stayed blocked, or none was probed. */
-export function findFailoverMs({ atOnce, takenOver, blocked }: ProbedKeys): number | null {
-  const times = [...atOnce, ...takenOver].map(({ ms }) => ms);
-  return blocked.length > 0 || times.length === 0 ? null : Math.max(...times);
+export function findFailoverMs({ served, blocked }: ProbedKeys): number | null {
+  return blocked.length > 0 || served.length === 0 ? null : Math.max(...served.map(({ ms }) => ms));
 }
 
-/** Whether the other nodes took over keys, and left none blocked. */
-export const hasFailedOver = ({ keys }: Outage): boolean =>
-  keys.takenOver.length > 0 && keys.blocked.length === 0;
+/** Whether the other nodes were seen to take over keys, and left none blocked. */
+export const hasFailedOver = (outage: Outage): boolean =>
+  findTakeover(outage) !== Infinity && outage.keys.blocked.length === 0;
 
-/** The event at which the first key had been taken over; infinity if none was. */
-export const findTakeover = ({ keys }: Outage): number =>
-  Math.min(...keys.takenOver.map(({ index }) => index));
+/**
+ * The event at which the first key had been taken over; infinity if no takeover was seen. One is
+ * seen if a node serves a key that it has failed before, or if the database reports a new leader.
+ */
+export function findTakeover({ keys: { served, successor } }: Outage): number {
+  const refusals = served.map(({ refusedMs = Infinity }) => refusedMs);
+  const earliestMs = successor === undefined ? Math.min(...refusals) : 0;
+  return Math.min(...served.filter(({ ms }) => ms >= earliestMs).map(({ index }) => index));
+}
 
-/** Such as `10 keys served within 20 ms, 6 keys taken over within 2.7 s (n2 answered)`, or "". */
-export function describeKeys({ atOnce, takenOver, blocked }: ProbedKeys): string {
-  const describe = (keys: readonly ServedKey[], verb: string): string =>
-    `${formatCount(keys.length, "key")} ${verb} within ${formatDuration(Math.max(...keys.map(({ ms }) => ms)))}`;
+/** Whether one probe key had been served while another was still blocked. */
+export const isPartlyServed = ({ served, blocked }: ProbedKeys): boolean =>
+  served.some(({ ms }) => blocked.length > 0 || served.some(({ refusedMs = 0 }) => ms < refusedMs));
 
+/** Such as `10 keys served after 20 ms to 2.7 s (n2 answered), 6 keys blocked`, or "". */
+export function describeKeys({ served, blocked }: ProbedKeys): string {
   const parts: string[] = [];
-  // On a slow database or a busy machine, "at once" may hide a takeover. The time shows that.
-  if (atOnce.length > 0) parts.push(describe(atOnce, "served"));
-  if (takenOver.length > 0) {
-    const nodes = formatList([...new Set(takenOver.map(({ node }) => node))].sort());
-    parts.push(`${describe(takenOver, "taken over")} (${nodes} answered)`);
+  if (served.length > 0) {
+    const times = served.map(({ ms }) => ms);
+    const waits = new Set([Math.min(...times), Math.max(...times)].map((ms) => formatDuration(ms)));
+    const nodes = formatList([...new Set(served.map(({ node }) => node))].sort());
+    parts.push(
+      `${formatCount(served.length, "key")} served after ${[...waits].join(" to ")} (${nodes} answered)`,
+    );
   }
   if (blocked.length > 0) parts.push(`${formatCount(blocked.length, "key")} blocked`);
   return parts.join(", ");

@@ -375,7 +375,11 @@ class Selection {
     const hasServedProbes =
       this.#kind === "write" &&
       listOutages(this.#history).some(
-        ({ from, keys }) => trial.from < from && from < trial.to && keys.atOnce.length > 0,
+        (one) =>
+          trial.from < one.from &&
+          one.from < trial.to &&
+          one.keys.served.length > 0 &&
+          !hasFailedOver(one),
       );
     const isMeasured =
       away.length === 0 || hasServedProbes || possible.length > 0 || rows.some(isServedMeanwhile);

@@ -139,15 +139,22 @@ const servedKey = z.object({
   ms: count,
   /** The event that followed the acknowledgement. */
   index: count,
+  /** When the last probe was sent that failed at the node through which the key was then served. */
+  refusedMs: maybe(count),
 });
 
 /** What became of each probe key while nodes were away; see `outages.ts`. */
 export type ProbedKeys = Parsed<typeof probedKeys>;
-export const probedKeys = z.object({
-  atOnce: listOf(servedKey),
-  takenOver: listOf(servedKey),
+const probedKeys = z.object({
+  served: listOf(servedKey),
   blocked: texts,
+  /** The leader that the database then reported, in place of one that was away. */
+  successor: maybe(z.string()),
 });
+
+/** Earlier versions divided the served keys among several lists, so all lists are read as one. */
+export const readProbedKeys = (fields: JsonObject): ProbedKeys =>
+  probedKeys.parse({ ...fields, served: Object.values(fields).filter(isArray).flat() });
 
 /** Files that may falsify a test. The paths are those that the nodes see. */
 export type FileFindings = Parsed<typeof fileFindings>;

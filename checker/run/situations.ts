@@ -21,6 +21,7 @@ import {
   findFailoverMs,
   hasFailedOver,
   findTakeover,
+  isPartlyServed,
 } from "./outages.js";
 import { readRunRecord } from "./run-record.js";
 
@@ -50,15 +51,6 @@ const needsFailover: Obstacle = ({ record: { baseline, failover }, outages }) =>
 
 const needsServedKeys: Obstacle = ({ record, outages }) =>
   !outages.some(hasFailedOver) && (record.failover?.blocked ?? false);
-
-const needsOwners: Obstacle = ({ record, outages }) => {
-  const harmless = outages.filter(({ keys }) => findFailoverMs(keys) !== null);
-  return (
-    !outages.some(hasFailedOver) &&
-    record.nodes.every((node) => harmless.some(({ nodes }) => nodes.includes(node))) &&
-    "no key had to wait, whichever node was away; a longer election timeout may show a takeover"
-  );
-};
 
 const needsKeys: Obstacle = ({ record }) =>
   !record.hasRegisters && "a run had no registers; try --workload register";
@@ -102,7 +94,7 @@ const DECLARED = [
 ];
 
 /** The obstacles that all situations about elections share. */
-const OF_ELECTIONS = [needsPeers, needsFailover, needsServedKeys, needsOwners];
+const OF_ELECTIONS = [needsPeers, needsFailover, needsServedKeys];
 /** The obstacles that all situations about the reads of single keys share. */
 const OF_READS = [needsPeers, needsKeys, needsClientsEverywhere];
 
@@ -135,8 +127,8 @@ const isReadAfter = (index: number, { key }: Request, { lastReads }: ObservedRun
 function listEarlyReads(outage: ObservedOutage): readonly Request[] {
   if (!hasFailedOver(outage)) return [];
 
-  // If no key was served at once, every write of the clients needed the new leader too.
-  const writes = outage.keys.atOnce.length === 0 ? outage.missed : [];
+  // Unless some keys were served all along, every write of the clients needed the new leader too.
+  const writes = isPartlyServed(outage.keys) ? [] : outage.missed;
   const firstWrite = writes.reduce(
     (first, { ended }) => Math.min(first, ended),
     findTakeover(outage),
@@ -293,11 +285,6 @@ export function countSituations(history: History): Reached | null {
   if (record === null || record.nodes.length === 0 || history.faults.length === 0) return null;
   const observed = observeOutages(history, record);
 
-  // A database that is known to fail over may sometimes do so too quickly for the probes to see it.
-  const possibleTakeovers = (observed.outages.some(hasFailedOver) ? observed.outages : []).map(
-    (outage) => ({ ...outage, keys: { ...outage.keys, takenOver: outage.keys.atOnce } }),
-  );
-
   const situations = Object.entries<Situation>(SITUATIONS).map(
     ([id, { name, obstacles, occursIn }]) => {
       const found = observed.outages.filter((outage) => occursIn(outage, observed));
@@ -306,12 +293,12 @@ export function countSituations(history: History): Reached | null {
       // The database may have been too slow for a trial. The plan then records it as untested.
       const remark = record.untested?.find(({ what }) => trials.includes(what));
       const isUnseen =
-        found.length === 0 && possibleTakeovers.some((one) => occursIn(one, observed));
+        found.length === 0 && assumeTakeovers(id, observed).some((one) => occursIn(one, observed));
       const obstacle =
         obstacles.map((find) => find(observed)).find((why) => why !== false) ??
         remark?.why ??
         (isUnseen
-          ? "keys were served too quickly to show a takeover; try a longer election timeout"
+          ? "the other nodes served every key without failing it first, and reported no new leader"
           : null);
       return {
         id,
@@ -332,6 +319,18 @@ export function countSituations(history: History): Reached | null {
     holds: history.run!.filter(({ f }) => f === "held").length,
   };
   return { situations, totals };
+}
+
+/**
+ * A database may hold requests during a takeover, which then looks like a slow write. So where kvtest
+ * has looked for one, this returns the outages as if the nodes that served had taken over.
+ */
+function assumeTakeovers(id: string, { record, outages }: ObservedRun): readonly ObservedOutage[] {
+  const isMeasured = record.failover?.nodes !== undefined || outages.some(hasFailedOver);
+  const aimed = record.trials.filter(({ aims }) => aims.includes(id));
+  return outages
+    .filter(({ from }) => isMeasured || aimed.some((trial) => trial.from < from && from < trial.to))
+    .map((one) => ({ ...one, keys: { ...one.keys, successor: one.keys.served[0]?.node } }));
 }
 
 /** A node that two faults keep away at the same time counts once. */

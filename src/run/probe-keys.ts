@@ -1,13 +1,17 @@
 /**
  * Measures, key by key, whether the nodes that are not away accept writes. The keys of the workload
  * would not do, because most of them are retired before they are served again.
+ *
+ * A probe has the timeout of any other request, so a slow database does not look like a blocked one.
+ * A probe that was passed on to an absent node may hang for all that time, so the next one does not
+ * wait for it.
  */
 
+import { isRefusal } from "../../checker/history/outcome.js";
 import type { ProbedKeys, ServedKey } from "../../checker/run/run-record.js";
-import { TIMEOUT_MIN_MS } from "../../checker/run/samples.js";
-import type { Time } from "../../nemesis/time.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { countMissing } from "../core/log.js";
+import { findLeader, reportsLeader } from "./find-leader.js";
 import { PROBE_KEYS } from "./prober.js";
 import type { Run } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
@@ -15,90 +19,163 @@ import { waitFor } from "./wait-for.js";
 /** The pause between two probes of blocked keys. */
 const PAUSE_MS = 50;
 
-export interface Probed {
-  readonly keys: ProbedKeys;
-  /** The longest time that a successful probe took. */
-  readonly slowestMs: number;
-}
+/** Writes each probe key until a node that is not away has itself acknowledged it, or `limitMs` is over. */
+export async function probeKeys(run: Run, limitMs: () => number): Promise<ProbedKeys> {
+  const { test, tracker } = run;
+  const probes = new KeyProbes(run);
+  const isServed = (): boolean => probes.pending.length === 0;
 
-/**
- * Writes each probe key until a node that is not away has itself acknowledged it, or `limitMs` is
- * over. `usualMs` is how long a write took before the outage. A key is served at once if its first
- * probes succeed in about that time.
- */
-export async function probeKeys(
-  run: Run,
-  { limitMs, usualMs }: { readonly limitMs: () => number; readonly usualMs: number },
-): Promise<Probed> {
-  const { prober, clients, history, signal, test } = run;
-  const { timeline } = run.tracker;
-  const nowMs = (): number => history.now() / 1e6;
-  const startMs = nowMs();
-  const atOnceMs = TIMEOUT_MIN_MS + 2 * usualMs;
-  const ended = new AbortController();
-  const isOverdue = startCountdown(atOnceMs, ended.signal, run.time);
-
-  let nodes = (clients.writing ?? clients.homes).filter((node) => !timeline.isAway(node));
-  const pending = new Set(PROBE_KEYS);
-  const atOnce: ServedKey[] = [];
-  const takenOver: ServedKey[] = [];
-  let slowestMs = 0;
-  let looks = 0;
-
-  // Asks one node after the other, and resolves with whether the key was served.
-  const probe = async (key: string): Promise<boolean> => {
-    for (const asked of nodes) {
-      // A probe that was passed on to an absent node must not hide the takeover for long. But the
-      // database may have become slower, so the probes get more time as the wait goes on.
-      const sentMs = nowMs();
-      const timeoutMs = Math.max(atOnceMs, Math.min(test.timeoutMs, (sentMs - startMs) / 4));
-      const client = prober!.open(asked, "direct");
-      const answer = await client.write(key, Math.ceil(timeoutMs)).finally(() => client.close());
-
-      const node = answer.redirectedTo ?? answer.node;
-      if (answer.type === "ok" && !timeline.isAway(node)) {
-        const isAtOnce = looks === 0 && !isOverdue();
-        const ms = Math.ceil(nowMs() - (timeline.open[0]?.fromMs ?? startMs));
-        (isAtOnce ? atOnce : takenOver).push({ key, node, ms, index: history.events });
-        slowestMs = Math.max(slowestMs, nowMs() - sentMs);
-        nodes = [asked, ...nodes.filter((other) => other !== asked)];
-        return pending.delete(key);
-      }
-      if (signal.aborted || nowMs() - startMs >= limitMs()) break;
-    }
-    return false;
-  };
-
-  // While keys are blocked, they take turns, so that the probes add little to the load.
-  const look = async (): Promise<boolean> => {
-    const isWorthAll = looks === 0 || (await probe([...pending][looks % pending.size]!));
-    if (isWorthAll) await Promise.all([...pending].map(probe));
-    looks++;
-    return pending.size === 0;
-  };
   await waitFor(run, {
-    what: `${nodes.join(", ")} to serve every key that kvtest tries`,
-    describe: () => countMissing(PROBE_KEYS.length, [...pending]),
+    what: `${probes.nodes.join(", ")} to serve every key that kvtest tries`,
+    describe: () => countMissing(PROBE_KEYS.length, probes.pending),
     patienceMs: limitMs,
-    look,
     pauseMs: () => PAUSE_MS,
-  }).finally(() => ended.abort());
-  return { keys: { atOnce, takenOver, blocked: [...pending] }, slowestMs };
+    async look() {
+      probes.sendNext();
+      // At this pace, no more repetitions hang at once than there are keys.
+      await probes.awaitAnswers(isServed, test.timeoutMs / PROBE_KEYS.length);
+      return isServed();
+    },
+  });
+
+  // A key is blocked only if its probes have had their whole time.
+  probes.isEnding = true;
+  await probes.awaitAnswers(isServed, 2 * test.timeoutMs);
+
+  // Whether the probes that still hang were slow or lost shows only when they end.
+  const hasRefusal = () => probes.listServed().some(({ refusedMs }) => refusedMs !== undefined);
+  let successor: string | undefined;
+  if (isServed() && !hasRefusal() && tracker.timeline.open.length > 0) {
+    successor = await askForSuccessor(run);
+    if (successor === undefined) await probes.awaitAnswers(hasRefusal, test.timeoutMs);
+  }
+  return { served: probes.listServed(), blocked: probes.pending, successor };
 }
 
-const COUNTDOWN_STEPS = 10;
+/** The node that the database reports as its leader, in place of one that is away. */
+async function askForSuccessor(run: Run): Promise<string | undefined> {
+  const { timeline } = run.tracker;
+  if (!reportsLeader(run) || !timeline.open.some(({ hasLeader }) => hasLeader)) return undefined;
 
-/**
- * Returns whether kvtest has waited for `ms`. The time is counted in steps, of which a stall uses up
- * only one. Otherwise a reply that kvtest was late to read would look like a takeover.
- */
-function startCountdown(ms: number, ended: AbortSignal, time: Time): () => boolean {
-  let steps = COUNTDOWN_STEPS;
-  const count = async (): Promise<void> => {
-    while (steps > 0 && (await sleepUntil(time.nowMs() + ms / COUNTDOWN_STEPS, ended, time))) {
-      steps--;
+  const leader = await findLeader(run);
+  return leader === null || timeline.isAway(leader) ? undefined : leader;
+}
+
+/** One write of a key through a node. Its time counts from the beginning of the outage. */
+interface Attempt {
+  readonly key: string;
+  readonly asked: string;
+  readonly sentMs: number;
+}
+
+class KeyProbes {
+  readonly nodes: readonly string[];
+  /** Once this is set, a probe that fails is not sent to the next node. */
+  isEnding = false;
+  readonly #run: Run;
+  readonly #fromMs: number;
+  readonly #served = new Map<string, { readonly by: Attempt; readonly result: ServedKey }>();
+  readonly #failed: Attempt[] = [];
+  readonly #unanswered = new Set<Attempt>();
+  readonly #errors: unknown[] = [];
+  #turn = 0;
+  #open = 0;
+  #onAnswer = (): void => undefined;
+
+  constructor(run: Run) {
+    const { clients, history, tracker } = run;
+    this.#run = run;
+    this.nodes = (clients.writing ?? clients.homes).filter((one) => !tracker.timeline.isAway(one));
+    this.#fromMs = tracker.timeline.open[0]?.fromMs ?? history.now() / 1e6;
+  }
+
+  get pending(): readonly string[] {
+    return PROBE_KEYS.filter((key) => !this.#served.has(key));
+  }
+
+  /** Some nodes never accept writes, so only a failure at the node that later served the key counts. */
+  listServed(): readonly ServedKey[] {
+    return [...this.#served.values()].map(({ by, result }) => {
+      const times = this.#failed
+        .filter(
+          ({ key, asked, sentMs }) => key === by.key && asked === by.asked && sentMs < by.sentMs,
+        )
+        .map(({ sentMs }) => Math.floor(sentMs));
+      return { ...result, refusedMs: times.length === 0 ? undefined : Math.max(...times) };
+    });
+  }
+
+  /**
+   * At first, the nodes share all keys. Then the blocked keys take turns, so that the probes add
+   * little to the load. When one of them is served, the others follow it to the same node.
+   */
+  sendNext(): void {
+    const { pending } = this;
+    const turn = this.#turn++;
+    if (turn === 0) {
+      for (const [i, key] of pending.entries()) void this.#probe(key, i);
+    } else if (pending.length > 0) {
+      // The nodes shift after each round, so that no key always begins at the same one.
+      const first = (turn % pending.length) + Math.floor(turn / pending.length) + 1;
+      void this.#probe(pending[turn % pending.length]!, first, (place) => {
+        for (const key of this.pending) void this.#probe(key, place);
+      });
     }
-  };
-  void count();
-  return () => steps === 0;
+  }
+
+  /** Waits until `isEnough`, or until no probe is open, but at most for `limitMs`. */
+  async awaitAnswers(isEnough: () => boolean, limitMs: number): Promise<void> {
+    const { time, signal, tracker } = this.#run;
+    const done = new AbortController();
+    this.#onAnswer = () => {
+      if (this.#open === 0 || isEnough() || (this.isEnding && tracker.hasFailed)) done.abort();
+    };
+    this.#onAnswer();
+
+    await sleepUntil(time.nowMs() + limitMs, AbortSignal.any([signal, done.signal]), time);
+    if (this.#errors.length > 0) throw this.#errors[0];
+  }
+
+  /** Asks one node after the other, beginning at the place `first`, until the key is served. */
+  async #probe(key: string, first: number, onServed?: (place: number) => void): Promise<void> {
+    const { nodes } = this;
+    this.#open++;
+    try {
+      for (let place = first; place < first + nodes.length; place++) {
+        if (await this.#write(key, nodes[place % nodes.length]!)) onServed?.(place);
+        if (this.#served.has(key) || this.isEnding) break;
+      }
+    } catch (error) {
+      this.#errors.push(error);
+    }
+    this.#open--;
+    this.#onAnswer();
+  }
+
+  /** Resolves with whether this write was the first of its key to be served. */
+  async #write(key: string, asked: string): Promise<boolean> {
+    const { prober, history, tracker, signal } = this.#run;
+    if (signal.aborted) return false;
+
+    const elapsedMs = (): number => history.now() / 1e6 - this.#fromMs;
+    const attempt = { key, asked, sentMs: elapsedMs() };
+    const isAlone = (): boolean => ![...this.#unanswered].some((other) => other.key === key);
+    const wasAlone = isAlone();
+    this.#unanswered.add(attempt);
+    const answer = await prober!.send("write", asked, "direct", key);
+    this.#unanswered.delete(attempt);
+
+    const node = answer.redirectedTo ?? answer.node;
+    if (answer.type !== "ok" || tracker.timeline.isAway(node)) {
+      // A conflict with another probe of the key is kvtest's own doing.
+      const hadRival = !wasAlone || !isAlone() || this.#served.has(key);
+      if (!hadRival || !isRefusal(answer.error ?? "")) this.#failed.push(attempt);
+      return false;
+    }
+    if (this.#served.has(key)) return false;
+
+    const result = { key, node, ms: Math.ceil(elapsedMs()), index: history.events };
+    this.#served.set(key, { by: attempt, result });
+    return true;
+  }
 }

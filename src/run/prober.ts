@@ -28,10 +28,7 @@ export type Route = "routed" | "direct";
 export type ProbeKind = "read" | "write" | "cas" | "delete";
 
 /** `cas` and `delete` write the key first, so that they must succeed. */
-export type ProbeClient = Record<
-  ProbeKind,
-  (key: string, timeoutMs?: number) => Promise<Completion>
-> & {
+export type ProbeClient = Record<ProbeKind, (key: string) => Promise<Completion>> & {
   close(): void;
 };
 
@@ -58,8 +55,8 @@ export class Prober {
   wrap(open: (mapping: TxnMapping | null) => Client): ProbeClient {
     const client = open(this.#probe.mapping ?? null);
     const process = --this.#process;
-    const send = ({ f, key = null, value = null }: Op, timeoutMs?: number) =>
-      client.invoke({ f, key, value, process, time: 0, timeoutMs });
+    const send = ({ f, key = null, value = null }: Op) =>
+      client.invoke({ f, key, value, process, time: 0 });
     const change = async (f: "cas" | "delete", key: string): Promise<Completion> => {
       const write = this.#probe.write(key + f);
       const written = await send(write);
@@ -75,7 +72,7 @@ export class Prober {
         if (answer.type !== "ok" || this.#probe.unwrap === undefined) return answer;
         return { ...answer, value: this.#probe.unwrap(answer.value, key) };
       },
-      write: (key, timeoutMs) => send(this.#probe.write(key), timeoutMs),
+      write: (key) => send(this.#probe.write(key)),
       cas: (key) => change("cas", key),
       delete: (key) => change("delete", key),
       close: () => client.close(),

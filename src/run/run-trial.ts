@@ -43,7 +43,7 @@ import { probeKeys } from "./probe-keys.js";
 import { TrialFaults } from "./trial-faults.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { homeOfThread } from "../core/client.js";
-import { hasFailedOver } from "../../checker/run/outages.js";
+import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 
 export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages"> {
   /** The actions that began. */
@@ -102,8 +102,6 @@ class ActionInterpreter {
   #dueMs: number;
   /** The writes of the current wait that nodes which are not away have acknowledged. */
   #writes = { fromEvent: 0, count: 0 };
-  /** How long the quickest round of probes and the latest write took while no node was away. */
-  readonly #usualMs = { probes: 0, write: 0 };
   /** Whether the database did not go on when it was expected to. */
   #hasStalled = false;
   /** Whether the network holds all messages between the nodes. */
@@ -137,7 +135,6 @@ class ActionInterpreter {
       if (index < this.#writes.fromEvent || tracker.timeline.isAway(node)) return;
 
       this.#writes.count++;
-      if (tracker.timeline.open.length === 0) this.#usualMs.write = tookMs;
     };
   }
 
@@ -421,7 +418,11 @@ class ActionInterpreter {
     const run = this.#run;
     const { history, tracker, baseline, signal } = run;
     const { timeline } = tracker;
-    if (run.rate === 0 || (until === "asked" && !timeline.open.some(hasFailedOver))) return;
+
+    // A leader may have been replaced although no takeover was seen.
+    const mayBeReplaced = (outage: Outage): boolean =>
+      this.#trial.hasRoles ? findFailoverMs(outage.keys) !== null : hasFailedOver(outage);
+    if (run.rate === 0 || (until === "asked" && !timeline.open.some(mayBeReplaced))) return;
 
     // The first write may take as long as a recovery. The wait for later writes is capped, so that
     // it does not grow with the length of earlier faults.
@@ -442,14 +443,10 @@ class ActionInterpreter {
       return this.#awaitClients({ until, count }, chooseLimit);
     }
 
-    const { probes, write } = this.#usualMs;
-    const usualMs =
-      until === "recovery" ? probes || run.test.timeoutMs / 2 : Math.max(probes, write);
-    const { keys, slowestMs } = await probeKeys(run, { limitMs: chooseLimit, usualMs });
+    const keys = await probeKeys(run, chooseLimit);
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);
-    else this.#usualMs.probes = Math.min(probes || Infinity, slowestMs);
     this.#hasStalled ||= keys.blocked.length > 0 && !this.#trial.isWalk;
   }
 

@@ -1,6 +1,6 @@
 /** Audits the timeline of outages, and the situations that are counted in it. */
 
-import type { Outage } from "../../checker/run/outages.js";
+import { findTakeover, type Outage } from "../../checker/run/outages.js";
 import type { SituationId } from "../../checker/run/situations.js";
 import { type Output, state, type Statements } from "./output.js";
 import { isAcknowledged } from "./recount.js";
@@ -19,7 +19,7 @@ export function* auditOutages(truth: Truth, { outages, situations }: Output): St
         ({ request, node, atMs }) =>
           request.includes(`"${key}"`) && !nodes.includes(node) && fromMs < atMs && atMs <= toMs,
       );
-    const served = [...keys.atOnce, ...keys.takenOver];
+    const { served } = keys;
     if (served.length + keys.blocked.length > 0) {
       const unserved = served.filter(
         ({ key, node, ms }) =>
@@ -28,8 +28,8 @@ export function* auditOutages(truth: Truth, { outages, situations }: Output): St
       const wrong = [...unserved, ...keys.blocked.flatMap(listProbes)];
       yield state("outage: probe keys", wrong.length === 0, { said, wrong });
     }
-    if (keys.takenOver.length > 0) {
-      const facts = { said, first: keys.takenOver[0], elections: truth.elections };
+    if (findTakeover(outage) !== Infinity) {
+      const facts = { said, keys, elections: truth.elections };
       yield state("outage: takeover", hasTakeover(truth, outage), facts);
     }
   }
@@ -93,7 +93,7 @@ function judgeSituations(
   const diedMs = truth.periods.find((period) => contains(period, from))?.fromMs;
 
   return {
-    "all-served": keys.atOnce.length + keys.takenOver.length === 16,
+    "all-served": keys.served.length === 16,
     failover: isReplaced,
     "deposed-read": isReplaced && isAskedInCut,
     "resumed-read": isReplaced && how === "paused" && isAskedAtReturn,

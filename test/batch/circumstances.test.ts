@@ -44,7 +44,7 @@ function summarize(story: string, run?: Run): string {
 
 test("the situations up to the failing trial count, each once", () => {
   const isolated = "cut n3, write n3 fail, back n3";
-  const story = `leader n1, cut n3, probe atOnce, back n3, ${isolated}, trial, ${isolated}, trial, kill n1, write n2, back n1`;
+  const story = `leader n1, cut n3, probe served, back n3, ${isolated}, trial, ${isolated}, trial, kill n1, write n2, back n1`;
 
   expect(summarize(story)).toBe("[] a b c: all-served isolated-write");
 });

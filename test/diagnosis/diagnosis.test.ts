@@ -122,13 +122,13 @@ test("a partition is not named for an element that was missing before it began",
 });
 
 test("an outage whose keys were taken over is named, although its node answered no request of the proof", () => {
-  const tell = (served: string): string => {
+  const tell = (evidence: object): string => {
     const outage = hit(
       "pause",
       "f1",
       "n3",
       mark("away", { fault: "f1", nodes: ["n3"], how: "paused" }),
-      mark("keys", { [served]: [{ key: "p", node: "n2", ms: 1, index: 2 }] }),
+      mark("keys", { served: [{ key: "p", node: "n2", ms: 1, index: 2, ...evidence }] }),
       lagging("x"),
       mark("back", { fault: "f1" }),
     );
@@ -136,26 +136,26 @@ test("an outage whose keys were taken over is named, although its node answered 
     return `${found!.example} ${found!.circumstances}`;
   };
 
-  expect(tell("takenOver")).toMatchInlineSnapshot(
+  expect(tell({ refusedMs: 0 })).toMatchInlineSnapshot(
     `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the pause at 0.000 s (n3 paused). It affects 1 read. It was first seen at 6.0 ms. The example follows a takeover from n3 (paused at 1.0 ms). Only n2 returned old values."`,
   );
-  expect(tell("atOnce")).not.toContain("takeover");
+  expect(tell({})).not.toContain("takeover");
 });
 
 test("a takeover in an earlier trial does not change a finding", () => {
-  const explainAfter = (served: string): string => {
+  const explainAfter = (refusal: { refusedMs?: number }): string => {
     const outage = hit(
       "pause",
       "f1",
       "n3",
       mark("away", { fault: "f1", nodes: ["n3"], how: "paused" }),
-      mark("keys", { [served]: [{ key: "p", node: "n2", ms: 1, index: 3 }] }),
+      mark("keys", { served: [{ key: "p", node: "n2", ms: 1, index: 3, ...refusal }] }),
       mark("back", { fault: "f1" }),
     );
     return explain(mark("start", {}), trial("a"), outage, trial("b"), lagging("x")).found[0]!
       .circumstances;
   };
-  expect(explainAfter("takenOver")).toBe(explainAfter("atOnce"));
+  expect(explainAfter({ refusedMs: 0 })).toBe(explainAfter({}));
 });
 
 const lagging = (key: string): Events =>

@@ -131,9 +131,10 @@ function readRun(events: readonly Event[]) {
       name: (begin.value as { name: string }).name,
       range: [begin.time / 1e6, next("reverted").time / 1e6] as Range,
       hasFailedOver: runEvents("keys").some(({ index, value }) => {
-        const { takenOver, blocked } = value as Record<"takenOver" | "blocked", unknown[]>;
+        const keys = value as Record<"served" | "blocked", object[]>;
+        const isSeen = "successor" in keys || keys.served.some((key) => "refusedMs" in key);
         const isOwn = begin.index < index && index < next("reverted").index;
-        return isOwn && takenOver.length > 0 && blocked.length === 0;
+        return isOwn && isSeen && keys.blocked.length === 0;
       }),
       calls: until(next("reverted")),
       withRecovery: until(next("read-back", "trial", "final")),

@@ -19,10 +19,10 @@ test.runIf(HAS_NAMESPACES)(
     const { dir, lostWrites } = JSON.parse(stdout);
     expect(lostWrites.count).toBeGreaterThan(0);
 
-    const { takenOver } = listOutages((await readRun(dir)).history).find(hasFailedOver)!.keys;
-    const logs = takenOver.map(({ node }) =>
-      readFileSync(join(dir, "logs", `${node}.log`), "utf8"),
-    );
+    const { served } = listOutages((await readRun(dir)).history).find(hasFailedOver)!.keys;
+    const logs = served
+      .filter(({ refusedMs }) => refusedMs !== undefined)
+      .map(({ node }) => readFileSync(join(dir, "logs", `${node}.log`), "utf8"));
     expect(logs.join()).toContain("Failover election won");
   },
 );

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
-import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
+import { findFailoverMs, hasFailedOver, listOutages } from "../../checker/run/outages.js";
 import { listTrials } from "../../checker/run/run-record.js";
 import { countSituations } from "../../checker/run/situations.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
@@ -105,8 +105,11 @@ test.each([false, true])(
 
     for (const { nodes, keys } of listOutages(history)) {
       const owned = PROBE_KEYS.filter((key) => findOwner(key) === nodes[0]);
-      expect(keys.takenOver.map(({ key }) => key).sort()).toEqual(owned.sort());
-      expect(keys.atOnce).toHaveLength(PROBE_KEYS.length - owned.length);
+      const refused = keys.served.filter(({ refusedMs }) => refusedMs !== undefined);
+      expect(refused.map(({ key }) => key).sort()).toEqual(owned.sort());
+      expect(keys.served.filter(({ ms }) => ms < 200)).toHaveLength(
+        PROBE_KEYS.length - owned.length,
+      );
       expect(findFailoverMs(keys)).toBeGreaterThanOrEqual(6000);
       expect(findFailoverMs(keys)).toBeLessThan(6200);
     }
@@ -164,7 +167,7 @@ test("if no key depends on the supposed leader, each node is taken away", async 
   });
   const [first, ...others] = listOutages(history);
 
-  expect(first!.keys.takenOver).toEqual([]);
+  expect(hasFailedOver(first!)).toBe(false);
   expect(others.map(({ nodes }) => nodes.join())).toEqual(NODES);
 });
 

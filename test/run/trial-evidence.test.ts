@@ -7,7 +7,7 @@ import { simulateEvents, type SimulationSettings } from "../reference/simulate.j
 import { awaitWrites, inject, injectAfterWrite, REVERT_ALL, wait } from "../../src/plan/cast.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { isOpEvent } from "../../checker/history/event.js";
-import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
+import { findFailoverMs, hasFailedOver, listOutages } from "../../checker/run/outages.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { overrideClient } from "../../src/core/client.js";
 import { judgeHistory } from "../../checker/judge.js";
@@ -154,14 +154,16 @@ test("a trial waits for a slow election before it gives out its roles, and recor
     rate: 2,
     set: { "election-timeout": "12000..20000", heartbeat: 2000 },
   };
-  const { find } = await runActions(
+  const { events, find } = await runActions(
     [...pause("leader"), { until: "takeover", limitMs: 60_000 }],
     slow,
     { hasRoles: true },
   );
 
   expect(find("trial")!.value).toMatchObject({ cast: { isConfirmed: true } });
-  expect(find("keys")!.value).toMatchObject({ atOnce: [], blocked: [] });
+  const [outage] = listOutages(pairEvents(events));
+  expect(hasFailedOver(outage!)).toBe(true);
+  expect(outage!.keys.served.filter(({ ms }) => ms < 5000)).toEqual([]);
 });
 
 test.each<[Load, string]>([

@@ -20,14 +20,14 @@ const tell = (...story: Parameters<typeof recordStory>) => countSituations(recor
 
 const STORIES: { [id in SituationId]: readonly [has: string, ...nearMisses: string[]] } = {
   "all-served": [
-    "cut n3, probe atOnce, back n3",
-    "cut n3, probe atOnce partly, back n3",
+    "cut n3, probe served, back n3",
+    "cut n3, probe served partly, back n3",
     "cut n3, write n2, back n3",
   ],
   failover: [
     "kill n1, write n2, back n1",
-    "kill n1, probe atOnce, back n1",
-    "kill n1, probe takenOver partly, back n1",
+    "kill n1, probe served, back n1",
+    "kill n1, probe refused partly, back n1",
     "kill n1, write n2 info, back n1, write n2",
     "kill n3, write n2, back n3",
     "cut n1, write n1, back n1",
@@ -198,8 +198,8 @@ test("a write shows no new leader if some keys never needed one", () => {
 });
 
 test("outages that overlap count once if they are of the same node", () => {
-  expect(countIn("all-served", "cut n3, pause n3, probe atOnce, back n3")).toBe(1);
-  expect(countIn("all-served", "cut n3, pause n2, probe atOnce, back n2, back n3")).toBe(2);
+  expect(countIn("all-served", "cut n3, pause n3, probe served, back n3")).toBe(1);
+  expect(countIn("all-served", "cut n3, pause n2, probe served, back n2, back n3")).toBe(2);
 });
 
 test("where clients look for a node themselves, any write counts while a majority is down", () => {
@@ -214,7 +214,7 @@ test("where clients look for a node themselves, any write counts while a majorit
 const FIXED = { baseline: { failover: { ms: null } } };
 const BLOCKED = { baseline: { failover: { ms: null, blocked: "keys stayed blocked" } } };
 const withoutEach = (nodes: readonly string[]) =>
-  nodes.map((node) => `cut ${node}, probe atOnce, back ${node}`).join(", ");
+  nodes.map((node) => `cut ${node}, probe served, back ${node}`).join(", ");
 const TOO_SLOW = note("left-out", {
   untested: [{ what: "outages", why: "too few writes" }],
   faults: [],
@@ -228,14 +228,20 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
   ["failover", null, STALLED, { baseline: { leader: null } }],
   [
     "second-loss",
-    "too quickly",
-    `${STORIES.failover[0]}, kill n1, cut n3, back n3, probe atOnce, back n1`,
+    "without failing it first",
+    `${STORIES.failover[0]}, kill n1, cut n3, back n3, probe served, back n1`,
   ],
-  ["second-loss", null, "kill n1, cut n3, back n3, probe atOnce, back n1"],
+  ["second-loss", null, "kill n1, cut n3, back n3, probe served, back n1"],
   ["early-read", "every such read failed", "kill n1, read n2 fail, write n2, back n1"],
   ["early-read", null, "kill n1, write n2, back n1"],
   ["early-read", null, "kill n1, read n2 fail, read n2, write n2, back n1"],
-  ["failover", "no key had to wait", withoutEach(NODES)],
+  [
+    "failover",
+    "without failing it first",
+    withoutEach(NODES),
+    { more: note("measured", { ms: 5, nodes: [] }) },
+  ],
+  ["failover", "without failing it first", withoutEach(["n1"]), AIMED],
   ["failover", null, withoutEach(["n1", "n2"])],
   ["failover", null, `${withoutEach(["n2", "n3"])}, ${STALLED}`],
   ["failover", null, `${withoutEach(["n2", "n3"])}, ${STORIES.failover[0]}`],
@@ -423,4 +429,14 @@ test("a split is a partition in which both sides are known to have acknowledged 
   expect(listSplits(recordStory(split, { baseline: { canProbeKeys: false } }))).toEqual([]);
   expect(listSplits(toHistory(note("start", {})))).toEqual([]);
   expect(listSplits(toHistory(fault("f1", "begin")))).toEqual([]);
+});
+
+test("the lists of keys that earlier versions recorded are read as served, and miss no aim", () => {
+  const history = recordStory("kill n1, probe served, back n1", AIMED);
+  const value = { atOnce: [], takenOver: [{ key: "p", node: "n2", ms: 5, index: 5 }], blocked: [] };
+  const run = history.run.map((event) => (event.f === "keys" ? { ...event, value } : event));
+  const reached = countSituations({ ...history, run })!;
+
+  expect(reached.situations[0]).toMatchObject({ id: "all-served", count: 1 });
+  expect(listMissed(reached)).toEqual([]);
 });

@@ -62,12 +62,13 @@ export function recordStory(
       away.delete(who);
       if (who === "n1") isTakenOver = false;
     } else if (verb === "probe") {
-      const served = [{ key: "p", node: "n2", ms: 5, index: lines.length }];
-      lines.push(...note("keys", { [who]: served, blocked: detail === undefined ? [] : ["q"] }));
+      const refusal = who === "refused" && { refusedMs: 2 };
+      const served = [{ key: "p", node: "n2", ms: 5, index: lines.length, ...refusal }];
+      lines.push(...note("keys", { served, blocked: detail === undefined ? [] : ["q"] }));
     } else if (verb === "takeover") {
       const served = { key: "p", node: "n2", ms: 5, index: lines.length + Number(who) };
-      const atOnce = detail === "partly" ? [{ ...served, key: "q" }] : [];
-      lines.push(...note("keys", { takenOver: [served], atOnce }));
+      const early = detail === "partly" ? [{ ...served, key: "q", ms: 1 }] : [];
+      lines.push(...note("keys", { served: [{ ...served, refusedMs: 2 }, ...early] }));
     } else if (verb === "replies") {
       lines.push(...replies.splice(0));
     } else if (verb === "trial") {
@@ -90,7 +91,9 @@ export function recordStory(
       if (verb === "write" && !detail && who !== "n1" && away.has("n1") && !isTakenOver) {
         isTakenOver = true;
         lines.push(
-          ...note("keys", { takenOver: [{ key: "p", node: who, ms: 5, index: lines.length }] }),
+          ...note("keys", {
+            served: [{ key: "p", node: who, ms: 5, refusedMs: 2, index: lines.length }],
+          }),
         );
       }
     }
