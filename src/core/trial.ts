@@ -186,6 +186,11 @@ const wait = z
     count: z.int("a count").nonnegative("a count").exactOptional(),
     /** The longest wait. Default: as long as the database may take to recover. */
     limitMs: milliseconds.exactOptional(),
+    /**
+     * How long a wait for a takeover lasts at least if every key is served and no takeover is seen.
+     * The absent node itself may have answered, behind a redirect that the client does not report.
+     */
+    holdMs: milliseconds.exactOptional(),
   })
   .refine(({ until, limitMs }) => until !== "time" || limitMs !== undefined, "needs limitMs");
 

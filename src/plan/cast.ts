@@ -214,7 +214,7 @@ export const awaitWrites = (count: number, limitMs?: number): Wait => ({
 const REQUESTS_PER_NODE = 16;
 
 /** Waits until the other nodes serve every key and, at any rate, both sides have been asked. */
-export const awaitTakeover = ({ nodes, limitMs }: Cast): readonly Wait[] => [
-  { until: "takeover", limitMs },
+export const awaitTakeover = ({ nodes, limitMs }: Cast, holdMs?: number): readonly Wait[] => [
+  { until: "takeover", limitMs, ...(holdMs !== undefined && { holdMs }) },
   { until: "asked", count: REQUESTS_PER_NODE * nodes.length, limitMs },
 ];

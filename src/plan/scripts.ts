@@ -140,7 +140,7 @@ const takeEachAway = (
         awaitWrites(WRITES_BEFORE_ELECTION),
         { until: "recovery" },
         ...trial.actions,
-        ...awaitTakeover(cast),
+        ...awaitTakeover(cast, cast.holdMs),
         wait(cast.deposedMs),
       ],
     };
@@ -245,9 +245,13 @@ export function measureFailover(
   const limitMs = failover === undefined ? patienceMs : cast.limitMs;
 
   const actions = (hasRoles ? ["leader"] : nodes).flatMap((node): readonly Action[] => {
-    // The outages in order of preference. A paused leader holds up its clients as long as an
-    // isolated leader does, and acknowledges nothing.
-    const outages: readonly Fault[] = [pause(node), cutOff(cast, node), { f: "kill", who: [node] }];
+    // The outages in order of preference. A node that is only cut off still answers a client that
+    // follows redirects by itself, and its answers then pass for those of the other nodes.
+    const crash: Fault = { f: "kill", who: [node] };
+    // A store that keeps its data only in memory may lose it if one node is killed after the other.
+    const outages = cast.againstKillingAll
+      ? [pause(node), cutOff(cast, node), crash]
+      : [pause(node), crash, cutOff(cast, node)];
     const fault = outages.find(({ f }) => kinds.includes(f));
     return fault === undefined
       ? []

@@ -276,7 +276,7 @@ class PlanProgress {
     this.#elapsedMs = elapsedMs;
     this.#done.push(trial);
 
-    // The leader is only a hint. If no key depended on it, each node gets the same outage.
+    // The leader is only a hint. If no key depended on it, each node is taken away in turn.
     this.#hasFoundOwner ||= outages.some(hasFailedOver);
     const wasServed = outages.some(({ keys }) => findFailoverMs(keys) !== null);
     if (this.#hasFoundOwner || !wasServed || !trial.hasRoles || failover?.ms === null) return;
@@ -284,7 +284,8 @@ class PlanProgress {
     this.#hasFoundOwner = true;
     const cast = createCast(this.#input, { leader: null });
     const { recoveryTimeoutMs } = this.#input.test;
-    yield* this.#runTrial(measureFailover(cast, findNeeds([trial]).kinds, recoveryTimeoutMs)!);
+    const { kinds } = findNeeds([trial, ...this.#arrange().trials]);
+    yield* this.#runTrial(measureFailover(cast, kinds, recoveryTimeoutMs)!);
   }
 }
 

@@ -414,7 +414,7 @@ class ActionInterpreter {
     }
   }
 
-  async #wait({ until, count = 1, limitMs }: Wait): Promise<void> {
+  async #wait({ until, count = 1, limitMs, holdMs }: Wait): Promise<void> {
     const run = this.#run;
     const { history, tracker, baseline, signal } = run;
     const { timeline } = tracker;
@@ -443,11 +443,16 @@ class ActionInterpreter {
       return this.#awaitClients({ until, count }, chooseLimit);
     }
 
+    const startMs = run.time.nowMs();
     const keys = await probeKeys(run, chooseLimit);
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);
     this.#hasStalled ||= keys.blocked.length > 0 && !this.#trial.isWalk;
+
+    if (holdMs !== undefined && keys.blocked.length === 0 && !timeline.open.some(hasFailedOver)) {
+      await sleepUntil(startMs + holdMs, signal, run.time);
+    }
   }
 
   /** Waits for requests or writes of the clients. Without probes, one write must do for all keys. */

@@ -126,7 +126,8 @@ test("a takeover uses no fault that the definition excludes", () => {
   };
 
   expect(listKinds()).toEqual(["takeover1: pause"]);
-  expect(listKinds(["pause"])).toEqual(["takeover1: partition"]);
+  expect(listKinds(["pause"])).toEqual(["takeover1: kill"]);
+  expect(listKinds(["pause", "kill"])).toEqual(["takeover1: partition"]);
   expect(listKinds(["pause", "partition", "kill"])).toEqual([]);
 });
 

@@ -7,6 +7,7 @@ import { judgeHistory } from "../../checker/judge.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../checker/run/outages.js";
 import { listTrials } from "../../checker/run/run-record.js";
 import { countSituations } from "../../checker/run/situations.js";
+import { sleep } from "../../nemesis/timeout.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
@@ -23,19 +24,31 @@ interface Shards {
   readonly takeoverMs: (outage: number) => number;
   /** Whether the other nodes redirect to the owner, instead of passing requests on. */
   readonly redirects?: boolean;
+  /** Whether the client follows redirects without saying so. */
+  readonly hidesRedirects?: boolean;
+  /** How long each write takes while a node is away. */
+  readonly slowWriteMs?: number;
   /** Whether an owner that is cut off goes on serving its own copy after the takeover. */
   readonly splits?: boolean;
 }
 
 const createShards =
-  ({ takeoverMs, redirects = false, splits = false }: Shards): SimulationSettings["wrap"] =>
+  ({
+    takeoverMs,
+    redirects = false,
+    splits = false,
+    hidesRedirects,
+    slowWriteMs,
+  }: Shards): SimulationSettings["wrap"] =>
   (clients, history, time) => {
     const values = new Map<string, Json>();
     let away: { node: string; replacedMs: number; copy?: typeof values } | null = null;
     let outages = 0;
+    let isSilent = false;
     history.listen(({ f, value }) => {
       const [node = ""] = f === "away" ? (value as { nodes: string[] }).nodes : [];
       if (f === "away") away = { node, replacedMs: time.nowMs() + takeoverMs(outages++) };
+      if (f === "away") isSilent = (value as { how: string }).how !== "cut off";
       if (f === "back") away = null;
     });
 
@@ -47,13 +60,13 @@ const createShards =
         isReplaced && !isDeposed ? NODES.find((one) => one !== away!.node)! : findOwner(key);
 
       const isCut = owner !== node && [owner, node].includes(away?.node ?? "") && !redirects;
-      if (isCut || (isDeposed && !splits)) {
+      if (isCut || (isSilent && owner === away?.node) || (isDeposed && !splits)) {
         return { type: "fail", error: "unreachable: no owner" } as const;
       }
 
       const data = isDeposed ? away!.copy! : values;
       if (f === "write") data.set(key, value);
-      const redirectedTo = redirects && owner !== node ? owner : undefined;
+      const redirectedTo = redirects && !hidesRedirects && owner !== node ? owner : undefined;
       return { type: "ok", value: data.get(key) ?? null, redirectedTo } as const;
     };
 
@@ -69,6 +82,13 @@ const createShards =
           const client = clients.open(node, mapping);
           await client.invoke({ ...op, f: "read", key: "k", timeoutMs: 5 });
           client.close();
+          if (slowWriteMs !== undefined && away !== null && op.f === "write") {
+            const { timeoutMs = Infinity } = op;
+            await sleep(Math.min(slowWriteMs, timeoutMs), time);
+            if (timeoutMs < slowWriteMs) {
+              return { node, value: op.value, type: "info", error: "timeout" };
+            }
+          }
           return { node, value: op.value, ...serve(node, op.f, op.key!, op.value) };
         },
       }),
@@ -77,16 +97,20 @@ const createShards =
 
 async function runShards(
   shards: Shards,
-  { rate = 30, failoverMs = 2000 }: { rate?: number; failoverMs?: number | null } = {},
+  {
+    rate = 30,
+    nemesis = "partition",
+    ...stated
+  }: { rate?: number; nemesis?: string; failoverMs?: number | null } = {},
 ) {
-  const options = { simulate: true, mode: "abd", nodes: 3, nemesis: "partition", timeLimit: 1 };
+  const options = { simulate: true, mode: "abd", nodes: 3, nemesis, timeLimit: 1 };
   const planned = planReference({
     ...options,
     rate,
     workload: "unique-register",
     expect: "linearizable",
   });
-  const database = { ...planned.database, tolerance: { failoverMs } };
+  const database = { ...planned.database, tolerance: { failoverMs: 2000, ...stated } };
   const history = pairEvents(
     await simulateEvents({ ...planned, database }, { wrap: createShards(shards) }),
   );
@@ -220,4 +244,26 @@ test("two sides that acknowledge writes of one key are headed split brain, and o
   });
   const { violations } = diagnose({ ...(await runTest(lagging, { out: null })), config: null });
   expect(violations.map(({ violation }) => violation.title)).toEqual(["reads returned old values"]);
+});
+
+test("a redirect that the client hides does not shorten a partition", async () => {
+  const { history, verdict } = await runShards(
+    { takeoverMs: () => 4000, redirects: true, hidesRedirects: true, splits: true },
+    { nemesis: "partition,kill", failoverMs: undefined },
+  );
+  const outages = listOutages(history);
+  const partition = outages.find(({ how }) => how === "cut off")!;
+
+  expect(findFailoverMs(outages[0]!.keys)).toBeGreaterThanOrEqual(4000);
+  expect(partition.toMs - partition.fromMs).toBeGreaterThan(6000);
+  expect(verdict).toMatch(/^invalid/);
+});
+
+test("a slow write is neither a takeover nor a blocked key, and its wait is recorded", async () => {
+  const { history, verdict } = await runShards({ takeoverMs: () => 0, slowWriteMs: 800 });
+  const probed = listOutages(history).filter(({ keys }) => keys.served.length > 0);
+
+  expect(verdict).toMatch(/^valid/);
+  expect(probed.filter(hasFailedOver)).toEqual([]);
+  expect(findFailoverMs(probed[0]!.keys)).toBeCloseTo(800, -2);
 });
