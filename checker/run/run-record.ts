@@ -119,6 +119,8 @@ const failover = z.object({
   nodes: z.optional(texts),
   /** What was seen, in words, if keys stayed blocked although the definition does not say so. */
   blocked: maybe(z.string()),
+  /** Set if nobody has stated that keys stay blocked, but other settings leave no node to go on. */
+  isImplied: maybe(z.boolean()),
 });
 
 export type OutageStart = Parsed<typeof outageStart>;

@@ -45,8 +45,12 @@ const needsFailover: Obstacle = ({ record: { baseline, failover }, outages }) =>
   if (!baseline?.canProbeKeys) {
     return "kvtest cannot send writes of its own to single nodes; try --workload register";
   }
-  const isStated = failover?.ms === null && failover.blocked === undefined;
-  return isStated && !outages.some(hasFailedOver) && "the database states that it has no failover";
+  if (failover?.ms !== null || failover.blocked !== undefined || outages.some(hasFailedOver)) {
+    return false;
+  }
+  return failover.isImplied
+    ? "these settings let no other node take over"
+    : "the database states that it has no failover";
 };
 
 const needsServedKeys: Obstacle = ({ record, outages }) =>

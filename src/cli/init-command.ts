@@ -383,8 +383,11 @@ async function learnFailover(
       return say("not measured, because the trial ended early; kvtest ci measures it");
     }
     if (ms === null) {
-      say(`none: keys stayed blocked for ${patience} while one node was away`);
-      return "never";
+      say(`none was seen: keys stayed blocked for ${patience} while one node was away`);
+      if (await confirmNoFailover()) return "never";
+      return say(
+        `left open. If the store is meant to have none, add "failover: never" to its definition in ${SUITE}. Otherwise read its logs.`,
+      );
     }
     say(`the other nodes served every key within ${formatDuration(ms)}`);
     return `${ms / 1000}s`;
@@ -395,6 +398,16 @@ async function learnFailover(
   } finally {
     shutdown.release();
   }
+}
+
+/** A broken failover looks like none, so only a person can say that the store is meant to have none. */
+async function confirmNoFailover(): Promise<boolean> {
+  if (!process.stdin.isTTY || !process.stdout.isTTY) return false;
+
+  hideStatus();
+  const { confirm } = await import("@clack/prompts");
+  const message = "Is the store meant to stay blocked until the node is back?";
+  return (await confirm({ message, initialValue: false })) === true;
 }
 
 /** A client program needs no templates. */

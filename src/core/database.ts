@@ -209,7 +209,7 @@ export function findStatedFailover({
   tolerance,
 }: Pick<ConfiguredDatabase, "support" | "tolerance">): Failover | undefined {
   const { fixedLeader, hasFailover = fixedLeader === undefined } = support;
-  if (!hasFailover) return { ms: null };
+  if (!hasFailover && tolerance.failoverMs !== null) return { ms: null, isImplied: true };
   return tolerance.failoverMs === undefined ? undefined : { ms: tolerance.failoverMs };
 }
 

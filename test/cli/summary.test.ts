@@ -200,7 +200,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
     "Served by: n1",
     "Read back: the last write",
     "long partition of leader",
-    "not tested, because the database states that it has no failover",
+    "not tested, because these settings let no other node take over",
     "p99",
   ]) {
     expect(

@@ -225,6 +225,12 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
   ["failover", null, STALLED, { start: { nodes: ["n1", "n2"] } }],
   ["second-loss", null, STORIES.failover[0], { baseline: { failover: { ms: null } } }],
   ["failover", "no failover", STALLED, { baseline: { failover: { ms: null } } }],
+  [
+    "failover",
+    "these settings",
+    STALLED,
+    { baseline: { failover: { ms: null, isImplied: true } } },
+  ],
   ["failover", null, STALLED, { baseline: { leader: null } }],
   [
     "second-loss",
