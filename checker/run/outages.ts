@@ -15,6 +15,8 @@ import { findAnsweringNode, type History, type Operation } from "../history/oper
 import { columnsOf } from "../history/operation-columns.js";
 import {
   fieldsOf,
+  lastKeys,
+  type LastKeys,
   outageStart,
   readProbedKeys,
   type OutageStart,
@@ -35,6 +37,10 @@ export interface Outage extends OutageStart {
   readonly hasLeader: boolean;
   /** What became of the probe keys. All lists are empty if no probes were sent. */
   keys: ProbedKeys;
+  /** The time until which the keys were probed. */
+  probedMs: number;
+  /** The results of the probes just before the nodes came back, each with its time. */
+  readonly lastKeys: (LastKeys & { readonly toMs: number })[];
 }
 
 /** Builds the timeline from the events of a run, while it goes on or afterwards. */
@@ -64,12 +70,21 @@ export class Timeline {
         toMs: Infinity,
         hasLeader: start.data.nodes.includes(this.#leader),
         keys: { served: [], blocked: [] },
+        probedMs: time / 1e6,
+        lastKeys: [],
       });
       this.open = [...this.open, this.outages.at(-1)!];
     } else if (f === "leader" && typeof value === "string") {
       this.#leader = value;
     } else if (f === "keys") {
-      for (const outage of this.open) outage.keys = readProbedKeys(fields);
+      for (const outage of this.open) {
+        outage.keys = readProbedKeys(fields);
+        outage.probedMs = time / 1e6;
+      }
+    } else if (f === "last-keys") {
+      const { data } = lastKeys.safeParse(fields);
+      if (data === undefined) return;
+      for (const outage of this.open) outage.lastKeys.push({ ...data, toMs: time / 1e6 });
     } else if (f === "back") {
       for (const outage of this.open.filter((open) => open.fault === fields["fault"])) {
         outage.to = index;

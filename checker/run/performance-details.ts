@@ -33,14 +33,16 @@ export type Latency = {
 } & { readonly [name in "p50" | "p95" | "p99" | "max" | "mean"]: LatencyValue };
 
 /**
- * Whether the database served one kind of operation. An outage is a time in which no node did.
- * The figures are null if no client sent such an operation.
+ * Whether the database served one kind of operation. An outage is a time in which no node did, for
+ * all keys or for some. The figures are null if no client sent such an operation.
  */
 export interface Service {
   /** The share of the time outside outages, 0..1. */
   readonly availability: number | null;
   /** The length of the longest outage, or 0 if there was none. */
   readonly longestOutageMs: number | null;
+  /** Set if other keys were served during the longest outage. */
+  readonly isPartial?: true;
   /**
    * Present if kvtest itself was stalled, and so did not see whether the database served. These are
    * the figures if it did not. The truth lies between them and those above.
@@ -81,7 +83,7 @@ export interface PlaceFigures extends Service {
  */
 export interface TrialFigures extends Service {
   readonly name: string;
-  /** Whether service stayed away for as long as a fault lasted. Null if a stall hides that. */
+  /** Whether service stayed away for as long as a fault lasted. Null if that was not seen. */
   readonly hasStopped: boolean | null;
   readonly nodes: readonly PlaceFigures[];
 }

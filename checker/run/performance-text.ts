@@ -15,12 +15,23 @@ import {
 
 export const NOT_MEASURED = "not measured";
 export const STALLED = "kvtest itself was stalled";
+export const NOT_RETRIED = "a key that failed was not asked for again";
+
+/** The words that follow "reads" or "writes" if other keys were served meanwhile. */
+export const nameKeys = (isPartial: boolean | undefined): string =>
+  isPartial ? " of some keys" : "";
 
 /** Whether a stall of kvtest may hide a longer outage than the longest that these figures have. */
 export function hidesOutage(services: readonly Omit<Service, "availability">[]): boolean {
   const seenMs = Math.max(0, ...services.flatMap(({ longestOutageMs }) => longestOutageMs ?? []));
   return services.some(({ stall }) => stall !== undefined && stall.longestOutageMs > seenMs);
 }
+
+const isUndecided = ({ trials }: KindFigures): boolean =>
+  trials.some(({ hasStopped }) => hasStopped === null);
+
+/** The workload leaves keys that fail, so it may not have seen the whole of their wait. */
+const mayBeLonger = (figures: KindFigures): boolean => figures.isPartial ?? isUndecided(figures);
 
 /** Explains the mark of `formatLatency`. */
 export const FEW_SAMPLES_NOTE = "* too few samples";
@@ -67,8 +78,11 @@ export function summarizeAvailability(details: PerformanceDetails): string {
   const outages = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures && hidesOutage([figures])) return `${kind}s ? (${STALLED})`;
+    if (figures?.longestOutageMs === 0 && isUndecided(figures)) {
+      return `${kind}s ? (${NOT_RETRIED})`;
+    }
     if (!figures?.longestOutageMs) return [];
-    return `${kind}s ${formatDuration(figures.longestOutageMs)}${locateOutage(figures, details.faults)}`;
+    return `${kind}s${nameKeys(figures.isPartial)} ${mayBeLonger(figures) ? "at least " : ""}${formatDuration(figures.longestOutageMs)}${locateOutage(figures, details.faults)}`;
   });
   if (outages.length === 0) return describeAvailability(details);
 
@@ -88,7 +102,9 @@ function describeSlowest({ slowest, faults, read, write }: PerformanceDetails): 
 }
 
 function describeOutages(details: PerformanceDetails): string {
-  if ([details.read, details.write].every((one) => one?.longestOutageMs === 0 && !one.stall)) {
+  const isFlawless = (one: KindFigures | null) =>
+    one?.longestOutageMs === 0 && !one.stall && !isUndecided(one);
+  if (isFlawless(details.read) && isFlawless(details.write)) {
     return "Reads and writes were always available.";
   }
 
@@ -97,12 +113,15 @@ function describeOutages(details: PerformanceDetails): string {
     if (figures === null || figures.availability === null) return [];
     const { totalOutageMs, longestOutageMs, stall } = figures;
     if (hidesOutage([figures])) return `Longest outage of ${kind}s: ? (${STALLED}).`;
+    if (longestOutageMs === 0 && isUndecided(figures)) {
+      return `Longest outage of ${kind}s: ? (${NOT_RETRIED}).`;
+    }
     if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
 
     const all = formatDuration(totalOutageMs);
     const longest = formatDuration(longestOutageMs!);
     const time = all === longest ? all : `${all} in all, at most ${longest} at a time`;
-    return `${NAMES[kind]} were unavailable for ${stall ? "at least " : ""}${time}${locateOutage(figures, details.faults)}.`;
+    return `${NAMES[kind]}${nameKeys(figures.isPartial)} were unavailable for ${stall || mayBeLonger(figures) ? "at least " : ""}${time}${locateOutage(figures, details.faults)}.`;
   });
   return sentences.join(" ");
 }
@@ -132,7 +151,7 @@ export function describeLateness({ read, write, lateMs }: PerformanceDetails): s
 /** What the runs of one trial show of reads or of writes. */
 export type TrialServices = readonly Pick<
   TrialFigures,
-  "longestOutageMs" | "hasStopped" | "stall"
+  "longestOutageMs" | "hasStopped" | "isPartial" | "stall"
 >[];
 
 /**
@@ -143,9 +162,12 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
   const kinds = Object.entries({ reads, writes }).flatMap(([name, runs]) => {
     const outages = runs.flatMap(({ longestOutageMs }) => longestOutageMs ?? []);
     const hasStopped = runs.some((run) => run.hasStopped);
-    return outages.length === 0
-      ? []
-      : { name, hasStopped, ms: outages.reduce((a, b) => Math.max(a, b)) };
+    if (outages.length === 0) return [];
+
+    const ms = outages.reduce((a, b) => Math.max(a, b));
+    const worst = runs.filter((run) => (hasStopped ? run.hasStopped : run.longestOutageMs === ms));
+    const isPartial = worst.every((run) => run.isPartial);
+    return { name: name + nameKeys(isPartial), hasStopped, isPartial, ms };
   });
   if (kinds.length === 0) return "";
   const isOpen = (runs: TrialServices): boolean =>
@@ -153,13 +175,24 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
   if (isOpen(reads) || isOpen(writes)) return `? (${STALLED})`;
 
   const stopped = kinds.filter(({ hasStopped }) => hasStopped).map(({ name }) => name);
+  const undecided = [...reads, ...writes].find(({ hasStopped }) => hasStopped === null);
+  if (undecided && stopped.length === 0) return `? (${undecided.stall ? STALLED : NOT_RETRIED})`;
+
   const paused = kinds.filter(({ hasStopped, ms }) => !hasStopped && ms > 0);
   const after = `after ${formatDuration(Math.max(0, ...paused.map(({ ms }) => ms)))}`;
 
   const parts: string[] = [];
-  if (stopped.length > 0) parts.push(`${formatList(stopped)} stop`);
+  if (kinds.filter(({ hasStopped, isPartial }) => hasStopped && isPartial).length === 2) {
+    parts.push(`reads and writes${nameKeys(true)} stop`);
+  } else if (stopped.length > 0) {
+    parts.push(
+      `${stopped.join(kinds.some(({ isPartial }) => isPartial) ? " stop, " : " and ")} stop`,
+    );
+  }
   if (paused.length === 1) parts.push(`${paused[0]!.name} resume ${after}`);
-  if (paused.length === 2) parts.push(after);
+  if (paused.length === 2) {
+    parts.push(paused.every(({ isPartial }) => isPartial) ? `${after} for some keys` : after);
+  }
   if (parts.length > 0) return parts.join(", ");
 
   if (kinds.length === 2) return "yes";

@@ -1,7 +1,7 @@
 /**
  * Measures latency, throughput and service in a history. Terminal, report, limits and sweeps all
- * use these measurements. `gaps.ts` defines gaps and outages, and `samples.ts` classifies the
- * operations.
+ * use these measurements. `gaps.ts` defines gaps and outages, `key-waits.ts` finds those of single
+ * keys, and `samples.ts` classifies the operations.
  */
 
 import { countBelow, countWhile } from "../base/lists.js";
@@ -12,6 +12,7 @@ import { quantile, sortNumbers } from "../quantile.js";
 import type { Verdict } from "../verdict.js";
 import { faultIntervals, mergeIntervals } from "./fault-times.js";
 import { findGaps, findOutages, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
+import { findKeyWaits, findProbeWaits, type KeyWait } from "./key-waits.js";
 import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
 import { listLeaderships } from "./leaders.js";
 import { measureLateness, TICK_MS } from "./machine.js";
@@ -159,7 +160,10 @@ class Selection {
   readonly #gaps: readonly Gap[];
   /** The length from which a gap without failures can be an outage. */
   readonly #stallMs: number;
-  readonly #outages: readonly Gap[];
+  /** For each trial, the waits of single keys while others were served. */
+  readonly #keyWaits: ReadonlyMap<RecordedTrial, readonly KeyWait[]>;
+  /** The times in which some key, or every key, was not served. */
+  readonly #outages: readonly TimeRange[];
   /** The gaps as each single client saw them. They are computed when first needed. */
   #clientGaps: readonly Gap[] | null = null;
 
@@ -207,7 +211,31 @@ class Selection {
       served.length === 0 ? 0 : STALL_FACTOR * quantile(usualMs, 0.5),
     );
 
-    this.#outages = this.#trials.flatMap((one) => this.#findOutages(one.rows));
+    // Probes stand for all reads or all writes, and not for an operation of a certain name.
+    const hasProbes = f === undefined;
+    this.#keyWaits = new Map(
+      this.#trials.map((one) => [one.trial, this.#findKeyWaits(one.trial, one.rows, hasProbes)]),
+    );
+    const ofAllKeys = this.#trials.flatMap((one) => this.#findOutages(one.rows));
+    this.#outages = joinOverlaps([...ofAllKeys, ...this.#listBlocked()]);
+  }
+
+  /**
+   * The figures of `measure` if each key that was no longer asked for had gone on waiting. Null if no
+   * key waited while others were served.
+   */
+  measureWorstCase(during: string | null): { outage: number; availability: number } | null {
+    const periods = during === null ? this.#samples.periods : findPeriods(this.#history, during);
+    const waits = [...this.#keyWaits.values()]
+      .flat()
+      .map(({ fromMs, latestMs }) => ({ fromMs, toMs: latestMs }));
+    if (waits.length === 0) return null;
+
+    const outages = intersectRanges(joinOverlaps([...this.#outages, ...waits]), periods);
+    return {
+      outage: findLongest(outages),
+      availability: 1 - sumLengths(outages) / sumLengths(periods),
+    };
   }
 
   /**
@@ -238,7 +266,8 @@ class Selection {
     );
     const clip = (ranges: readonly TimeRange[]) =>
       during === null ? ranges : intersectRanges(ranges, periods);
-    const gaps = clip(this.#gaps);
+    const outages = clip(this.#outages);
+    const gaps = [...clip(this.#gaps), ...outages.filter((one) => this.#hasBlockedKey(one))];
     const done = this.#rows.filter(
       (row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!),
     );
@@ -251,7 +280,8 @@ class Selection {
       throughput: span === null ? null : (1000 * done.length) / durationMs,
       latency: span === null ? null : measureLatency(this.#samples, rows),
       longestGapMs: span === null || gaps.length === 0 ? null : findLongest(gaps),
-      ...this.#measureService(rows, clip(this.#outages), periods),
+      ...this.#measureService(rows, outages, periods),
+      isPartial: this.#isLongestPartial(outages),
     };
   }
 
@@ -348,7 +378,8 @@ class Selection {
     const faults = intersectRanges(findPeriods(this.#history, "faults"), [trial]);
     const periods = faults.length > 0 ? faults : intersectRanges(this.#samples.periods, [trial]);
     const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
-    const outages = this.#findOutages(rows);
+    const ofAllKeys = this.#findOutages(rows);
+    const outages = joinOverlaps([...ofAllKeys, ...this.#listBlocked(trial)]);
     const takeovers = listOutages(this.#history).filter(hasFailedOver);
 
     // An outage lasts through a fault if it covers the second half of the fault. The end of a fault
@@ -362,7 +393,12 @@ class Selection {
     const stops = (ranges: readonly TimeRange[]): boolean =>
       !takeovers.some(({ from }) => trial.from < from && from < trial.to) &&
       faults.some((fault) => ranges.some((outage) => lastsThrough(outage, fault)));
-    const { seen, possible } = this.#bound(outages, periods);
+    const { seen, possible } = this.#bound(ofAllKeys, periods);
+    const haveAllStopped = stops(seen) && stops(possible);
+    const ofKeys = this.#keyWaits.get(trial)!.map((wait) => wait.hasStopped);
+    const haveSomeStopped = ofKeys.includes(true);
+    const hasStopped = haveAllStopped || haveSomeStopped;
+    const isUndecided = !hasStopped && (stops(seen) || stops(possible) || ofKeys.includes(null));
 
     // At a low rate, no outage may show although nothing was served while the nodes were away.
     const { startMs, endMs } = this.#samples;
@@ -386,7 +422,8 @@ class Selection {
     return {
       name: trial.name,
       ...this.#measureService(isMeasured ? rows.filter(counts) : [], outages, periods),
-      hasStopped: stops(seen) === stops(possible) ? stops(seen) : null,
+      hasStopped: isUndecided ? null : hasStopped,
+      isPartial: haveAllStopped ? undefined : haveSomeStopped || this.#isLongestPartial(outages),
       nodes: this.#measureNodes([rows], { counts, periods }),
     };
   }
@@ -432,6 +469,46 @@ class Selection {
     });
     const { seen, possible } = this.#bound(outages, periods);
     return { ...measure(seen), stall: possible === seen ? undefined : measure(possible) };
+  }
+
+  #findKeyWaits(
+    trial: RecordedTrial,
+    rows: readonly number[],
+    hasProbes: boolean,
+  ): readonly KeyWait[] {
+    if (trial.isWalk) return [];
+
+    const outages = listOutages(this.#history).filter(
+      ({ from }) => trial.from < from && from < trial.to,
+    );
+    const parts = outages.length === 0 ? [] : this.#splitAtQuiet(rows.filter(this.#isOwn));
+    return outages.flatMap((outage) => [
+      ...parts.flatMap((part) =>
+        findKeyWaits(this.#history, outage, {
+          kind: this.#kind,
+          rows: part,
+          stallMs: this.#stallMs,
+        }),
+      ),
+      ...(hasProbes ? findProbeWaits(outage, this.#kind) : []),
+    ]);
+  }
+
+  /** The times in which single keys were seen to be blocked, in one trial or in all. */
+  #listBlocked(trial?: RecordedTrial): readonly TimeRange[] {
+    const waits = trial ? this.#keyWaits.get(trial)! : [...this.#keyWaits.values()].flat();
+    return waits.filter(({ isConfirmed }) => isConfirmed);
+  }
+
+  #hasBlockedKey({ fromMs, toMs }: TimeRange): boolean {
+    return this.#listBlocked().some((wait) => wait.fromMs < toMs && fromMs < wait.toMs);
+  }
+
+  #isLongestPartial(outages: readonly TimeRange[]): true | undefined {
+    const longestMs = findLongest(outages);
+    return (
+      outages.some((one) => lengthOf(one) === longestMs && this.#hasBlockedKey(one)) || undefined
+    );
   }
 
   #findGaps(rows: readonly number[]): readonly Gap[] {
@@ -498,6 +575,17 @@ const mergeRanges = (ranges: readonly TimeRange[]): readonly TimeRange[] =>
   mergeIntervals(ranges.map(({ fromMs, toMs }) => ({ from: fromMs, to: toMs }))).map(
     ({ from, to }) => ({ fromMs: from, toMs: to }),
   );
+
+/** Unlike `mergeRanges`, this keeps ranges apart that only touch, since a success lies between them. */
+function joinOverlaps(ranges: readonly TimeRange[]): readonly TimeRange[] {
+  const joined: { fromMs: number; toMs: number }[] = [];
+  for (const { fromMs, toMs } of ranges.toSorted((a, b) => a.fromMs - b.fromMs)) {
+    const last = joined.at(-1);
+    if (last !== undefined && fromMs < last.toMs) last.toMs = Math.max(last.toMs, toMs);
+    else joined.push({ fromMs, toMs });
+  }
+  return joined;
+}
 
 const sumLengths = (ranges: readonly TimeRange[]): number =>
   ranges.reduce((ms, one) => ms + lengthOf(one), 0);

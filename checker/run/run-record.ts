@@ -30,6 +30,8 @@ export type RunEventValues = {
   readonly away: OutageStart;
   /** The probe keys were sent to the nodes that are not away. */
   readonly keys: ProbedKeys;
+  /** Those nodes have served only some requests of a kind, so all probe keys were tried at last. */
+  readonly "last-keys": LastKeys;
   /** A fault that has kept nodes away is about to be reverted. */
   readonly back: { readonly fault: string };
   /** What the trials have found out about the failover. */
@@ -157,6 +159,10 @@ const probedKeys = z.object({
 /** Earlier versions divided the served keys among several lists, so all lists are read as one. */
 export const readProbedKeys = (fields: JsonObject): ProbedKeys =>
   probedKeys.parse({ ...fields, served: Object.values(fields).filter(isArray).flat() });
+
+/** The probe keys that were not served at the end of an outage, although they were tried for `ms`. */
+export type LastKeys = Parsed<typeof lastKeys>;
+export const lastKeys = z.object({ kind: z.enum(["read", "write"]), blocked: texts, ms: count });
 
 /** Files that may falsify a test. The paths are those that the nodes see. */
 export type FileFindings = Parsed<typeof fileFindings>;

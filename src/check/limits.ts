@@ -13,7 +13,7 @@ import { toValidity, type Validity, worstValidity } from "../../checker/verdict.
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
 import { findDetails } from "../../checker/details.js";
-import { STALLED } from "../../checker/run/performance-text.js";
+import { nameKeys, NOT_RETRIED, STALLED } from "../../checker/run/performance-text.js";
 
 interface LimitResult {
   /** Whether the limit is met, or null if that is undecided. */
@@ -223,7 +223,16 @@ function measureKind(
       return undecided(`${notMeasured}: ${STALLED}`);
     }
   }
-  if (metric === "availability") return compare(limit, figures.availability ?? notMeasured);
+  if (metric === "availability" || metric === "outage") {
+    const seen = metric === "outage" ? figures.longestGapMs : figures.availability;
+    const result = compare(
+      { ...limit, f: `${limit.f}${nameKeys(figures.isPartial)}` },
+      seen ?? notMeasured,
+    );
+    const worst = selection.measureWorstCase(during)?.[metric];
+    const isUnearned = result.holds === true && worst !== undefined && !isWithin(limit, worst);
+    return isUnearned ? undecided(`${notMeasured}: ${NOT_RETRIED}`) : result;
+  }
   if (metric === "unsent") {
     if (unsent === null) {
       return undecided(`${notMeasured}: the history does not record when operations were due`);
@@ -232,7 +241,6 @@ function measureKind(
     const due = ok + fail + info + unsent;
     return compare(limit, due === 0 ? notMeasured : unsent / due);
   }
-  if (metric === "outage") return compare(limit, figures.longestGapMs ?? notMeasured);
   if (metric === "throughput") return compare(limit, figures.throughput ?? notMeasured);
   if (latency === null) return undecided(`${notMeasured}: none succeeded or timed out`);
 

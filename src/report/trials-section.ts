@@ -12,7 +12,7 @@ import {
   type PerformanceDetails,
   type Service,
 } from "../../checker/run/performance-details.js";
-import { hidesOutage, STALLED } from "../../checker/run/performance-text.js";
+import { hidesOutage, NOT_RETRIED, STALLED } from "../../checker/run/performance-text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { listTrials } from "../../checker/run/run-record.js";
 import { formatDuration, formatNumber, truncate } from "../diagnosis/format.js";
@@ -162,9 +162,14 @@ function describeOutage(name: string, kind: OperationKind, details: PerformanceD
   const longestMs = findLongestOutage(turns);
   const nodes = turns.flatMap((turn) => turn.nodes).filter((node) => node.longestOutageMs);
 
+  const isPartial = turns.some((turn) => turn.isPartial && turn.longestOutageMs === longestMs);
   let remark = "";
   if (turns.some(({ hasStopped }) => hasStopped)) {
-    remark = "whole fault";
+    remark = isPartial ? "some keys, whole fault" : "whole fault";
+  } else if (turns.some(({ hasStopped, stall }) => hasStopped === null && !stall)) {
+    return html`?<small>${NOT_RETRIED}</small>`;
+  } else if (isPartial) {
+    remark = "some keys";
   } else if (longestMs === 0 && nodes.length > 0) {
     const names = [...new Set(nodes.map((node) => node.name))].join(", ");
     remark = `${formatOutage(findLongestOutage(nodes))} at ${truncate(names, 40)}`;

@@ -44,6 +44,7 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   unsent: null,
   trial: "a trial begins",
   keys: "tried to write keys while nodes were away",
+  "last-keys": "the probe keys were tried at the end of an outage",
   measured: "measured the failover",
   away: "a fault has taken nodes away",
   back: null,

@@ -1,5 +1,5 @@
 /**
- * Measures, key by key, whether the nodes that are not away accept writes. The keys of the workload
+ * Measures, key by key, whether the nodes that are not away serve requests. The keys of the workload
  * would not do, because most of them are retired before they are served again.
  *
  * A probe has the timeout of any other request, so a slow database does not look like a blocked one.
@@ -8,6 +8,7 @@
  */
 
 import { isRefusal } from "../../checker/history/outcome.js";
+import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performance-details.js";
 import type { ProbedKeys, ServedKey } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { countMissing } from "../core/log.js";
@@ -22,7 +23,47 @@ const PAUSE_MS = 50;
 /** Writes each probe key until a node that is not away has itself acknowledged it, or `limitMs` is over. */
 export async function probeKeys(run: Run, limitMs: () => number): Promise<ProbedKeys> {
   const { test, tracker } = run;
-  const probes = new KeyProbes(run);
+  const probes = await sendProbes(run, "write", limitMs);
+
+  // Whether the probes that still hang were slow or lost shows only when they end.
+  const hasRefusal = () => probes.listServed().some(({ refusedMs }) => refusedMs !== undefined);
+  let successor: string | undefined;
+  if (probes.pending.length === 0 && !hasRefusal() && tracker.timeline.open.length > 0) {
+    successor = await askForSuccessor(run);
+    if (successor === undefined) await probes.awaitAnswers(hasRefusal, test.timeoutMs);
+  }
+  return { served: probes.listServed(), blocked: probes.pending, successor };
+}
+
+/**
+ * If the nodes that are not away have served only some reads or writes, this finds out whether keys
+ * are still blocked. The clients cannot show that, because they soon leave a key that fails.
+ */
+export async function probeLastKeys(run: Run): Promise<void> {
+  const { baseline, history, signal, test, time, tracker } = run;
+  if (!baseline.canProbeKeys || tracker.timeline.open.length === 0) return;
+
+  const probe = async (kind: OperationKind): Promise<void> => {
+    const startMs = time.nowMs();
+    const { nodes, pending: blocked } = await sendProbes(run, kind, () => test.timeoutMs);
+    if (nodes.length === 0 || signal.aborted || tracker.hasFailed) return;
+    history.record("last-keys", { kind, blocked, ms: Math.floor(time.nowMs() - startMs) });
+  };
+
+  // A probe key may not exist yet, and the error that some databases give for that is no outage.
+  const kinds = OPERATION_KINDS.filter(
+    (kind) => kind === "write" || baseline.failAbsent.length === 0,
+  );
+  await Promise.all(kinds.filter((kind) => tracker.servesOnlySome(kind, history.now())).map(probe));
+}
+
+async function sendProbes(
+  run: Run,
+  kind: OperationKind,
+  limitMs: () => number,
+): Promise<KeyProbes> {
+  const { test } = run;
+  const probes = new KeyProbes(run, kind);
   const isServed = (): boolean => probes.pending.length === 0;
 
   await waitFor(run, {
@@ -41,15 +82,7 @@ export async function probeKeys(run: Run, limitMs: () => number): Promise<Probed
   // A key is blocked only if its probes have had their whole time.
   probes.isEnding = true;
   await probes.awaitAnswers(isServed, 2 * test.timeoutMs);
-
-  // Whether the probes that still hang were slow or lost shows only when they end.
-  const hasRefusal = () => probes.listServed().some(({ refusedMs }) => refusedMs !== undefined);
-  let successor: string | undefined;
-  if (isServed() && !hasRefusal() && tracker.timeline.open.length > 0) {
-    successor = await askForSuccessor(run);
-    if (successor === undefined) await probes.awaitAnswers(hasRefusal, test.timeoutMs);
-  }
-  return { served: probes.listServed(), blocked: probes.pending, successor };
+  return probes;
 }
 
 /** The node that the database reports as its leader, in place of one that is away. */
@@ -61,7 +94,7 @@ async function askForSuccessor(run: Run): Promise<string | undefined> {
   return leader === null || timeline.isAway(leader) ? undefined : leader;
 }
 
-/** One write of a key through a node. Its time counts from the beginning of the outage. */
+/** One request for a key through a node. Its time counts from the beginning of the outage. */
 interface Attempt {
   readonly key: string;
   readonly asked: string;
@@ -73,6 +106,7 @@ class KeyProbes {
   /** Once this is set, a probe that fails is not sent to the next node. */
   isEnding = false;
   readonly #run: Run;
+  readonly #kind: OperationKind;
   readonly #fromMs: number;
   readonly #served = new Map<string, { readonly by: Attempt; readonly result: ServedKey }>();
   readonly #failed: Attempt[] = [];
@@ -82,10 +116,12 @@ class KeyProbes {
   #open = 0;
   #onAnswer = (): void => undefined;
 
-  constructor(run: Run) {
+  constructor(run: Run, kind: OperationKind) {
     const { clients, history, tracker } = run;
     this.#run = run;
-    this.nodes = (clients.writing ?? clients.homes).filter((one) => !tracker.timeline.isAway(one));
+    this.#kind = kind;
+    const serving = kind === "write" ? (clients.writing ?? clients.homes) : clients.homes;
+    this.nodes = serving.filter((one) => !tracker.timeline.isAway(one));
     this.#fromMs = tracker.timeline.open[0]?.fromMs ?? history.now() / 1e6;
   }
 
@@ -142,7 +178,7 @@ class KeyProbes {
     this.#open++;
     try {
       for (let place = first; place < first + nodes.length; place++) {
-        if (await this.#write(key, nodes[place % nodes.length]!)) onServed?.(place);
+        if (await this.#send(key, nodes[place % nodes.length]!)) onServed?.(place);
         if (this.#served.has(key) || this.isEnding) break;
       }
     } catch (error) {
@@ -152,8 +188,8 @@ class KeyProbes {
     this.#onAnswer();
   }
 
-  /** Resolves with whether this write was the first of its key to be served. */
-  async #write(key: string, asked: string): Promise<boolean> {
+  /** Resolves with whether this request was the first of its key to be served. */
+  async #send(key: string, asked: string): Promise<boolean> {
     const { prober, history, tracker, signal } = this.#run;
     if (signal.aborted) return false;
 
@@ -162,7 +198,7 @@ class KeyProbes {
     const isAlone = (): boolean => ![...this.#unanswered].some((other) => other.key === key);
     const wasAlone = isAlone();
     this.#unanswered.add(attempt);
-    const answer = await prober!.send("write", asked, "direct", key);
+    const answer = await prober!.send(this.#kind, asked, "direct", key);
     this.#unanswered.delete(attempt);
 
     const node = answer.redirectedTo ?? answer.node;

@@ -18,8 +18,10 @@ import {
   listRefusalKinds,
   listServiceKinds,
 } from "../../checker/run/services.js";
+import type { OperationKind } from "../../checker/run/performance-details.js";
+import { TIMEOUT_MIN_MS } from "../../checker/run/samples.js";
 import { effectsOf } from "../../checker/run/tested.js";
-import { isErrorOf, isMismatchError } from "../../checker/history/outcome.js";
+import { isErrorOf, isMismatchError, isRefusal } from "../../checker/history/outcome.js";
 import type { Workload } from "../workload/workload.js";
 import { Ledger } from "./ledger.js";
 import { Timeline } from "../../checker/run/outages.js";
@@ -102,6 +104,10 @@ export class RunTracker {
   #isReadingBack = false;
   /** The index of the event that reverted the faults of the current trial. */
   #revertedAt = Number.POSITIVE_INFINITY;
+  /** The index of the event at which nodes last left, came back, or were probed. */
+  #changedAt = 0;
+  /** The kinds of requests that the other nodes have served since; "partly" if one failed afterwards. */
+  readonly #servedMeanwhile = new Map<OperationKind, "fully" | "partly">();
   #activeFaults = 0;
   /** When the latest period with active faults began. It is null before the first fault. */
   #faultsSince: number | null = null;
@@ -140,6 +146,18 @@ export class RunTracker {
     return this.#faultsSince !== null;
   }
 
+  /** Whether the nodes that are not away serve some requests of this kind, and fail or hold others. */
+  servesOnlySome(kind: OperationKind, nowNs: number): boolean {
+    const isHeld = ({ index, time, node, f, value }: OpEvent): boolean =>
+      index > this.#changedAt &&
+      (nowNs - time) / 1e6 >= TIMEOUT_MIN_MS &&
+      !this.timeline.isAway(node ?? null) &&
+      effectsOf(f, value, this.#workload.operations).writes === (kind === "write");
+
+    const served = this.#servedMeanwhile.get(kind);
+    return served === "partly" || (served === "fully" && [...this.#open.values()].some(isHeld));
+  }
+
   add(event: HistoryEvent): void {
     if (isOpEvent(event)) {
       if (isDump(event)) return;
@@ -172,6 +190,9 @@ export class RunTracker {
       this.#isReadingBack = false;
     } else if (f === "read-back" || f === "final") {
       this.#isReadingBack = true;
+    } else if (f === "away" || f === "back" || f === "keys") {
+      this.#changedAt = index;
+      this.#servedMeanwhile.clear();
     } else if (f === "leader") {
       this.recordedLeader = value;
     } else if (f === "unrecovered") {
@@ -196,6 +217,7 @@ export class RunTracker {
     this.ledger.complete(event);
     const { writes } = effectsOf(f, invocation.value, this.#workload.operations);
     this.#logServices(invocation, event, writes);
+    if (invocation.index > this.#changedAt) this.#noteAnswer(writes ? "write" : "read", event);
 
     if (type === "ok") {
       if (writes && this.#workload.hasConverged !== undefined) {
@@ -208,6 +230,16 @@ export class RunTracker {
     if (type === "info") this.writes.unknown++;
     if (isErrorOf(["timeout"], error) && invocation.index < this.#revertedAt) this.timeouts++;
     this.onCompletion?.(event);
+  }
+
+  #noteAnswer(kind: OperationKind, { type, node, redirectedTo, error = "" }: OpEvent): void {
+    if (this.timeline.isAway(redirectedTo ?? node ?? null)) return;
+
+    if (!this.#servedMeanwhile.has(kind)) {
+      if (type === "ok") this.#servedMeanwhile.set(kind, "fully");
+    } else if (type !== "ok" && !isRefusal(error)) {
+      this.#servedMeanwhile.set(kind, "partly");
+    }
   }
 
   #logServices(invocation: OpEvent, completion: OpEvent, writes: boolean): void {

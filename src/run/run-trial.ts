@@ -39,7 +39,7 @@ import {
   waitFor,
   SHORT_PATIENCE_MS,
 } from "./wait-for.js";
-import { probeKeys } from "./probe-keys.js";
+import { probeKeys, probeLastKeys } from "./probe-keys.js";
 import { TrialFaults } from "./trial-faults.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { homeOfThread } from "../core/client.js";
@@ -294,6 +294,7 @@ class ActionInterpreter {
   }
 
   async #revert({ revert, limitMs }: Extract<Action, { revert: string }>): Promise<void> {
+    if (revert === "all" && !this.#trial.isWalk) await probeLastKeys(this.#run);
     await this.#within(limitMs, this.#faults.revert(revert));
   }
 

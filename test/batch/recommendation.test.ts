@@ -431,7 +431,11 @@ test("what the runs left open is ? with its reason, even if theory guarantees it
 
 test("a setting neither survives nor fails a trial in which kvtest was stalled", () => {
   const write = kindOf(1)!;
-  const trials = write.trials.map((trial) => ({ ...trial, hasStopped: null }));
+  const trials = write.trials.map((trial) => ({
+    ...trial,
+    hasStopped: null,
+    stall: { availability: 0, longestOutageMs: 1500 },
+  }));
   const { table } = sweep(QUORUM, [
     { setting: quorums(2, 2), ms: 1, run: { write: { ...write, trials } } },
   ]);

@@ -43,6 +43,7 @@ const kindFigures = z.object({
       hasRoles: z.boolean(),
       longestOutageMs: measured,
       hasStopped: z.boolean().nullable(),
+      isPartial: z.literal(true).optional(),
       stall: z.object({ availability: z.number(), longestOutageMs: z.number() }).optional(),
     }),
   ),
@@ -161,10 +162,18 @@ const selectFigures = (
   ok: all.ok,
   throughput: all.throughput,
   latency: (all.duringFaults === null ? all : all.outsideFaults)?.latency ?? null,
-  trials: all.trials.flatMap(({ name, longestOutageMs, hasStopped, stall }) => {
+  trials: all.trials.flatMap(({ name, longestOutageMs, hasStopped, isPartial, stall }) => {
     if (all.duringFaults === null || name === NO_FAULT) return [];
     const { family = name, cast } = trials.find((trial) => trial.name === name)!;
-    return { name, family, hasRoles: cast !== undefined, longestOutageMs, hasStopped, stall };
+    return {
+      name,
+      family,
+      hasRoles: cast !== undefined,
+      longestOutageMs,
+      hasStopped,
+      isPartial,
+      stall,
+    };
   }),
   sent: measureSent(all.outsideFaults ?? all),
 });

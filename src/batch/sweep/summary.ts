@@ -271,8 +271,11 @@ function compareTrials(
       const all = [...read, ...write];
       if (all.some(({ hasStopped }) => hasStopped)) return { name, read, write, survives: false };
 
+      // Reads that go on say nothing about writes, and the reverse.
+      const kinds = [read, write].filter((trials) => trials.length > 0);
       const isMeasured =
-        all.some(({ longestOutageMs }) => longestOutageMs !== null) &&
+        kinds.length > 0 &&
+        kinds.every((trials) => trials.some(({ longestOutageMs }) => longestOutageMs !== null)) &&
         all.every(({ hasStopped }) => hasStopped !== null);
       return { name, read, write, survives: isMeasured ? true : null };
     }),

@@ -8,6 +8,7 @@ import {
   formatLatency,
   hidesOutage,
   NOT_MEASURED,
+  NOT_RETRIED,
   STALLED,
 } from "../../../checker/run/performance-text.js";
 import { wrap } from "../../diagnosis/diagnosis-text.js";
@@ -105,8 +106,9 @@ function explainOpenCells(
     }
     for (const { name, survives, read, write } of trials) {
       if (survives !== null || !failures.includes(name)) continue;
-      const wasStalled = [...read, ...write].some(({ hasStopped }) => hasStopped === null);
-      addTo(byReason, `${name}: ${wasStalled ? STALLED : NOT_MEASURED}`, setting);
+      const undecided = [...read, ...write].find(({ hasStopped }) => hasStopped === null);
+      const why = undecided?.stall ? STALLED : NOT_RETRIED;
+      addTo(byReason, `${name}: ${undecided ? why : NOT_MEASURED}`, setting);
     }
   }
   return [...byReason].map(([reason, names]) => [`? with ${formatList(names)}`, reason]);

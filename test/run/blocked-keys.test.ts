@@ -1,0 +1,44 @@
+/** With three copies on five nodes, an outage blocks only some keys. Quorum arithmetic says when. */
+
+import { expect, test } from "vitest";
+import type { SweepSummary } from "../../src/batch/sweep/summary.js";
+import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { oneIn } from "../long-tests.js";
+
+const RING = "--simulate --mode quorum --nodes 5 --set replicas=3 --rate 100 --seed 2";
+
+async function runWithoutNode(writeQuorum: number) {
+  const args = `run ${RING} --read-quorum 1 --write-quorum ${writeQuorum} --time-limit 7`.split(
+    " ",
+  );
+  const { exitCode, stdout } = await kvtestHere(
+    [...args, "--faults", "at 500ms kill n1 for 6s", "--expect", "outage < 2s"],
+    freshDir(),
+  );
+  return { exitCode, text: stdout.replaceAll(/\s+/g, " ") };
+}
+
+test("keys that take no write miss a limit on outages, although other keys are served", async () => {
+  const { exitCode, text } = await runWithoutNode(3);
+
+  expect(exitCode).toBe(1);
+  expect(text).toMatch(/outage of writes of some keys: [56]\.\d+ s/);
+  expect(text).toContain("writes of some keys stop");
+});
+
+test("the same limit holds if every key keeps its quorum", async () => {
+  expect(await runWithoutNode(2)).toMatchObject({ exitCode: 0 });
+});
+
+oneIn(2).each([["--read-quorum 2 --write-quorum 2,3"], ["--read-quorum 2,3 --write-quorum 2"]])(
+  "of %s, only the smaller quorum survives the loss of a node",
+  async (quorums) => {
+    const args = `sweep ${RING} ${quorums} --runs 1 --jobs 1 --json --nemesis kill`.split(" ");
+    const { stdout } = await kvtestHere([...args, "--time-limit", "1"], freshDir());
+    const { settings } = JSON.parse(stdout) as SweepSummary;
+
+    expect(
+      settings.map(({ trials }) => trials.find(({ name }) => name === "one node down")!.survives),
+    ).toEqual([true, false]);
+  },
+);
