@@ -50,7 +50,7 @@ export function createLimitChecker(text: string): Checker {
   };
 }
 
-function measureLimit(limit: Limit, history: History, verdict: Judged): LimitResult {
+export function measureLimit(limit: Limit, history: History, verdict: Judged): LimitResult {
   const { metric } = limit;
   if (metric === "converges within") return measureConvergence(limit, verdict);
   if (metric === "lost writes") return compare(limit, countLostWrites(limit, verdict));

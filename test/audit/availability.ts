@@ -1,11 +1,12 @@
 /** Audits the counts of operations, and what is said about the times without service. */
 
 import { isRoundedFrom, type Output, parseDuration, state, type Statements } from "./output.js";
+import { keepsQuorums, listCertainWaits, mayBlockSomeKeys } from "./service.js";
 import { contains, type Period, type Request, type Trial, type Truth } from "./truth.js";
 
 export function* auditAvailability(
   truth: Truth,
-  { performance, availability, table }: Output,
+  { performance, availability, table, limits }: Output,
 ): Statements {
   for (const kind of ["read", "write"] as const) {
     const figures = performance[kind];
@@ -13,7 +14,7 @@ export function* auditAvailability(
 
     const requests = truth.requests.filter(({ isWrite }) => isWrite === (kind === "write"));
     const measured = requests.filter(({ from }) =>
-      truth.trials.some(({ load }) => contains(load, from)),
+      truth.trials.some(({ load, isWalk }) => !isWalk && contains(load, from)),
     );
     for (const type of ["ok", "fail", "info"] as const) {
       const count = measured.filter((request) => request.type === type).length;
@@ -29,7 +30,8 @@ export function* auditAvailability(
       const served = requests.find(
         (one) => one.type === "ok" && fromMs < one.toMs && one.toMs < toMs,
       );
-      yield state("availability: time of an outage", served === undefined, {
+      const isTrue = served === undefined || mayBlockSomeKeys(truth, { fromMs, toMs });
+      yield state("availability: time of an outage", isTrue, {
         fromMs,
         toMs,
         served,
@@ -39,15 +41,24 @@ export function* auditAvailability(
     const saidMs = figures.longestOutageMs;
     if (saidMs !== null && !availability.includes(`${kind}s ?`)) {
       const { leastMs, mostMs } = boundOutage(truth, truth.trials, requests);
-      const isTrue = leastMs <= saidMs && saidMs <= mostMs;
+      const isLowerBound = new RegExp(`${kind}s( of some keys)? at least`).test(availability);
+      const isTrue = (isLowerBound || leastMs <= saidMs) && saidMs <= mostMs;
       yield state("availability: longest outage", isTrue, { kind, saidMs, leastMs, mostMs });
+    }
+
+    for (const { ms, holds } of limits.filter((one) => one.kind === kind && one.holds !== null)) {
+      const { leastMs, mostMs } = boundOutage(truth, truth.trials, requests);
+      const facts = { kind, ms, leastMs, mostMs };
+      yield holds
+        ? state("limit: met", leastMs < ms, facts)
+        : state("limit: missed", mostMs >= ms, facts);
     }
 
     for (const { name, available } of table?.rows ?? []) {
       const trials = truth.trials.filter((trial) => trial.name === name);
       const { leastMs } = boundOutage(truth, trials, requests);
       const facts = { name, kind, available, leastMs };
-      const afterMs = parseDuration(available, `(?:^|${kind}s resume )after`);
+      const afterMs = parseDuration(available, `(?:^|${kind}s(?: of some keys)? resume )after`);
 
       if (available === "yes" || available.includes(`${kind}s yes`)) {
         yield state("table: available, yes", leastMs === 0, facts);
@@ -57,9 +68,36 @@ export function* auditAvailability(
           leastMs <= afterMs || isRoundedFrom(afterMs, leastMs),
           facts,
         );
+      } else if (new RegExp(`${kind}s( and writes)? of some keys stop`).test(available)) {
+        const isTrue =
+          trials.some((one) => mayBlockSomeKeys(truth, one)) && !keepsQuorums(truth, trials);
+        yield state("table: available, some keys stop", isTrue, facts);
       } else if (new RegExp(`${kind}s( and writes)? stop`).test(available)) {
         yield state("table: available, stop", hasStopped(truth, trials, requests), facts);
       }
+    }
+  }
+}
+
+/** Audits the column `survives` of a sweep that has only this run. */
+export function* auditSweep(truth: Truth, { sweep }: Output): Statements {
+  const byKind = [false, true].map((writes) =>
+    truth.requests.filter(({ isWrite }) => isWrite === writes),
+  );
+  for (const { name, survives } of sweep) {
+    const trials = truth.trials.filter((trial) => [trial.name, trial.family].includes(name));
+    if (survives === true) {
+      // A quorum does not return before its nodes do.
+      const waits = byKind.flatMap(
+        (requests) => listCertainWaits(truth, trials, requests).forQuorum,
+      );
+      const waitMs = Math.max(0, ...waits);
+      yield state("sweep: survives", waitMs - IN_FLIGHT_MS <= OUTAGE_MIN_MS, { name, waitMs });
+    } else if (survives === false) {
+      const isPossible =
+        trials.some((trial) => mayBlockSomeKeys(truth, trial)) ||
+        byKind.some((requests) => hasStopped(truth, trials, requests));
+      yield state("sweep: does not survive", isPossible && !keepsQuorums(truth, trials), { name });
     }
   }
 }
@@ -92,12 +130,19 @@ function boundOutage(truth: Truth, trials: readonly Trial[], requests: readonly 
       const firstMs = Math.min(...waits.map((wait) => wait.fromMs));
       const lastMs = Math.max(...waits.map((wait) => wait.toMs));
       return Math.min(toMs, lastMs) - firstMs - IN_FLIGHT_MS;
-    })
-    .filter((ms) => ms > Math.max(OUTAGE_MIN_MS, USUAL_LATENCIES * usualMs));
+    });
+  const { forLeader, forQuorum } = listCertainWaits(truth, trials, requests);
+  const certainMs = [
+    ...deadMs,
+    ...[...forLeader, ...forQuorum].map((ms) => ms - IN_FLIGHT_MS),
+  ].filter((ms) => ms > Math.max(OUTAGE_MIN_MS, USUAL_LATENCIES * usualMs));
 
   const times = [0, ...successes.map(({ toMs }) => toMs), requests.at(-1)!.toMs];
   const pausesMs = times.slice(1).map((ms, i) => ms - times[i]!);
-  return { leastMs: Math.max(0, ...deadMs), mostMs: Math.max(...pausesMs) };
+  const partialMs = trials
+    .filter((trial) => mayBlockSomeKeys(truth, trial))
+    .map(({ fromMs, toMs }) => Math.min(toMs, times.at(-1)!) - fromMs);
+  return { leastMs: Math.max(0, ...certainMs), mostMs: Math.max(...pausesMs, ...partialMs) };
 }
 
 /** Whether too few nodes run to serve anything. */

@@ -44,10 +44,15 @@ export function* auditOutages(truth: Truth, { outages, situations }: Output): St
 
 /**
  * Whether a node that was not away became the leader during the outage. With a sloppy quorum, other
- * nodes take the place of an absent one without an election.
+ * nodes take the place of an absent one without an election. So does the next replica of a key, when a
+ * node that has no copy gives up forwarding writes to the first one.
  */
-export const hasTakeover = ({ elections, scenario }: Truth, { from, to, nodes }: Outage): boolean =>
+export const hasTakeover = (
+  { elections, scenario, test }: Truth,
+  { from, to, nodes }: Outage,
+): boolean =>
   scenario.options["sloppyQuorum"] === "on" ||
+  Number(scenario.options["replicas"]) < test.nodes.length ||
   elections.some(({ node, at }) => from < at && at <= to && !nodes.includes(node));
 
 /** Says for each situation whether the outage had what its name states. */

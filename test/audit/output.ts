@@ -6,7 +6,11 @@ import { listOutages } from "../../checker/run/outages.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { summarizeAvailability } from "../../checker/run/performance-text.js";
 import { countSituations } from "../../checker/run/situations.js";
+import { measureRun } from "../../src/batch/sweep/figures.js";
+import { compareTrials } from "../../src/batch/sweep/summary.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
+import { measureLimit } from "../../src/check/limits.js";
+import { type Limit, parseExpectation } from "../../src/core/expectation.js";
 import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import type { Truth } from "./truth.js";
@@ -30,6 +34,11 @@ export const state = (kind: string, isTrue: boolean, facts: object): Statement =
 
 export type Output = ReturnType<typeof produceOutput>;
 
+/** These limits are judged in every run, without deciding its verdict. */
+const LIMITS = (["read", "write"] as const).flatMap((kind) =>
+  [400, 1000].map((ms) => ({ kind, ms, text: `outage of ${kind}s < ${ms}ms` })),
+);
+
 export function produceOutput({ events, test }: Pick<Truth, "events" | "test">) {
   const history = pairEvents(events);
   const verdict = judgeHistory(history, createJudgeOptions(test, { allowUntested: false }));
@@ -42,6 +51,11 @@ export function produceOutput({ events, test }: Pick<Truth, "events" | "test">) 
     violations: violations.map(({ violation }) => violation),
     performance: measurePerformance(history),
     availability: summarizeAvailability(measurePerformance(history)),
+    limits: LIMITS.map(({ text, ...limit }) => ({
+      ...limit,
+      holds: measureLimit(parseExpectation(text) as Limit, history, verdict).holds,
+    })),
+    sweep: compareTrials([[measureRun({ history, verdict })]])[0]!,
     outages: listOutages(history),
     situations: countSituations(history)?.situations ?? [],
   };

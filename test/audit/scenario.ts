@@ -43,7 +43,12 @@ export const drawScenarios = (count: number, seed: number): readonly Scenario[] 
     { numRuns: count, seed },
   );
 
-const STORES = [
+interface Store {
+  readonly settings: Scenario["options"];
+  readonly isCorrect: boolean;
+}
+
+const STORES: readonly Store[] = [
   ...MATRIX_ROWS.map(({ settings, promises }) => ({
     settings,
     isCorrect: "linearizable" in promises,
@@ -54,11 +59,19 @@ const STORES = [
 
 /** Only these stores have takeovers, and most losses need one, so they are drawn more often. */
 const ELECTING_STORES = STORES.filter(
-  ({ settings }) => settings.mode === "raft" || "failover" in settings,
+  ({ settings }) => settings["mode"] === "raft" || "failover" in settings,
+);
+
+/** With more nodes than copies, an outage blocks some keys and leaves others alone. */
+const SHARDED_STORES: readonly Store[] = [1, 2, 3].flatMap((readQuorum) =>
+  [1, 2, 3].map((writeQuorum) => ({
+    settings: { mode: "quorum", nodes: 5, replicas: 3, antiEntropy: 200, readQuorum, writeQuorum },
+    isCorrect: false,
+  })),
 );
 
 function drawScenario(draw: Draw): Scenario {
-  const store = oneOf(draw, draw() < 0.25 ? ELECTING_STORES : STORES);
+  const store = oneOf(draw, oneOf(draw, [ELECTING_STORES, SHARDED_STORES, STORES, STORES]));
   const workloads = draw() < 0.5 ? ["register", "unique-register"] : [...WORKLOADS.keys()];
   const workload = oneOf(draw, workloads);
   const options: Record<string, string | number> = {

@@ -42,6 +42,8 @@ export interface Request extends Span, Pick<OpEvent, "f" | "key" | "type" | "val
 
 export interface Trial extends Span {
   readonly name: string;
+  readonly family: string;
+  readonly isWalk?: boolean;
   /** The part before the recovery and the read-back. */
   readonly load: Span;
 }
@@ -60,6 +62,8 @@ interface Observations {
   readonly snapshots: Snapshot[];
   /** Each time that a node became the leader, with the first event at which it led. */
   readonly elections: { readonly node: string; readonly at: number }[];
+  /** The spans in which a cluster that has had a leader had none that was running. */
+  readonly vacancies: Span[];
   /** The acknowledged requests that kvtest sent outside of the history. */
   readonly probes: { readonly request: string; readonly node: string; readonly atMs: number }[];
   readonly stall: Pick<Span, "fromMs" | "toMs">;
@@ -81,7 +85,14 @@ export async function observeRun(scenario: Scenario): Promise<Truth> {
   const planned = planScenario(scenario);
   const { protocol, bug } = storeOf(planned.test);
   const stall = { fromMs: Infinity, toMs: Infinity };
-  const seen: Observations = { periods: [], snapshots: [], elections: [], probes: [], stall };
+  const seen: Observations = {
+    periods: [],
+    snapshots: [],
+    elections: [],
+    vacancies: [],
+    probes: [],
+    stall,
+  };
 
   const cores = new Map<string, Core>();
   const keepCore = (members: Members): Core => {
@@ -152,17 +163,31 @@ function watchNodes({ cluster, history, nodes, seen }: Run, cores: Map<string, C
   };
 
   const terms = new Map<string, number | undefined>();
+  let wasLed = false;
+  let vacancy: Span | null = null;
   let whenAsked: Snapshot["replicas"] = [];
-  history.listen(({ f, type, index: at }) => {
+  history.listen(({ f, type, index: at, time }) => {
     const running = nodes.filter((node) => simulation.isUp(node));
     if (f === "dump" && type === "invoke") whenAsked = running.map(readData);
     if (f === "replicas") seen.snapshots.push({ at, whenAsked, replicas: running.map(readData) });
 
+    let isLed = false;
     for (const node of nodes) {
       const { role, term } = (simulation.health(node) ?? {}) as { role?: string; term?: number };
       const led = role === "leader" ? term : undefined;
       if (led !== undefined && led !== terms.get(node)) seen.elections.push({ node, at });
       terms.set(node, led);
+      isLed ||= role === "leader" && simulation.isUp(node) && !simulation.isPaused(node);
+    }
+
+    wasLed ||= isLed;
+    if (isLed || !wasLed) {
+      vacancy = null;
+    } else if (vacancy === null) {
+      vacancy = { from: at, to: at, fromMs: time / 1e6, toMs: time / 1e6 };
+      seen.vacancies.push(vacancy);
+    } else {
+      Object.assign(vacancy, { to: at, toMs: time / 1e6 });
     }
   });
 }
@@ -283,7 +308,11 @@ function listTrials(events: readonly HistoryEvent[]): readonly Trial[] {
           start,
           events.find(({ f, index }) => f === name && index > start.index),
         );
-      const { name } = start.value as { name: string };
-      return { ...spanUntil("trial"), name, load: spanUntil("reverted") };
+      const {
+        name,
+        family = name,
+        isWalk,
+      } = start.value as { name: string; family?: string; isWalk?: boolean };
+      return { ...spanUntil("trial"), name, family, isWalk, load: spanUntil("reverted") };
     });
 }

@@ -89,7 +89,10 @@ export interface MeasuredRun extends RunFigures {
 /** A longer reason is cut off, since every run has a line in the file of results. */
 const BECAUSE_MAX = 300;
 
-export function measureRun({ history, verdict }: JudgedHistory): RunFigures {
+export function measureRun({
+  history,
+  verdict,
+}: Pick<JudgedHistory, "history" | "verdict">): RunFigures {
   const { read, write, faults } = measurePerformance(history);
 
   // A database that promises nothing is compared like any other.

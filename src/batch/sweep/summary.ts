@@ -12,7 +12,7 @@ import type { Reached } from "../../../checker/run/situation-count.js";
 import { sumReached } from "../../../checker/run/situations.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { truncate } from "../../diagnosis/format.js";
-import type { MeasuredRun } from "./figures.js";
+import type { MeasuredRun, RunFigures } from "./figures.js";
 import { judgeProperties, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
 import { isMeasuring, type SweepPlan } from "./sweep-plan.js";
@@ -43,7 +43,7 @@ export interface PlaceSummary extends Pick<KindSummary, "latency"> {
 type ByKind<T> = { readonly [kind in OperationKind]: T };
 
 /** How a setting did in all runs of a trial. */
-interface TrialSummary extends ByKind<TrialServices> {
+export interface TrialSummary extends ByKind<TrialServices> {
   readonly name: string;
   /**
    * Reads and writes went on while the fault lasted, at least after a failover. Null if that was
@@ -241,10 +241,10 @@ function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindS
  * leaders name their trials differently. In that case, or if no node has a role, trials that differ
  * only in the node that they hit count as one, such as "one node down".
  */
-function compareTrials(
-  settings: readonly (readonly MeasuredRun[])[],
+export function compareTrials(
+  settings: readonly (readonly RunFigures[])[],
 ): readonly (readonly TrialSummary[])[] {
-  const listTrials = (runs: readonly MeasuredRun[], kind: OperationKind) =>
+  const listTrials = (runs: readonly RunFigures[], kind: OperationKind) =>
     runs.flatMap((run) => run[kind]?.trials ?? []);
   const lists = settings
     .map((runs) => [...listTrials(runs, "read"), ...listTrials(runs, "write")])
