@@ -12,7 +12,7 @@ import { OPERATION_KINDS, type OperationKind } from "../../checker/run/performan
 import type { ProbedKeys, ServedKey } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { countMissing } from "../core/log.js";
-import { findLeader, reportsLeader } from "./find-leader.js";
+import { findLeader, noteLeader, reportsLeader } from "./find-leader.js";
 import { PROBE_KEYS } from "./prober.js";
 import type { Run } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
@@ -91,6 +91,7 @@ async function askForSuccessor(run: Run): Promise<string | undefined> {
   if (!reportsLeader(run) || !timeline.open.some(({ hasLeader }) => hasLeader)) return undefined;
 
   const leader = await findLeader(run);
+  noteLeader(run, leader);
   return leader === null || timeline.isAway(leader) ? undefined : leader;
 }
 
