@@ -59,6 +59,8 @@ export interface Cast {
   readonly writesUntilSnapshot: number;
   /** Why all nodes, or most of them, must not be down at once, if there is such a reason. */
   readonly againstKillingAll: string | undefined;
+  /** Whether nodes can be paused, and the definition does not exclude that. */
+  readonly canPause: boolean;
 }
 
 /** A fault is to outlast requests between nodes, which commonly time out within a second. */
@@ -113,6 +115,7 @@ export function createCast({ test, database }: PlanInput, measured: Measured): C
     againstKillingAll: tolerance.withoutFaults?.includes("kill-all")
       ? "the definition lists it under `withoutFaults`"
       : undefined,
+    canPause: support.faults.kinds.includes("pause") && !tolerance.withoutFaults?.includes("pause"),
   };
 }
 

@@ -243,6 +243,9 @@ export function measureFailover(
 ): Trial | null {
   const { hasRoles, nodes, failover } = cast;
   const limitMs = failover === undefined ? patienceMs : cast.limitMs;
+  // A test of partitions alone needs the true failover too. If a leader is cut off and no takeover
+  // is seen, the plan measures again without roles.
+  const mustSilence = failover === undefined && !hasRoles && cast.canPause;
 
   const actions = (hasRoles ? ["leader"] : nodes).flatMap((node): readonly Action[] => {
     // The outages in order of preference. A node that is only cut off still answers a client that
@@ -252,7 +255,8 @@ export function measureFailover(
     const outages = cast.againstKillingAll
       ? [pause(node), cutOff(cast, node), crash]
       : [pause(node), crash, cutOff(cast, node)];
-    const fault = outages.find(({ f }) => kinds.includes(f));
+    const wanted = outages.find(({ f }) => kinds.includes(f));
+    const fault = wanted?.f === "partition" && mustSilence ? pause(node) : wanted;
     return fault === undefined
       ? []
       : [{ until: "recovery" }, inject(fault), ...awaitTakeover({ ...cast, limitMs }), REVERT_ALL];

@@ -246,18 +246,21 @@ test("two sides that acknowledge writes of one key are headed split brain, and o
   expect(violations.map(({ violation }) => violation.title)).toEqual(["reads returned old values"]);
 });
 
-test("a redirect that the client hides does not shorten a partition", async () => {
-  const { history, verdict } = await runShards(
-    { takeoverMs: () => 4000, redirects: true, hidesRedirects: true, splits: true },
-    { nemesis: "partition,kill", failoverMs: undefined },
-  );
-  const outages = listOutages(history);
-  const partition = outages.find(({ how }) => how === "cut off")!;
+test.each(["partition,kill", "partition"])(
+  "a redirect that the client hides does not shorten a partition (%s)",
+  async (nemesis) => {
+    const { history, verdict } = await runShards(
+      { takeoverMs: () => 4000, redirects: true, hidesRedirects: true, splits: true },
+      { nemesis, failoverMs: undefined },
+    );
+    const outages = listOutages(history);
+    const partition = outages.find(({ how }) => how === "cut off")!;
 
-  expect(findFailoverMs(outages[0]!.keys)).toBeGreaterThanOrEqual(4000);
-  expect(partition.toMs - partition.fromMs).toBeGreaterThan(6000);
-  expect(verdict).toMatch(/^invalid/);
-});
+    expect(findFailoverMs(outages[0]!.keys)).toBeGreaterThanOrEqual(4000);
+    expect(partition.toMs - partition.fromMs).toBeGreaterThan(6000);
+    expect(verdict).toMatch(/^invalid/);
+  },
+);
 
 test("a slow write is neither a takeover nor a blocked key, and its wait is recorded", async () => {
   const { history, verdict } = await runShards({ takeoverMs: () => 0, slowWriteMs: 800 });
