@@ -367,11 +367,13 @@ async function learnFailover(
   const loaded = await loadDatabase(definition, resolve(dir));
   if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
 
-  const patience = formatDuration(FAILOVER_PATIENCE_MS);
   const say = (text: string): undefined => void process.stdout.write(`failover: ${text}\n\n`);
   const shutdown = handleShutdown(() => undefined);
   try {
-    if (requirePlan(loaded.value).test.nodes.length < 2) return undefined;
+    const { nodes, recoveryTimeoutMs = FAILOVER_PATIENCE_MS } = requirePlan(loaded.value).test;
+    if (nodes.length < 2) return undefined;
+
+    const patience = formatDuration(recoveryTimeoutMs);
     process.stderr.write(
       `taking a node away until the others go on, for up to ${patience} each time (--set failover=2s or never saves this wait)\n`,
     );

@@ -273,3 +273,39 @@ test("init measures how long the store takes to replace its leader, and writes t
   expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "runs", "store.mjs"]);
   expect(listProcesses(dir)).toEqual([]);
 });
+
+test.runIf(process.platform === "linux" && findExecutable("script") !== null).concurrent.for([
+  ["y", "never"],
+  ["n", undefined],
+] as const)(
+  "if init sees no failover it asks, and the answer %s states %s",
+  async ([answer, failover], { expect: check }) => {
+    const dir = copyStore();
+    const line = [
+      `stty cols 200 rows 50; ${process.execPath} ${program} init --nodes 2 --no-workflow`,
+      `--first '${FIRST}' --start '${FIRST} {n1.host}:{n1.ports.peers}'`,
+      `--write 'curl localhost/set -d '\\''{"key":"a","value":"b"}'\\' --read 'curl localhost/get?key=a'`,
+      "--set run.recoveryTimeout=3s",
+    ].join(" ");
+    const running = execa("script", ["-qec", line, "/dev/null"], {
+      cwd: dir,
+      reject: false,
+      env: { NO_COLOR: "1" },
+    });
+    const questions = new Map([
+      ["promise", "\r"],
+      ["meant to stay blocked", answer],
+    ]);
+    let output = "";
+    running.stdout.on("data", (chunk) => {
+      output += String(chunk);
+      for (const [question, keys] of questions) {
+        if (output.includes(question) && questions.delete(question)) running.stdin.write(keys);
+      }
+    });
+
+    check((await running).exitCode, output).toBe(0);
+    check(questions.has("meant to stay blocked"), output).toBe(false);
+    check((readDefinition(dir) as { failover?: string }).failover).toBe(failover);
+  },
+);
