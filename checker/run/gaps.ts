@@ -1,6 +1,6 @@
 /**
- * Finds gaps and outages. A *gap* is a time in which operations waited and none succeeded. An
- * *outage* is a gap in which the database was unavailable, because no node served.
+ * A *gap* is a time in which operations waited and none succeeded. A *standstill* is a gap in which no
+ * node served. Both are evidence for the waits of `waits.ts`.
  */
 
 import { addTo, countAtMost } from "../base/lists.js";
@@ -61,21 +61,22 @@ export function findGaps(
 }
 
 /**
- * Returns the gaps in which no node served. Not every gap is an outage: clients that wait at a dead
+ * Returns the gaps in which no node served. Not every gap is one: clients that wait at a dead
  * node leave a gap too, although the other nodes would answer.
  *
- * A node counts as *serving* from a success until one of its operations fails. A gap is an outage
- * in three cases:
+ * A node counts as *serving* from a success until one of its operations fails. A gap is a standstill
+ * in four cases:
  *
  * 1. An operation fails in the gap, and no serving node is left.
  * 2. The gap lasts at least `stallMs`. A database may hold operations without failing them, for
  *    example during an election. This case does not apply if the gap is ended by a serving node
  *    that has kept nobody waiting for that long, or if no client asked the serving nodes.
  * 3. The gap overlaps one of the `blackouts`, in which no node ran, whether it was asked or not.
+ * 4. Operations are aborted in the gap for at least `stallMs`. Nobody has won those conflicts.
  *
- * `rows` must be in order of invocation.
+ * `rows` must be in order of invocation. The results may overlap.
  */
-export function findOutages(
+export function findStandstills(
   samples: Samples,
   rows: readonly number[],
   {
@@ -118,7 +119,7 @@ export function findOutages(
   const serving = new Set<number>();
   let next = 0;
 
-  return findGaps(samples, asked, isDecisive).filter((gap) => {
+  const standstills = findGaps(samples, asked, isDecisive).filter((gap) => {
     let hasLostNode = false;
     // Advance to the success that ends the gap. Afterwards, `byEnd[next]` is that success.
     for (; next < byEnd.length; next++) {
@@ -142,6 +143,17 @@ export function findOutages(
     const isBlackout = blackouts.some(({ fromMs, toMs }) => fromMs < gap.toMs && gap.fromMs < toMs);
     return hasStalled || isBlackout || (gap.hasFailure && serving.size === 0);
   });
+
+  const abortsMs = sortNumbers(
+    rows.filter((row) => outcome[row] === ABORTED).map((row) => endMs[row]!),
+  );
+  if (abortsMs.length === 0) return standstills;
+
+  const livelocks = findGaps(samples, rows, () => true).filter(({ fromMs, toMs }) => {
+    const within = abortsMs.slice(countAtMost(abortsMs, fromMs), countAtMost(abortsMs, toMs));
+    return within.length > 0 && within.at(-1)! - within[0]! >= stallMs;
+  });
+  return [...standstills, ...livelocks];
 }
 
 export const lengthOf = ({ fromMs, toMs }: TimeRange): number => toMs - fromMs;
@@ -164,11 +176,11 @@ export function intersectRanges(a: readonly TimeRange[], b: readonly TimeRange[]
 }
 
 /** Groups the rows by a key. Rows without a key are left out. */
-export function groupRows<Key>(
-  rows: readonly number[],
-  keyOf: (row: number) => Key | undefined,
-): Map<Key, number[]> {
-  const groups = new Map<Key, number[]>();
+export function groupRows<Row, Key>(
+  rows: readonly Row[],
+  keyOf: (row: Row) => Key | undefined,
+): Map<Key, Row[]> {
+  const groups = new Map<Key, Row[]>();
   for (const row of rows) {
     const key = keyOf(row);
     if (key !== undefined) addTo(groups, key, row);

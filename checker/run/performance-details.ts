@@ -54,10 +54,6 @@ export interface Service {
 export interface Figures extends Service {
   /** The length of the periods. Like all times, it is null if the history has no times. */
   readonly durationMs: number | null;
-  /**
-   * The longest time between successes while operations waited, whether or not it was an outage.
-   */
-  readonly longestGapMs: number | null;
   /** Operations that were in progress during the periods, by outcome. */
   readonly ok: number;
   readonly fail: number;
@@ -99,6 +95,8 @@ export interface KindFigures extends Figures {
   readonly duringFaults: Figures | null;
   /** The figures between the faults; null if the run had no faults, or no time without one. */
   readonly outsideFaults: Figures | null;
+  /** Set if a key may have waited for longer than the longest outage that was seen. */
+  readonly isLowerBound?: true;
   /** The length of all outages together, each until it ended. */
   readonly totalOutageMs: number;
   /** The outages that are long enough to see on a timeline of the run. */

@@ -31,7 +31,8 @@ const isUndecided = ({ trials }: KindFigures): boolean =>
   trials.some(({ hasStopped }) => hasStopped === null);
 
 /** The workload leaves keys that fail, so it may not have seen the whole of their wait. */
-const mayBeLonger = (figures: KindFigures): boolean => figures.isPartial ?? isUndecided(figures);
+const mayBeLonger = (figures: KindFigures): boolean =>
+  figures.isPartial ?? figures.isLowerBound ?? false;
 
 /** Explains the mark of `formatLatency`. */
 export const FEW_SAMPLES_NOTE = "* too few samples";
@@ -167,7 +168,8 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
     const ms = outages.reduce((a, b) => Math.max(a, b));
     const worst = runs.filter((run) => (hasStopped ? run.hasStopped : run.longestOutageMs === ms));
     const isPartial = worst.every((run) => run.isPartial);
-    return { name: name + nameKeys(isPartial), hasStopped, isPartial, ms };
+    const isUnknown = !hasStopped && runs.some((run) => run.hasStopped === null);
+    return { name: name + nameKeys(isPartial), hasStopped, isUnknown, isPartial, ms };
   });
   if (kinds.length === 0) return "";
   const isOpen = (runs: TrialServices): boolean =>
@@ -178,7 +180,9 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
   const undecided = [...reads, ...writes].find(({ hasStopped }) => hasStopped === null);
   if (undecided && stopped.length === 0) return `? (${undecided.stall ? STALLED : NOT_RETRIED})`;
 
-  const paused = kinds.filter(({ hasStopped, ms }) => !hasStopped && ms > 0);
+  const paused = kinds.filter(
+    ({ hasStopped, isUnknown, ms }) => !hasStopped && !isUnknown && ms > 0,
+  );
   const after = `after ${formatDuration(Math.max(0, ...paused.map(({ ms }) => ms)))}`;
 
   const parts: string[] = [];
@@ -189,6 +193,7 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
       `${stopped.join(kinds.some(({ isPartial }) => isPartial) ? " stop, " : " and ")} stop`,
     );
   }
+  parts.push(...kinds.filter(({ isUnknown }) => isUnknown).map(({ name }) => `${name} ?`));
   if (paused.length === 1) parts.push(`${paused[0]!.name} resume ${after}`);
   if (paused.length === 2) {
     parts.push(paused.every(({ isPartial }) => isPartial) ? `${after} for some keys` : after);

@@ -1,7 +1,7 @@
 /**
  * Measures latency, throughput and service in a history. Terminal, report, limits and sweeps all
- * use these measurements. `gaps.ts` defines gaps and outages, `key-waits.ts` finds those of single
- * keys, and `samples.ts` classifies the operations.
+ * use these measurements. `waits.ts` finds the times without service, and `samples.ts` classifies the
+ * operations.
  */
 
 import { countBelow, countWhile } from "../base/lists.js";
@@ -11,10 +11,8 @@ import { columnsOf, OK, TYPES } from "../history/operation-columns.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import type { Verdict } from "../verdict.js";
 import { faultIntervals, mergeIntervals } from "./fault-times.js";
-import { findGaps, findOutages, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
-import { findKeyWaits, findProbeWaits, type KeyWait } from "./key-waits.js";
+import { findGaps, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
 import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
-import { listLeaderships } from "./leaders.js";
 import { measureLateness, TICK_MS } from "./machine.js";
 import type {
   FaultFigures,
@@ -35,6 +33,7 @@ import { classifyOperations, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
 import { errorName } from "./services.js";
 import { listSlowServices } from "./slow-services.js";
 import { hasFailedOver, listOutages } from "./outages.js";
+import { findWaits, joinWaits, splitAtQuiet, type Unavailable, type Wait } from "./waits.js";
 
 /** The number of windows over which latency is reported: enough for a curve across a page. */
 const WINDOWS = 60;
@@ -85,16 +84,23 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
   };
 });
 
-/** The operations of a kind, or only those of them with the name `f`. Null if there are none. */
+interface Choice {
+  /** Selects only the operations with this name. */
+  readonly f?: string;
+  /** The user's limit on outages. A wait of this length counts, however slow the database usually is. */
+  readonly limitMs?: number;
+}
+
+/** The operations of a kind. Null if there are none. */
 export function selectOperations(
   history: History,
   kind: OperationKind,
-  f?: string,
+  { f, limitMs }: Choice = {},
 ): Selection | null {
   const columns = columnsOf(history);
   const all = classifyOperations(history).rows[kind];
   const rows = f === undefined ? all : all.filter((row) => columns.names[columns.f[row]!] === f);
-  return rows.length === 0 ? null : new Selection(history, kind, f, rows);
+  return rows.length === 0 ? null : new Selection(history, rows, { kind, f, limitMs });
 }
 
 /**
@@ -136,6 +142,8 @@ const VISIBLE_SHARE = 0.01;
  */
 const STALL_FACTOR = 10;
 
+type TrialRows = { readonly trial: RecordedTrial; readonly rows: readonly number[] };
+
 /** The periods that are measured, and whether an operation belongs to them. */
 type Scope = { readonly periods: readonly TimeRange[]; readonly counts: (row: number) => boolean };
 
@@ -156,22 +164,20 @@ class Selection {
    * For each trial, the rows until its clients stopped: the own operations, and the others that
    * kept own operations from being sent.
    */
-  readonly #trials: readonly { readonly trial: RecordedTrial; readonly rows: readonly number[] }[];
+  readonly #trials: readonly TrialRows[];
   readonly #gaps: readonly Gap[];
   /** The length from which a gap without failures can be an outage. */
   readonly #stallMs: number;
-  /** For each trial, the waits of single keys while others were served. */
-  readonly #keyWaits: ReadonlyMap<RecordedTrial, readonly KeyWait[]>;
+  readonly #waits: ReadonlyMap<RecordedTrial, readonly Wait[]>;
   /** The times in which some key, or every key, was not served. */
-  readonly #outages: readonly TimeRange[];
+  readonly #outages: readonly Unavailable[];
   /** The gaps as each single client saw them. They are computed when first needed. */
   #clientGaps: readonly Gap[] | null = null;
 
   constructor(
     history: History,
-    kind: OperationKind,
-    f: string | undefined,
     rows: readonly number[],
+    { kind, f, limitMs = Infinity }: Choice & { readonly kind: OperationKind },
   ) {
     const samples = classifyOperations(history);
     const columns = columnsOf(history);
@@ -206,35 +212,31 @@ class Selection {
     const usualMs = sortNumbers(
       (calm.length > 0 ? calm : served).map((row) => endMs[row]! - startMs[row]!),
     );
-    this.#stallMs = Math.max(
-      TIMEOUT_MIN_MS,
-      served.length === 0 ? 0 : STALL_FACTOR * quantile(usualMs, 0.5),
-    );
+    const unusualMs = served.length === 0 ? 0 : STALL_FACTOR * quantile(usualMs, 0.5);
+    this.#stallMs = Math.min(limitMs, Math.max(TIMEOUT_MIN_MS, unusualMs));
 
     // Probes stand for all reads or all writes, and not for an operation of a certain name.
     const hasProbes = f === undefined;
-    this.#keyWaits = new Map(
-      this.#trials.map((one) => [one.trial, this.#findKeyWaits(one.trial, one.rows, hasProbes)]),
+    this.#waits = new Map(
+      this.#trials.map((one) => [one.trial, this.#findWaits(one, { hasProbes })]),
     );
-    const ofAllKeys = this.#trials.flatMap((one) => this.#findOutages(one.rows));
-    this.#outages = joinOverlaps([...ofAllKeys, ...this.#listBlocked()]);
+    this.#outages = [...this.#waits.values()].flatMap(joinConfirmed);
   }
 
   /**
-   * The figures of `measure` if each key that was no longer asked for had gone on waiting. Null if no
-   * key waited while others were served.
+   * The figures of `measure` if the database had served nothing that was not asked for: neither a key
+   * that the clients had left, nor any key while they all waited elsewhere.
    */
-  measureWorstCase(during: string | null): { outage: number; availability: number } | null {
+  measureWorstCase(during: string | null): { outage: number; availability: number } {
     const periods = during === null ? this.#samples.periods : findPeriods(this.#history, during);
-    const waits = [...this.#keyWaits.values()]
-      .flat()
-      .map(({ fromMs, latestMs }) => ({ fromMs, toMs: latestMs }));
-    if (waits.length === 0) return null;
-
-    const outages = intersectRanges(joinOverlaps([...this.#outages, ...waits]), periods);
+    const waits = joinWaits(
+      [...this.#waits.values()].flat().map(({ fromMs, latestMs }) => ({ fromMs, toMs: latestMs })),
+    );
+    const clip = (ranges: readonly TimeRange[]) =>
+      during === null ? ranges : intersectRanges(ranges, periods);
     return {
-      outage: findLongest(outages),
-      availability: 1 - sumLengths(outages) / sumLengths(periods),
+      outage: findLongest([...clip(waits), ...clip(this.#gaps)]),
+      availability: 1 - sumLengths(intersectRanges(waits, periods)) / sumLengths(periods),
     };
   }
 
@@ -264,10 +266,9 @@ class Selection {
     const involved = this.#trials.flatMap((one) =>
       one.rows.filter((row) => result[row] !== UNMEASURED && isIn(row)),
     );
-    const clip = (ranges: readonly TimeRange[]) =>
-      during === null ? ranges : intersectRanges(ranges, periods);
-    const outages = clip(this.#outages);
-    const gaps = [...clip(this.#gaps), ...outages.filter((one) => this.#hasBlockedKey(one))];
+    const clip = (outage: Unavailable) =>
+      intersectRanges([outage], periods).map((part) => ({ ...outage, ...part }));
+    const outages = during === null ? this.#outages : this.#outages.flatMap(clip);
     const done = this.#rows.filter(
       (row) => type[row] === OK && overlapsAny(periods, endMs[row]!, endMs[row]!),
     );
@@ -279,9 +280,7 @@ class Selection {
       unsent: unsent && involved.reduce((sum, row) => sum + unsent[this.#kind][row]!, 0),
       throughput: span === null ? null : (1000 * done.length) / durationMs,
       latency: span === null ? null : measureLatency(this.#samples, rows),
-      longestGapMs: span === null || gaps.length === 0 ? null : findLongest(gaps),
       ...this.#measureService(rows, outages, periods),
-      isPartial: this.#isLongestPartial(outages),
     };
   }
 
@@ -289,13 +288,17 @@ class Selection {
     const { span } = this.#samples;
     const duringFaults = this.measure("faults");
     const visibleMs = span === null ? Infinity : VISIBLE_SHARE * lengthOf(span);
-    const byTrial = this.#trials.map(({ rows }) => rows);
     const { seen } = this.#bound(this.#outages, []);
+    const longestMs = findLongest(seen);
+    const mayBeLonger = [...this.#waits.values()]
+      .flat()
+      .some(({ isPartial, fromMs, latestMs }) => isPartial && latestMs - fromMs > longestMs);
 
     return {
       ...this.measure(null)!,
       duringFaults,
       outsideFaults: duringFaults && this.measure("calm"),
+      isLowerBound: (longestMs > 0 && mayBeLonger) || undefined,
       totalOutageMs: sumLengths(seen),
       outages: seen.flatMap(({ fromMs, toMs }) =>
         toMs - fromMs >= visibleMs ? { fromMs, toMs } : [],
@@ -303,7 +306,7 @@ class Selection {
       trials: this.#trials.flatMap(({ trial, rows }) =>
         trial.name === "" ? [] : this.#measureTrial(trial, rows),
       ),
-      nodes: this.#measureNodes(byTrial),
+      nodes: this.#measureNodes(this.#trials),
       windows:
         span === null ? [] : measureWindows(this.#samples, this.#rows, { ...span, count: WINDOWS }),
     };
@@ -342,6 +345,7 @@ class Selection {
     // stopped.
     const waiting = [
       ...gaps,
+      ...this.#outages.filter(isOverlapping),
       ...this.#clientGaps.filter((gap) => !gap.isOpen && isOverlapping(gap)),
       ...listSlowServices(this.#history).filter(
         (one) => one.fromMs === fault.toMs && this.isOwnService(one),
@@ -378,9 +382,8 @@ class Selection {
     const faults = intersectRanges(findPeriods(this.#history, "faults"), [trial]);
     const periods = faults.length > 0 ? faults : intersectRanges(this.#samples.periods, [trial]);
     const counts = (row: number): boolean => faults.length === 0 || this.#overlaps(row, faults);
-    const ofAllKeys = this.#findOutages(rows);
-    const outages = joinOverlaps([...ofAllKeys, ...this.#listBlocked(trial)]);
-    const takeovers = listOutages(this.#history).filter(hasFailedOver);
+    const waits = this.#waits.get(trial)!;
+    const outages = joinConfirmed(waits);
 
     // An outage lasts through a fault if it covers the second half of the fault. The end of a fault
     // is recorded only after it has been reverted, so the return of its nodes counts, if it took any.
@@ -390,12 +393,18 @@ class Selection {
       const { toMs } = listOutages(this.#history).find((one) => one.fault === last?.id) ?? fault;
       return outage.fromMs < middleMs && outage.toMs >= toMs;
     };
+    const absences = listOutages(this.#history).filter(
+      ({ from }) => trial.from < from && from < trial.to,
+    );
     const stops = (ranges: readonly TimeRange[]): boolean =>
-      !takeovers.some(({ from }) => trial.from < from && from < trial.to) &&
-      faults.some((fault) => ranges.some((outage) => lastsThrough(outage, fault)));
+      !absences.some(hasFailedOver) &&
+      [...faults, ...absences].some((fault) =>
+        ranges.some((outage) => lastsThrough(outage, fault)),
+      );
+    const ofAllKeys = waits.filter(({ isPartial }) => !isPartial);
     const { seen, possible } = this.#bound(ofAllKeys, periods);
     const haveAllStopped = stops(seen) && stops(possible);
-    const ofKeys = this.#keyWaits.get(trial)!.map((wait) => wait.hasStopped);
+    const ofKeys = waits.map((wait) => wait.hasStopped);
     const haveSomeStopped = ofKeys.includes(true);
     const hasStopped = haveAllStopped || haveSomeStopped;
     const isUndecided = !hasStopped && (stops(seen) || stops(possible) || ofKeys.includes(null));
@@ -410,21 +419,19 @@ class Selection {
       away.some(({ fromMs, toMs }) => fromMs <= startMs[row]! && endMs[row]! <= toMs);
     const hasServedProbes =
       this.#kind === "write" &&
-      listOutages(this.#history).some(
-        (one) =>
-          trial.from < one.from &&
-          one.from < trial.to &&
-          one.keys.served.length > 0 &&
-          !hasFailedOver(one),
-      );
+      absences.some((one) => one.keys.served.length > 0 && !hasFailedOver(one));
     const isMeasured =
-      away.length === 0 || hasServedProbes || possible.length > 0 || rows.some(isServedMeanwhile);
+      away.length === 0 ||
+      hasServedProbes ||
+      possible.length + outages.length > 0 ||
+      rows.some(isServedMeanwhile);
+    const service = this.#measureService(isMeasured ? rows.filter(counts) : [], outages, periods);
     return {
       name: trial.name,
-      ...this.#measureService(isMeasured ? rows.filter(counts) : [], outages, periods),
+      ...service,
       hasStopped: isUndecided ? null : hasStopped,
-      isPartial: haveAllStopped ? undefined : haveSomeStopped || this.#isLongestPartial(outages),
-      nodes: this.#measureNodes([rows], { counts, periods }),
+      isPartial: haveAllStopped ? undefined : haveSomeStopped || service.isPartial,
+      nodes: this.#measureNodes([{ trial, rows }], { counts, periods }),
     };
   }
 
@@ -436,10 +443,10 @@ class Selection {
 
   /** Measures each node separately. */
   #measureNodes(
-    byTrial: readonly (readonly number[])[],
+    byTrial: readonly TrialRows[],
     { counts, periods }: Scope = { counts: () => true, periods: this.#samples.periods },
   ): readonly PlaceFigures[] {
-    const groups = byTrial.map((rows) => groupRows(rows, this.#nameNode));
+    const groups = byTrial.map(({ rows }) => groupRows(rows, this.#nameNode));
     const names =
       this.#samples.span === null ? [] : [...new Set(groups.flatMap((group) => [...group.keys()]))];
 
@@ -448,7 +455,9 @@ class Selection {
       .map((name) => {
         const rowsByTrial = groups.map((group) => group.get(name) ?? []);
         const rows = rowsByTrial.flat().filter(counts);
-        const outages = rowsByTrial.flatMap((trialRows) => this.#findOutages(trialRows));
+        const outages = byTrial.flatMap(({ trial }, i) =>
+          joinConfirmed(this.#findWaits({ trial, rows: rowsByTrial[i]! })),
+        );
         const latency = measureLatency(this.#samples, rows.filter(this.#isOwn));
         return { name, ...this.#measureService(rows, outages, periods), latency };
       });
@@ -456,7 +465,7 @@ class Selection {
 
   #measureService(
     rows: readonly number[],
-    outages: readonly TimeRange[],
+    outages: readonly Unavailable[],
     periods: readonly TimeRange[],
   ): Service {
     if (periods.length === 0 || !rows.some(this.#isOwn)) {
@@ -468,77 +477,32 @@ class Selection {
       longestOutageMs: findLongest(ranges),
     });
     const { seen, possible } = this.#bound(outages, periods);
-    return { ...measure(seen), stall: possible === seen ? undefined : measure(possible) };
+    const longestMs = findLongest(seen);
+    return {
+      ...measure(seen),
+      isPartial: seen.find((one) => lengthOf(one) === longestMs)?.isPartial,
+      stall: possible === seen ? undefined : measure(possible),
+    };
   }
 
-  #findKeyWaits(
-    trial: RecordedTrial,
-    rows: readonly number[],
-    hasProbes: boolean,
-  ): readonly KeyWait[] {
-    if (trial.isWalk) return [];
-
-    const outages = listOutages(this.#history).filter(
-      ({ from }) => trial.from < from && from < trial.to,
-    );
-    const parts = outages.length === 0 ? [] : this.#splitAtQuiet(rows.filter(this.#isOwn));
-    return outages.flatMap((outage) => [
-      ...parts.flatMap((part) =>
-        findKeyWaits(this.#history, outage, {
-          kind: this.#kind,
-          rows: part,
-          stallMs: this.#stallMs,
-        }),
-      ),
-      ...(hasProbes ? findProbeWaits(outage, this.#kind) : []),
-    ]);
-  }
-
-  /** The times in which single keys were seen to be blocked, in one trial or in all. */
-  #listBlocked(trial?: RecordedTrial): readonly TimeRange[] {
-    const waits = trial ? this.#keyWaits.get(trial)! : [...this.#keyWaits.values()].flat();
-    return waits.filter(({ isConfirmed }) => isConfirmed);
-  }
-
-  #hasBlockedKey({ fromMs, toMs }: TimeRange): boolean {
-    return this.#listBlocked().some((wait) => wait.fromMs < toMs && fromMs < wait.toMs);
-  }
-
-  #isLongestPartial(outages: readonly TimeRange[]): true | undefined {
-    const longestMs = findLongest(outages);
-    return (
-      outages.some((one) => lengthOf(one) === longestMs && this.#hasBlockedKey(one)) || undefined
-    );
+  #findWaits({ trial, rows }: TrialRows, { hasProbes = false } = {}): readonly Wait[] {
+    const requests = { kind: this.#kind, rows: rows.filter(this.#isOwn), stallMs: this.#stallMs };
+    return this.#dropStartUp(findWaits(this.#history, trial, { ...requests, hasProbes }));
   }
 
   #findGaps(rows: readonly number[]): readonly Gap[] {
     return this.#dropStartUp(
-      this.#splitAtQuiet(rows).flatMap((part) => findGaps(this.#samples, part, this.#isOwn)),
+      splitAtQuiet(this.#history, rows).flatMap((part) =>
+        findGaps(this.#samples, part, this.#isOwn),
+      ),
     );
-  }
-
-  #findOutages(rows: readonly number[]): readonly Gap[] {
-    const { baseline, nodes } = readRunRecord(this.#history) ?? {};
-    const hasFixedNodes = baseline?.leader === null && listLeaderships(this.#history).length === 0;
-    const blackouts = listOutages(this.#history).filter(
-      (one) => one.nodes.length === nodes?.length,
-    );
-    const options = {
-      hasFixedNodes,
-      blackouts,
-      node: columnsOf(this.#history).node,
-      stallMs: this.#stallMs,
-    };
-
-    const parts = this.#splitAtQuiet(rows.filter(this.#isOwn));
-    return this.#dropStartUp(parts.flatMap((part) => findOutages(this.#samples, part, options)));
   }
 
   /**
    * A stall of kvtest can look like an outage, and it can hide one. So this returns the outages that
    * were seen, by the rule of `blameMachine`, and those that are possible in these periods.
    */
-  #bound(outages: readonly TimeRange[], periods: readonly TimeRange[]) {
+  #bound(outages: readonly Unavailable[], periods: readonly TimeRange[]) {
     const { late = [] } = readRunRecord(this.#history) ?? {};
     const stalls = late
       .filter(({ ms }) => ms >= this.#stallMs)
@@ -549,16 +513,8 @@ class Selection {
     return { seen, possible: isCertain ? seen : mergeRanges([...outages, ...unseen]) };
   }
 
-  /** Splits the rows where kvtest sent nothing on purpose, so that no gap includes such a time. */
-  #splitAtQuiet(rows: readonly number[]): readonly (readonly number[])[] {
-    const { invoked } = columnsOf(this.#history);
-    const quietAt =
-      this.#history.run?.filter(({ f }) => f === "quiet").map(({ index }) => index) ?? [];
-    return [...groupRows(rows, (row) => countBelow(quietAt, invoked[row]!)).values()];
-  }
-
   /** Cuts off the parts of gaps that precede the measured span. */
-  #dropStartUp(gaps: readonly Gap[]): readonly Gap[] {
+  #dropStartUp<Range extends TimeRange>(gaps: readonly Range[]): readonly Range[] {
     const beginMs = this.#samples.span?.fromMs ?? Infinity;
     return gaps.flatMap((gap) => {
       if (gap.fromMs >= beginMs) return gap;
@@ -576,16 +532,8 @@ const mergeRanges = (ranges: readonly TimeRange[]): readonly TimeRange[] =>
     ({ from, to }) => ({ fromMs: from, toMs: to }),
   );
 
-/** Unlike `mergeRanges`, this keeps ranges apart that only touch, since a success lies between them. */
-function joinOverlaps(ranges: readonly TimeRange[]): readonly TimeRange[] {
-  const joined: { fromMs: number; toMs: number }[] = [];
-  for (const { fromMs, toMs } of ranges.toSorted((a, b) => a.fromMs - b.fromMs)) {
-    const last = joined.at(-1);
-    if (last !== undefined && fromMs < last.toMs) last.toMs = Math.max(last.toMs, toMs);
-    else joined.push({ fromMs, toMs });
-  }
-  return joined;
-}
+const joinConfirmed = (waits: readonly Wait[]): readonly Unavailable[] =>
+  joinWaits(waits.filter(({ isConfirmed }) => isConfirmed));
 
 const sumLengths = (ranges: readonly TimeRange[]): number =>
   ranges.reduce((ms, one) => ms + lengthOf(one), 0);

@@ -13,7 +13,7 @@ import { toValidity, type Validity, worstValidity } from "../../checker/verdict.
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
 import { findDetails } from "../../checker/details.js";
-import { nameKeys, NOT_RETRIED, STALLED } from "../../checker/run/performance-text.js";
+import { nameKeys, STALLED } from "../../checker/run/performance-text.js";
 
 interface LimitResult {
   /** Whether the limit is met, or null if that is undecided. */
@@ -174,7 +174,8 @@ function measureKind(
   { kind, f }: { readonly kind: OperationKind; readonly f: string | undefined },
 ): LimitResult | null {
   const { metric, during } = limit;
-  const selection = selectOperations(history, kind, f);
+  const limitMs = metric === "outage" ? limit.bound : undefined;
+  const selection = selectOperations(history, kind, { f, limitMs });
   if (selection === null) return null;
   const { span, faults } = measurePerformance(history);
   if (span === null) return undecided("the history has no times");
@@ -224,14 +225,18 @@ function measureKind(
     }
   }
   if (metric === "availability" || metric === "outage") {
-    const seen = metric === "outage" ? figures.longestGapMs : figures.availability;
+    const seen = metric === "outage" ? figures.longestOutageMs : figures.availability;
     const result = compare(
       { ...limit, f: `${limit.f}${nameKeys(figures.isPartial)}` },
       seen ?? notMeasured,
     );
-    const worst = selection.measureWorstCase(during)?.[metric];
-    const isUnearned = result.holds === true && worst !== undefined && !isWithin(limit, worst);
-    return isUnearned ? undecided(`${notMeasured}: ${NOT_RETRIED}`) : result;
+    const worst = selection.measureWorstCase(during)[metric];
+    const isUnearned = result.holds === true && !isWithin(limit, worst);
+    return isUnearned
+      ? undecided(
+          `${describeValue(limit, worst, "possibly ")} (requests waited, and were not repeated at the nodes that served)`,
+        )
+      : result;
   }
   if (metric === "unsent") {
     if (unsent === null) {

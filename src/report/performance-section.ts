@@ -62,7 +62,7 @@ export function renderPerformance(details: PerformanceDetails): Html {
 <p class="service">${describeAvailability(details)} <span class="note">${unsent && `Not sent: ${unsent}`} ${describeLateness(details)}</span></p>
 <details><summary>Figures during and outside faults, and by node</summary>
 <div class="scroll" tabindex="0" role="group" aria-label="Figures"><table class="figures"><thead><tr><td></td>${["available", "longest outage", ...STATISTICS, "throughput"].map((head) => html`<th scope="col">${head}</th>`)}</tr></thead><tbody>${rows}</tbody></table></div>
-<p class="note">An outage is a time in which no node served some key or any, and “available” is the share of the time without one. ? means that ${STALLED}. &gt; means “at least”, because operations timed out. ${FEW_SAMPLES_NOTE}.</p></details>
+<p class="note">An outage is a time in which some or all keys were not served, and “available” is the share of the time without one. ? means that ${STALLED}. &gt; means “at least”, because operations timed out. ${FEW_SAMPLES_NOTE}.</p></details>
 </section>`;
 }
 

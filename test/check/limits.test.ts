@@ -81,7 +81,8 @@ test("too few samples can refute a percentile, but not confirm it", () => {
 test("a limit that names neither reads nor writes must hold for each", () => {
   expect(measure("throughput of writes > 9/s")).toEqual([true, 3000 / 301]);
   expect(measure("throughput > 9/s")).toEqual([false, 2000 / 301]);
-  expect(measure("outage of writes < 21ms")).toEqual([true, 20]);
+  expect(measure("outage of writes < 21ms")).toEqual([true, 0]);
+  expect(measure("outage of writes < 20ms")).toEqual([false, 20]);
   // From the read that began at 90 ms until it succeeded.
   expect(measure("outage < 21ms")).toEqual([false, 60]);
 });

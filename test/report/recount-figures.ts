@@ -155,11 +155,12 @@ function readRun(events: readonly Event[]) {
     ]),
   );
   const { nodes } = runEvents("start")[0]!.value as { nodes: string[] };
-  const blackouts = runEvents("away").flatMap(({ value, time }): Range[] => {
-    const away = value as { fault: string; nodes: string[] };
-    const { range } = faults.find(({ id }) => id === away.fault)!;
-    return away.nodes.length === nodes.length ? [[time / 1e6, returns.get(range[1])!]] : [];
-  });
+  const listAbsences = (least: number) =>
+    runEvents("away").flatMap(({ value, time }): Range[] => {
+      const away = value as { fault: string; nodes: string[] };
+      const { range } = faults.find(({ id }) => id === away.fault)!;
+      return away.nodes.length >= least ? [[time / 1e6, returns.get(range[1])!]] : [];
+    });
   const ready = Math.min(
     ...calls
       .filter(({ kind, result }) => kind === "write" && result === "served")
@@ -184,7 +185,8 @@ function readRun(events: readonly Event[]) {
     span,
     faults,
     returns,
-    blackouts,
+    absences: listAbsences(1),
+    blackouts: listAbsences(nodes.length),
     slow: recountSlowServices(
       events,
       all,
@@ -337,7 +339,18 @@ function findOutages(run: Run, kind: Kind, calls: readonly Call[], stallMs: numb
     if (hasStalled) stalledUntil = end;
     if (hasStalled || isBlackout || (hasFailure && serving.length === 0)) outages.push(range);
   }
-  return common(outages, [[run.span[0], Infinity]]);
+  const conflicts = calls.filter((call) => call.kind === kind && call.result === "conflict");
+  const livelocks = findGaps(run, kind, [...own, ...conflicts])
+    .map(({ range }) => range)
+    .filter(([from, until]) => {
+      const times = conflicts.map(({ to }) => to).filter((to) => from < to && to <= until);
+      return Math.max(...times) - Math.min(...times) >= stallMs;
+    });
+  const others = outages.filter((range) => common([range], livelocks).length === 0);
+  return common(
+    [...others, ...livelocks].sort(([a], [b]) => a - b),
+    [[run.span[0], Infinity]],
+  );
 }
 
 const longest = (ranges: readonly Range[]): number | null =>
@@ -426,7 +439,6 @@ function recountKind(run: Run, kind: Kind) {
       unsent: unsentOf(run.calls.filter(isIn)),
       throughput: (1000 * done.length) / length(periods),
       latency: timeOf(some),
-      longestGapMs: longest(clip(rangesOf(gaps))),
       ...serviceOf(some, clip(outages), periods),
     };
   };
@@ -470,7 +482,7 @@ function recountKind(run: Run, kind: Kind) {
         ...serviceOf(trial.withRecovery.filter(counts), down, periods),
         hasStopped:
           !trial.hasFailedOver &&
-          own.some(([a, b]) =>
+          [...own, ...common(run.absences, [trial.range])].some(([a, b]) =>
             down.some(([from, to]) => from < (a + b) / 2 && to >= (run.returns.get(b) ?? b)),
           ),
         nodes: recountPlaces(nodeOf, [trial], counts, periods),

@@ -22,8 +22,12 @@ test("keys that take no write miss a limit on outages, although other keys are s
   const { exitCode, text } = await runWithoutNode(3);
 
   expect(exitCode).toBe(1);
-  expect(text).toMatch(/outage of writes of some keys: [56]\.\d+ s/);
-  expect(text).toContain("writes of some keys stop");
+  expect(text.match(/outage of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
+    [
+      "outage of writes of some keys: 6.42 s",
+      "writes of some keys stop",
+    ]
+  `);
 });
 
 test("the same limit holds if every key keeps its quorum", async () => {

@@ -151,8 +151,8 @@ test("a time in which the clients send nothing is no outage", async () => {
     line.includes('"invoke"') ? (JSON.parse(line) as { time: number }).time : [],
   );
   expect(Math.max(...sentNs.slice(1).map((ns, i) => ns - sentNs[i]!))).toBeGreaterThan(5e9);
-  for (const { longestOutageMs, longestGapMs } of [read, write]) {
-    expect(Math.max(longestOutageMs!, longestGapMs!)).toBeLessThan(2000);
+  for (const { longestOutageMs } of [read, write]) {
+    expect(longestOutageMs).toBeLessThan(2000);
   }
 });
 
@@ -224,7 +224,7 @@ test("the first election of a healthy cluster is no outage", async () => {
   const { read, write } = await simulate("--mode raft --time-limit 10 --rate 100");
   for (const figures of [read, write]) {
     expect(figures.availability).toBe(1);
-    expect(figures.longestGapMs).toBeLessThan(50);
+    expect(figures.longestOutageMs).toBe(0);
     expect(figures.latency?.p99.ms).toBeLessThan(50);
   }
 });

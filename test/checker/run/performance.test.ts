@@ -9,6 +9,8 @@ import {
   describeUnsent,
   formatLatency,
 } from "../../../checker/run/performance-text.js";
+import { measureLimit } from "../../../src/check/limits.js";
+import { type Limit, parseExpectation } from "../../../src/core/expectation.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 // One event is one millisecond.
@@ -55,6 +57,11 @@ function recorded(lines: readonly Line[], unsent: Json, rate: number | null = 10
 
 const writesOf = (lines: readonly Line[], faults: FaultEvent[] = []) =>
   measurePerformance(history(lines, faults)).write!;
+const limitOutage = (given: History, ms: number) =>
+  measureLimit(parseExpectation(`outage of writes < ${ms}ms`) as Limit, given, {
+    verdicts: [],
+    lostWrites: null,
+  });
 const describeService = (given: History): string =>
   describeAvailability(measurePerformance(given)).replaceAll("\u00a0", " ");
 
@@ -185,26 +192,29 @@ describe("an outage", () => {
   });
 
   test("is not a time in which nobody asked", () => {
-    expect(writesOf([...steady(0, 1000), ...steady(9000, 9100)])).toMatchObject({
-      longestOutageMs: 0,
-      longestGapMs: 2,
+    const lines = [...steady(0, 1000), ...steady(9000, 9100)];
+    expect(writesOf(lines).longestOutageMs).toBe(0);
+    expect(limitOutage(history(lines), 3).holds).toBe(true);
+  });
+
+  test("is any wait beyond the limit, even in a store that is always slow", () => {
+    const slow = [0, 400, 800, 4000, 4400].map((from) => w(from, from + 399, 1, { process: 0 }));
+    expect(limitOutage(history([...slow, w(1200, 3999, 1, { process: 0 })]), 1000)).toMatchObject({
+      holds: false,
+      value: 2799,
     });
   });
 
-  test("is not needed for a long gap in a store that is always slow", () => {
-    const slow = [0, 400, 800, 4000, 4400].map((from) => w(from, from + 399, 1, { process: 0 }));
-    expect(writesOf([...slow, w(1200, 3999, 1, { process: 0 })]).longestGapMs).toBe(2799);
-  });
-
-  test("of writes is not the time in which they could not be sent because reads hung, but that is a gap", () => {
+  test("of writes is not the time in which they could not be sent because reads hung, but that meets no limit", () => {
     const lines = [...steady(0, 1000), r(1000, 3000, 1, { process: 0 }), ...steady(3010, 4000)];
     expect(measurePerformance(recorded(lines, [[1000, 0, 200]])).write).toMatchObject({
       longestOutageMs: 0,
-      longestGapMs: 2012,
     });
+    expect(limitOutage(recorded(lines, [[1000, 0, 200]]), 2012).holds).toBeNull();
+    expect(limitOutage(recorded(lines, [[1000, 0, 200]]), 2013).holds).toBe(true);
   });
 
-  test("does not end with a compare-and-set that fails, and endless aborts are a gap", () => {
+  test("does not end with a compare-and-set that fails, and includes endless aborts", () => {
     const mismatches = steady(1003, 2003, {
       process: 1,
       f: "cas",
@@ -216,8 +226,8 @@ describe("an outage", () => {
     expect(
       writesOf([...around, ...mismatches, ...steady(1000, 2000, REFUSED)]).longestOutageMs,
     ).toBe(1002);
-    expect(writesOf([...around, ...aborts]).longestGapMs).toBe(1002);
-    expect(writesOf([...around, ...mismatches]).longestGapMs).toBe(2);
+    expect(writesOf([...around, ...aborts]).longestOutageMs).toBe(1002);
+    expect(limitOutage(history([...around, ...mismatches]), 3).holds).toBe(true);
   });
 
   test.each(["write", "send"])(
@@ -284,6 +294,35 @@ describe("an outage", () => {
   });
 });
 
+describe("while another key is served and no node is away", () => {
+  const withFailures = (toMs: number, more: Partial<Line> = {}): Line[] => [
+    ...steady(3, 5003, { key: "other", process: 1, node: "n1" }),
+    ...steady(0, 1000, { node: "n1" }),
+    ...steady(1000, toMs, { node: "n1", ...REFUSED, ...more }),
+  ];
+
+  test("a key that fails for 3 s has an outage, which the limit reads too", () => {
+    const lines = [...withFailures(4000), ...steady(4000, 5000, { node: "n1" })];
+    expect(writesOf(lines)).toMatchObject({
+      longestOutageMs: expect.closeTo(3000, -2),
+      isPartial: true,
+    });
+    expect(limitOutage(history(lines), 2000)).toMatchObject({
+      holds: false,
+      value: expect.closeTo(3000, -2),
+    });
+  });
+
+  test("a blocked key that the clients leave does not meet a limit", () => {
+    expect(limitOutage(history(withFailures(1500)), 2000).holds).toBeNull();
+  });
+
+  test("neither one failure nor a node that serves nothing blocks a key", () => {
+    expect(writesOf(withFailures(1010)).isPartial).toBeUndefined();
+    expect(writesOf(withFailures(4000, { node: "n2" })).longestOutageMs).toBe(0);
+  });
+});
+
 test("a database is available as long as one node serves, whatever was not sent", () => {
   const n2 = { process: 1, node: "n2" };
   const lines = [
@@ -335,7 +374,7 @@ test("the start-up of a run is left out, unless it reaches a fault", () => {
   const run = recorded([...steady(0, 500, REFUSED), ...steady(500, 3000)], []);
   expect(measurePerformance(run)).toMatchObject({
     span: { fromMs: 502 },
-    write: { availability: 1, longestGapMs: 2, fail: 50 },
+    write: { availability: 1, longestOutageMs: 0, fail: 50 },
   });
   expect(measurePerformance({ ...run, faults: partition(400, 450) }).write?.longestOutageMs).toBe(
     502,
