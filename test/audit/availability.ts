@@ -1,7 +1,13 @@
 /** Audits the counts of operations, and what is said about the times without service. */
 
 import { isRoundedFrom, type Output, parseDuration, state, type Statements } from "./output.js";
-import { keepsQuorums, listCertainWaits, mayBlockSomeKeys } from "./service.js";
+import {
+  IN_FLIGHT_MS,
+  keepsQuorums,
+  listCertainWaits,
+  listPartialTimes,
+  mayBlockSomeKeys,
+} from "./service.js";
 import { contains, type Period, type Request, type Trial, type Truth } from "./truth.js";
 
 export function* auditAvailability(
@@ -26,17 +32,18 @@ export function* auditAvailability(
       });
     }
 
+    const partial = listPartialTimes(truth, kind === "write");
     for (const { fromMs, toMs } of figures.outages) {
-      const served = requests.find(
-        (one) => one.type === "ok" && fromMs < one.toMs && one.toMs < toMs,
-      );
-      const isTrue = served === undefined || mayBlockSomeKeys(truth, { fromMs, toMs });
-      yield state("availability: time of an outage", isTrue, {
+      const served = requests
+        .filter((one) => one.type === "ok" && fromMs < one.toMs && one.toMs < toMs)
+        .find((one) => !partial.some((time) => time.fromMs <= one.toMs && one.toMs <= time.toMs));
+      yield state("availability: time of an outage", served === undefined, {
         fromMs,
         toMs,
         served,
       });
     }
+    if (figures.isPartial) yield state("availability: some keys", partial.length > 0, { kind });
 
     const saidMs = figures.longestOutageMs;
     if (saidMs !== null && !availability.includes(`${kind}s ?`)) {
@@ -70,7 +77,8 @@ export function* auditAvailability(
         );
       } else if (new RegExp(`${kind}s( and writes)? of some keys stop`).test(available)) {
         const isTrue =
-          trials.some((one) => mayBlockSomeKeys(truth, one)) && !keepsQuorums(truth, trials);
+          trials.some((one) => mayBlockSomeKeys(truth, one, kind === "write")) &&
+          !keepsQuorums(truth, trials);
         yield state("table: available, some keys stop", isTrue, facts);
       } else if (new RegExp(`${kind}s( and writes)? stop`).test(available)) {
         yield state("table: available, stop", hasStopped(truth, trials, requests), facts);
@@ -95,15 +103,13 @@ export function* auditSweep(truth: Truth, { sweep }: Output): Statements {
       yield state("sweep: survives", waitMs - IN_FLIGHT_MS <= OUTAGE_MIN_MS, { name, waitMs });
     } else if (survives === false) {
       const isPossible =
-        trials.some((trial) => mayBlockSomeKeys(truth, trial)) ||
+        trials.some((trial) => mayBlockSomeKeys(truth, trial, true)) ||
         byKind.some((requests) => hasStopped(truth, trials, requests));
       yield state("sweep: does not survive", isPossible && !keepsQuorums(truth, trials), { name });
     }
   }
 }
 
-/** A reply that has left its node arrives within this time, also over a delayed link. */
-const IN_FLIGHT_MS = 50;
 /** By the documented definition, a shorter wait need not count as an outage. */
 const OUTAGE_MIN_MS = 200;
 /** Nor need a wait of less than this many times the usual latency. */
@@ -139,9 +145,11 @@ function boundOutage(truth: Truth, trials: readonly Trial[], requests: readonly 
 
   const times = [0, ...successes.map(({ toMs }) => toMs), requests.at(-1)!.toMs];
   const pausesMs = times.slice(1).map((ms, i) => ms - times[i]!);
-  const partialMs = trials
-    .filter((trial) => mayBlockSomeKeys(truth, trial))
-    .map(({ fromMs, toMs }) => Math.min(toMs, times.at(-1)!) - fromMs);
+  // A pause of all keys may come just before or after the wait of some.
+  const partialMs = listPartialTimes(truth, requests[0]!.isWrite).map(
+    ({ fromMs, toMs }) =>
+      (times.find((ms) => ms >= toMs) ?? toMs) - (times.findLast((ms) => ms <= fromMs) ?? 0),
+  );
   return { leastMs: Math.max(0, ...certainMs), mostMs: Math.max(...pausesMs, ...partialMs) };
 }
 

@@ -2,12 +2,15 @@
 
 import { beforeAll, describe, expect, test } from "vitest";
 import { SITUATION_IDS } from "../../checker/run/situations.js";
+import { PROBE_KEYS } from "../../src/run/prober.js";
 import { auditOutput } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
 import { PLAIN, type Scenario } from "./scenario.js";
+import { listReplicas } from "./service.js";
 import { observeRun, type Truth } from "./truth.js";
+import { compareVerdicts } from "./twins.js";
 
-type Forgery = (output: Output) => Partial<Output>;
+type Forgery = (output: Output, truth: Truth) => Partial<Output>;
 
 function describeForgeries(
   title: string,
@@ -29,7 +32,7 @@ function describeForgeries(
     });
 
     test.each(forgeries)("the audit rejects a forged %s", (kind, forge) => {
-      expect(listFalse(forge(output)).map((statement) => statement.kind)).toContain(kind);
+      expect(listFalse(forge(output, truth)).map((statement) => statement.kind)).toContain(kind);
     });
   });
 }
@@ -75,16 +78,33 @@ const takeover: Forgery = ({ outages }) => {
   return { outages: outages.map((outage) => ({ ...outage, keys })) };
 };
 
+/** Both nodes hold a copy of this key, so one does not take the place of the other. */
+const takeoverByCopy: Forgery = ({ outages }, truth) => {
+  const key = PROBE_KEYS.find((one) =>
+    ["n1", "n2"].every((node) => listReplicas(truth, one).includes(node)),
+  )!;
+  const keys = { served: [{ key, node: "n2", ms: 5, index: 1, refusedMs: 0 }], blocked: [] };
+  return { outages: outages.map((outage) => ({ ...outage, keys })) };
+};
+
 const situationsTwice: Forgery = ({ situations }) => ({
   situations: situations.map((situation) => ({ ...situation, count: 2 })),
 });
 
 // The audit reads no other fields of a violation.
 const diagnosis =
-  (pattern: string, circumstances = ""): Forgery =>
+  (pattern: string, circumstances = "", more = {}): Forgery =>
   () => ({
     violations: [
-      { pattern, title: "A defect", circumstances, why: [], operations: [], time: 0 } as never,
+      {
+        pattern,
+        title: "A defect",
+        circumstances,
+        why: [],
+        operations: [],
+        time: 0,
+        ...more,
+      } as never,
     ],
   });
 
@@ -116,6 +136,8 @@ describeForgeries(
   [
     ["table: available, some keys stop", available("writes of some keys stop")],
     ["sweep: does not survive", survival(false)],
+    ["outage: takeover", takeoverByCopy],
+    ["availability: longest outage", writes({ longestOutageMs: 10_000 })],
   ],
 );
 
@@ -128,6 +150,7 @@ describeForgeries(
   },
   [
     ["limit: missed", limitsHold(false)],
+    ["availability: some keys", writes({ isPartial: true })],
     ["figures: operations", writes({ ok: 0 })],
     ["availability: time of an outage", writes({ outages: [{ fromMs: 300, toMs: 1300 }] })],
     ["table: available, stop", available("reads and writes stop")],
@@ -154,3 +177,50 @@ describeForgeries(
     ["diagnosis: first stale read", diagnosis("stale read", "It was first seen at 500 ms.")],
   ],
 );
+
+const FIRST_FAULT = {
+  checker: "recovered",
+  why: [{ kind: "fault", id: "f1", text: "the partition" }],
+};
+
+const turnScores: Forgery = ({ scorecard }) => ({
+  scorecard: scorecard.map((row) => ({
+    ...row,
+    answer: "yes",
+    status: row.status === "valid" ? "invalid" : "valid",
+  })),
+});
+
+describeForgeries(
+  "two leaders diverge in the first of two trials",
+  {
+    options: { failover: "naive", writeQuorum: 0, expect: "linearizable", rate: 80, seed: 1 },
+    routing: "forward",
+    schedules: ["at 300ms isolate n1 for 2s", "at 300ms kill all for 1s"],
+  },
+  [
+    ["table: replicas agree, yes", cell("replicas agree", "yes")],
+    ["diagnosis: trial", diagnosis("", 'It was seen at 500 ms, in the trial "trial 2".')],
+    [
+      "diagnosis: stale nodes",
+      diagnosis("stale read", "It was seen at 2 s. Only n9 returned old values."),
+    ],
+    ["diagnosis: fault of a recovery", diagnosis("", "Faults in that time:", FIRST_FAULT)],
+    ["twin: renamed, scorecard", turnScores],
+  ],
+);
+
+describeForgeries(
+  "a bank loses money",
+  {
+    options: { workload: "bank", isolation: "read-committed", rate: 400, seed: 1 },
+    schedules: ["at 300ms pause n1 for 300ms"],
+  },
+  [["scorecard: broken workload", turnScores]],
+);
+
+test("the audit rejects a twin of any kind that passes where the first one fails", () => {
+  const judged = (status: Output["status"]) => ({ status, because: "" }) as Output;
+  expect(compareVerdicts("stall", judged("invalid"), judged("valid")).isTrue).toBe(false);
+  expect(compareVerdicts("stall", judged("invalid"), judged("unknown")).isTrue).toBe(true);
+});

@@ -4,6 +4,7 @@ import { findTakeover, type Outage } from "../../checker/run/outages.js";
 import type { SituationId } from "../../checker/run/situations.js";
 import { type Output, state, type Statements } from "./output.js";
 import { isAcknowledged } from "./recount.js";
+import { listReplicas } from "./service.js";
 import { contains, overlap, type Request, type Truth } from "./truth.js";
 
 export function* auditOutages(truth: Truth, { outages, situations }: Output): Statements {
@@ -47,13 +48,21 @@ export function* auditOutages(truth: Truth, { outages, situations }: Output): St
  * nodes take the place of an absent one without an election. So does the next replica of a key, when a
  * node that has no copy gives up forwarding writes to the first one.
  */
-export const hasTakeover = (
-  { elections, scenario, test }: Truth,
-  { from, to, nodes }: Outage,
-): boolean =>
-  scenario.options["sloppyQuorum"] === "on" ||
-  Number(scenario.options["replicas"]) < test.nodes.length ||
-  elections.some(({ node, at }) => from < at && at <= to && !nodes.includes(node));
+export function hasTakeover(truth: Truth, { from, to, nodes, keys }: Outage): boolean {
+  const wasForwarded = keys.served.some(({ key, node, refusedMs }) => {
+    const replicas = listReplicas(truth, key);
+    return (
+      refusedMs !== undefined &&
+      !replicas.includes(node) &&
+      replicas.some((one) => nodes.includes(one))
+    );
+  });
+  return (
+    truth.scenario.options["sloppyQuorum"] === "on" ||
+    wasForwarded ||
+    truth.elections.some(({ node, at }) => from < at && at <= to && !nodes.includes(node))
+  );
+}
 
 /** Says for each situation whether the outage had what its name states. */
 function judgeSituations(

@@ -21,17 +21,45 @@ function findQuorums({ test }: Truth) {
   return { readQuorum, writeQuorum, replicas, ring: new Ring(test.nodes, virtualNodes) };
 }
 
-/** Whether a fault in this span may have blocked some keys and left others alone. */
-export function mayBlockSomeKeys(truth: Truth, span: Pick<Span, "fromMs" | "toMs">): boolean {
-  const { protocol } = storeOf(truth.test);
-  return (
-    "replicas" in protocol &&
-    truth.periods.some(
-      ({ fromMs, toMs, down, paused, hasCutLink }) =>
-        fromMs < span.toMs && span.fromMs < toMs && (hasCutLink || down.length + paused.length > 0),
-    )
-  );
+/** The nodes that hold the copies of a key. */
+export function listReplicas({ test }: Truth, key: string): readonly string[] {
+  const { protocol } = storeOf(test);
+  if (protocol.mode !== "quorum") return test.nodes;
+  return new Ring(test.nodes, protocol.virtualNodes).walk(key).slice(0, protocol.replicas);
 }
+
+type Times = Pick<Span, "fromMs" | "toMs">;
+
+/**
+ * The times in which some keys may have been blocked while others were served. That needs a fault
+ * that takes the quorum of some keys, or the replica to which a node without a copy forwards writes.
+ */
+export function listPartialTimes(truth: Truth, isWrite: boolean): readonly Times[] {
+  const { nodes, timeoutMs } = truth.test;
+  if (listReplicas(truth, "").length === nodes.length) return [];
+
+  const quorums = findQuorums(truth);
+  const spare = quorums === null || isWrite ? 0 : quorums.replicas - quorums.readQuorum;
+  const times: Times[] = [];
+  for (const { fromMs, toMs } of truth.periods.filter((one) => !losesAtMost(one, spare))) {
+    // The requests that are open when a fault begins or ends may wait for their whole timeout.
+    const beginMs = fromMs - IN_FLIGHT_MS;
+    const earlier = beginMs <= (times.at(-1)?.toMs ?? -Infinity) ? times.pop() : undefined;
+    times.push({ fromMs: earlier?.fromMs ?? beginMs, toMs: toMs + timeoutMs });
+  }
+  return times;
+}
+
+export const mayBlockSomeKeys = (truth: Truth, span: Times, isWrite: boolean): boolean =>
+  listPartialTimes(truth, isWrite).some(
+    ({ fromMs, toMs }) => fromMs < span.toMs && span.fromMs < toMs,
+  );
+
+/** A reply that has left its node arrives within this time, also over a delayed link. */
+export const IN_FLIGHT_MS = 50;
+
+const losesAtMost = (period: Period, nodes: number): boolean =>
+  listAway(period).size <= nodes && (!period.hasCutLink || period["cut off"].length > 0);
 
 const listAway = (period: Period) =>
   new Set([...period.down, ...period.paused, ...period["cut off"]]);
@@ -44,10 +72,7 @@ export function keepsQuorums(truth: Truth, trials: readonly Trial[]): boolean {
   const spare = quorums.replicas - Math.max(quorums.readQuorum, quorums.writeQuorum);
   return truth.periods
     .filter((period) => trials.some((trial) => overlap(trial, period)))
-    .every(
-      (period) =>
-        listAway(period).size <= spare && (!period.hasCutLink || period["cut off"].length > 0),
-    );
+    .every((period) => losesAtMost(period, spare));
 }
 
 /**

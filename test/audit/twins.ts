@@ -48,7 +48,7 @@ export async function auditTwinRuns(seed: number): Promise<readonly Statement[]>
   return Object.entries(pairs).map(([name, [first, twin]]) => compareVerdicts(name, first, twin));
 }
 
-const compareVerdicts = (name: string, first: Output, twin: Output): Statement =>
+export const compareVerdicts = (name: string, first: Output, twin: Output): Statement =>
   state(`twin: ${name}`, twin.status === first.status || twin.status === "unknown", {
     first: `${first.status}: ${first.because}`,
     twin: `${twin.status}: ${twin.because}`,
