@@ -243,7 +243,10 @@ tests: [{ name: followers, run: { trials: [isolated, all nodes killed] }, expect
   const { exitCode, stdout } = await kvtestHere(["ci", "--quiet", "--seed", "1"], dir);
   expect(exitCode).toBe(1);
   expect(stdout).toMatch(/1\. Reads returned old values[^]*\n +trial +[^]*follower isolated/);
-  expect(stdout).not.toMatch(/^ +leader isolated/m);
+
+  // A follower may lag in any trial, so chance decides which of the other two fails as well.
+  const staleReads = [...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes killed) {2,}(\S+)/gm)];
+  expect(staleReads.map(([, count]) => Number(count) > 0)).toBeOneOf([[true], [true, true]]);
 });
 
 test("a test with several runs ends at its first failure, and the next test has all its runs", async () => {
