@@ -359,7 +359,9 @@ function addMeasurement(
   if (isKnown || !isNeeded) return others;
 
   const { kinds } = findNeeds(others.length > 0 ? others : trials);
-  const measurement = measureFailover(cast, kinds, test.recoveryTimeoutMs);
+  // A measurement that is the only trial must use a fault of the test, or none would be tested.
+  const canPause = cast.canPause && others.length > 0;
+  const measurement = measureFailover({ ...cast, canPause }, kinds, test.recoveryTimeoutMs);
   return measurement === null ? others : [measurement, ...others];
 }
 
@@ -462,7 +464,7 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
   const hasWalks = nemesis.trials !== undefined && listWalkKinds(input).length > 0;
   const walks = Array.from({ length: hasWalks ? WALKS : 0 }, () => UNDRAWN_WALK);
 
-  const measurement = measureFailover(cast, nemesis.faults);
+  const measurement = measureFailover({ ...cast, canPause: false }, nemesis.faults);
   const unmeasured =
     measurement && cast.failover?.ms !== null
       ? [
