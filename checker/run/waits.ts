@@ -150,11 +150,15 @@ interface Request extends TimeRange {
 function findKeyWaits(history: History, phase: Phase, given: Requests): readonly Wait[] {
   const { outage } = phase;
   const requests = listRequests(history, phase, given);
-  const served = requests.filter(({ isServed }) => isServed);
+
+  // A request that was answered only after the phase does not show that its node served before.
+  const served = requests.filter(
+    ({ isServed, fromMs, toMs }) => isServed && (toMs <= phase.toMs || fromMs > phase.toMs),
+  );
   const servedAt = groupRows(served, ({ place }) => place);
 
   // Without its reported leader, a database fails all keys alike until it serves the first.
-  const firstServedMs = served[0]?.toMs ?? Infinity;
+  const firstServedMs = served.reduce((ms, { toMs }) => Math.min(ms, toMs), Infinity);
   const mayBeBlocked = ({ fromMs, decidedMs }: Request): boolean =>
     firstServedMs < (outage?.hasLeader ? fromMs : phase.toMs) && decidedMs <= phase.toMs;
 
@@ -168,7 +172,7 @@ function findKeyWaits(history: History, phase: Phase, given: Requests): readonly
   const waits = listUnserved(history, requests)
     .filter(({ waiting }) => waiting.some(mayBeBlocked))
     .map(({ waiting, servedMs }) => {
-      const { fromMs } = waiting[0]!;
+      const { fromMs, decidedMs } = waiting[0]!;
       const byPlace = groupRows(waiting, ({ place }) => place);
       const passedOver = waiting.filter((one) => mayBeBlocked(one) && isPassedOver(one, fromMs));
       const endMs = waiting
@@ -177,7 +181,7 @@ function findKeyWaits(history: History, phase: Phase, given: Requests): readonly
       return {
         fromMs,
         toMs: Math.min(servedMs, endMs),
-        isConfirmed: passedOver.length > 0,
+        isConfirmed: passedOver.some((one) => one.fromMs >= decidedMs),
         isRepeated: passedOver.some((one) => byPlace.get(one.place)![0]!.toMs < one.fromMs),
         lastSentMs: waiting.at(-1)!.fromMs,
         servedMs,
@@ -186,8 +190,9 @@ function findKeyWaits(history: History, phase: Phase, given: Requests): readonly
 
   // A key that was left is taken to have waited until another one that had waited was served.
   const resumptions = waits.map(({ servedMs }) => servedMs);
-  if (outage && hasFailedOver(outage))
+  if (outage && hasFailedOver(outage)) {
     resumptions.push(outage.fromMs + findFailoverMs(outage.keys)!);
+  }
   resumptions.sort((a, b) => a - b);
   const servesProbes = outage?.lastKeys.some(
     ({ kind, blocked }) => kind === given.kind && blocked.length === 0,

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, test } from "vitest";
 import { auditOutput, auditRuns } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
-import { PLAIN, WALKS } from "./scenario.js";
+import { PLAIN, type Scenario, WALKS } from "./scenario.js";
 import { observeRun, type Truth } from "./truth.js";
 import { rounds } from "../rounds.js";
 
@@ -105,4 +105,68 @@ describe("with two leaders in one trial, and no running node in the next", () =>
       "diagnosis: nodes of a fault",
     ]);
   });
+});
+
+test.each<[string, Partial<Scenario>]>([
+  [
+    "two reads of one key are held at once",
+    {
+      options: {
+        mode: "raft",
+        bug: "raft-no-election-restriction",
+        workload: "unique-register",
+        seed: 392582207,
+        rate: 80,
+        replicationDelay: "0..60",
+        expect: "linearizable",
+        nemesis: "pause",
+      },
+      schedules: [],
+      stall: { afterMs: 50, forMs: 2018 },
+    },
+  ],
+  [
+    "a slow leader answers only after the partition",
+    {
+      options: {
+        mode: "raft",
+        workload: "register",
+        seed: 206274152,
+        rate: 80,
+        replicationDelay: "0..0",
+        expect: "linearizable",
+      },
+      schedules: [
+        "at 842ms disk n3 slow=write/50ms for 1227ms; at 496ms isolate n3 for 560ms",
+        "at 739ms disk n3 slow=write/50ms for 984ms; at 258ms isolate n1 for 1379ms",
+      ],
+      stall: { afterMs: 0, forMs: 1930 },
+    },
+  ],
+  [
+    "the first write that is served is not the first that was sent",
+    {
+      options: {
+        mode: "quorum",
+        nodes: 5,
+        replicas: 3,
+        antiEntropy: 200,
+        readQuorum: 1,
+        writeQuorum: 3,
+        workload: "unique-register",
+        seed: 251082513,
+        rate: 40,
+        replicationDelay: "0..60",
+        expect: "linearizable",
+      },
+      schedules: [
+        "at 697ms wipe n1 for 1454ms; at 251ms isolate n2 for 907ms",
+        "at 801ms wipe all for 1554ms; at 799ms isolate n1 for 668ms",
+      ],
+      stall: null,
+    },
+  ],
+])("kvtest says nothing false about blocked keys if %s", async (_, scenario) => {
+  const truth = await observeRun({ ...PLAIN, ...scenario });
+  expect(auditOutput(truth, produceOutput(truth)).filter(({ isTrue }) => !isTrue)).toEqual([]);
 });

@@ -245,7 +245,9 @@ tests: [{ name: followers, run: { trials: [isolated, all nodes killed] }, expect
   expect(stdout).toMatch(/1\. Reads returned old values[^]*\n +trial +[^]*follower isolated/);
 
   // A follower may lag in any trial, so chance decides which of the other two fails as well.
-  const staleReads = [...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes killed) {2,}(\S+)/gm)];
+  const staleReads = [
+    ...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes killed) {2,}(\S+)/gm),
+  ];
   expect(staleReads.map(([, count]) => Number(count) > 0)).toBeOneOf([[true], [true, true]]);
 });
 
