@@ -418,7 +418,8 @@ export function actOnEachNode(
 ): Trial {
   const turns = nodes.flatMap((node): readonly Action[] => [
     inject({ f: "action", name, who: [node] }),
-    wait(cast.deposedMs),
+    // The action may have cost the cluster its leader.
+    wait(cast.holdMs),
     REVERT_ALL,
     { until: "recovery" },
   ]);

@@ -16,6 +16,7 @@ import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
 import type { Action, Trial } from "../core/trial.js";
+import { RECENT_KEYS } from "../workload/single-requests.js";
 import {
   type Cast,
   createCast,
@@ -438,7 +439,11 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
 
     operate("after");
     if (hasUndo) {
-      actions.push({ repeat: "write", to: present, limitMs });
+      // A node that is no member any more must not answer from its old state.
+      actions.push(
+        { repeat: "write", to: present, limitMs },
+        { send: "read", to: away, count: RECENT_KEYS, limitMs: toMs(ANSWERS) },
+      );
       changeTo([]);
       actions.push(revert(operation!), { repeat: "write", to: away, limitMs: cast.limitMs });
     }
