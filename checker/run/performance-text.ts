@@ -12,6 +12,7 @@ import {
   type TrialFigures,
   type Service,
 } from "./performance-details.js";
+import { WALK } from "./run-record.js";
 
 export const NOT_MEASURED = "not measured";
 export const STALLED = "kvtest itself was stalled";
@@ -27,8 +28,14 @@ export function hidesOutage(services: readonly Omit<Service, "availability">[]):
   return services.some(({ stall }) => stall !== undefined && stall.longestOutageMs > seenMs);
 }
 
-const isUndecided = ({ trials }: KindFigures): boolean =>
-  trials.some(({ hasStopped }) => hasStopped === null);
+/** Why the lack of an outage does not show that requests were always served. Null if it does. */
+function findDoubt({ trials }: KindFigures): string | null {
+  if (trials.some(({ hasStopped }) => hasStopped === null)) return NOT_RETRIED;
+  const isUnmeasured = trials.some(
+    ({ name, longestOutageMs }) => name !== WALK && longestOutageMs === null,
+  );
+  return isUnmeasured ? "a trial had too few of them" : null;
+}
 
 /** The workload leaves keys that fail, so it may not have seen the whole of their wait. */
 const mayBeLonger = (figures: KindFigures): boolean =>
@@ -79,8 +86,8 @@ export function summarizeAvailability(details: PerformanceDetails): string {
   const outages = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures && hidesOutage([figures])) return `${kind}s ? (${STALLED})`;
-    if (figures?.longestOutageMs === 0 && isUndecided(figures)) {
-      return `${kind}s ? (${NOT_RETRIED})`;
+    if (figures?.longestOutageMs === 0 && findDoubt(figures)) {
+      return `${kind}s ? (${findDoubt(figures)})`;
     }
     if (!figures?.longestOutageMs) return [];
     return `${kind}s${nameKeys(figures.isPartial)} ${mayBeLonger(figures) ? "at least " : ""}${formatDuration(figures.longestOutageMs)}${locateOutage(figures, details.faults)}`;
@@ -104,7 +111,7 @@ function describeSlowest({ slowest, faults, read, write }: PerformanceDetails): 
 
 function describeOutages(details: PerformanceDetails): string {
   const isFlawless = (one: KindFigures | null) =>
-    one?.longestOutageMs === 0 && !one.stall && !isUndecided(one);
+    one?.longestOutageMs === 0 && !one.stall && !findDoubt(one);
   if (isFlawless(details.read) && isFlawless(details.write)) {
     return "Reads and writes were always available.";
   }
@@ -114,8 +121,8 @@ function describeOutages(details: PerformanceDetails): string {
     if (figures === null || figures.availability === null) return [];
     const { totalOutageMs, longestOutageMs, stall } = figures;
     if (hidesOutage([figures])) return `Longest outage of ${kind}s: ? (${STALLED}).`;
-    if (longestOutageMs === 0 && isUndecided(figures)) {
-      return `Longest outage of ${kind}s: ? (${NOT_RETRIED}).`;
+    if (longestOutageMs === 0 && findDoubt(figures)) {
+      return `Longest outage of ${kind}s: ? (${findDoubt(figures)}).`;
     }
     if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
 

@@ -28,6 +28,8 @@ export interface Miss {
   readonly read: Operation;
   /** The number of these reads. */
   readonly reads: number;
+  /** The earliest completion of these reads. A later one may have overtaken the first. */
+  readonly seenAt: number;
   /** The write that they missed. */
   readonly write: Operation;
   /**
@@ -84,6 +86,7 @@ function findMissesOf(register: Register): readonly Miss[] {
       at,
       read,
       reads: 0,
+      seenAt: Infinity,
       write,
       source: inPlaceBy[at] === NOBODY ? null : register.operation(inPlaceBy[at]!),
       lastRight: new Map(
@@ -94,7 +97,11 @@ function findMissesOf(register: Register): readonly Miss[] {
       caughtUp: null,
       fate: "missing",
     };
-    misses.set(id, { ...first, reads: first.reads + 1 });
+    misses.set(id, {
+      ...first,
+      reads: first.reads + 1,
+      seenAt: Math.min(first.seenAt, endOf(read)),
+    });
   }
 
   // Go backwards in the same way, to find the next read that was up to date after each miss.

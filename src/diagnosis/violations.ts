@@ -496,7 +496,8 @@ function findCondition(
   }
 
   // Some checkers do not list every violation. A history may have no times.
-  const { at, to } = located[0]!;
+  const { at } = located[0]!;
+  const to = located.reduce((first, one) => Math.min(first, one.miss?.seenAt ?? one.to), Infinity);
   const time =
     history.operations.find(({ completed }) => completed === to)?.completedTime ??
     history.run?.find(({ index }) => index === at)?.time ??

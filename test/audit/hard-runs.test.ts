@@ -257,3 +257,35 @@ test("operations of an unknown kind do not show that no write is lost", async ()
     schedules: ["at 281ms wipe n1,n2 for 1089ms; at 626ms delay all latency=40ms for 1571ms"],
   });
 });
+
+test("a stale read is first seen when the first one ends, although another began earlier", async () => {
+  const options = {
+    mode: "leader",
+    failover: "naive",
+    writeQuorum: 0,
+    workload: "unique-register",
+    seed: 522794902,
+    rate: 80,
+    replicationDelay: "0..60",
+    nemesis: "kill",
+  };
+  await expectTruth("diagnosis", { options });
+});
+
+test("reads were not always available if a trial had too few to tell", async () => {
+  await expectTruth("availability", {
+    options: {
+      mode: "quorum",
+      readRepair: "off",
+      workload: "unique-register",
+      seed: 289816598,
+      rate: 5,
+      replicationDelay: "0..0",
+      expect: "linearizable",
+    },
+    schedules: [
+      "at 774ms wipe n1,n2 for 420ms",
+      "at 427ms after write kill n1,n2 for 834ms; at 400ms delay all latency=40ms for 209ms",
+    ],
+  });
+});

@@ -340,7 +340,7 @@ test("a leader that comes back before anybody has replaced it is no failover", a
   });
   expect(seen.find(({ f }) => f === "measured")!.value).toMatchObject({ ms: null });
   expect(expectStatus("unknown", verdict)).toMatchInlineSnapshot(
-    `"Inconclusive: 16 of 16 keys that kvtest tried were still blocked after n1 had been paused for 10.1 s."`,
+    `"Inconclusive: 16 of 16 keys that kvtest tried were still blocked after n1 had been paused for 10 s."`,
   );
 });
 
