@@ -117,6 +117,8 @@ export interface Target {
   diskHits?(kind: DiskFailure["kind"]): Promise<number>;
   /** Kinds that `damage` supports. Default: all. */
   readonly damages?: readonly Damage["kind"][];
+  /** Lets a later power failure lose more of what is not synced from now on. Resolves with how to end that. */
+  watchSyncs?(): Promise<() => Promise<void>>;
   /** Damages files of the node. The node must be down. */
   damage?(damage: Damage): Promise<DamageResult>;
   /** Deletes all data of the node, which must be down. Resolves to the number of bytes deleted. */

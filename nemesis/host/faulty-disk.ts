@@ -92,10 +92,10 @@ const FILES_MAX = 4_000;
  * strace is killed if it takes longer than this to detach. After SIGTERM, strace may wait forever
  * for a killed process with several threads.
  */
-const DETACH_MAX_MS = 250;
+export const DETACH_MAX_MS = 250;
 
 /** The arguments of setpriv that end strace with this process, even after SIGKILL. */
-const STRACE = ["--pdeathsig", "KILL", "strace"];
+export const STRACE = ["--pdeathsig", "KILL", "strace"];
 
 /** The result of trying strace, which is done once. */
 let obstacle: { readonly why: string | null } | null = null;
@@ -280,7 +280,7 @@ async function attach(
 }
 
 /** The folders in /proc of the threads of these processes. */
-const listThreads = (processes: readonly ProcessId[]): readonly string[] =>
+export const listThreads = (processes: readonly ProcessId[]): readonly string[] =>
   processes.flatMap(
     ({ pid }) =>
       unlessGone(() => readdirSync(`/proc/${pid}/task`))?.map((id) => `/proc/${id}`) ?? [],
@@ -289,7 +289,7 @@ const listThreads = (processes: readonly ProcessId[]): readonly string[] =>
 const readStatus = (thread: string): string =>
   unlessGone(() => readFileSync(`${thread}/status`, "latin1")) ?? "";
 
-const isUntraced = (thread: string): boolean => /^TracerPid:\s0$/m.test(readStatus(thread));
+export const isUntraced = (thread: string): boolean => /^TracerPid:\s0$/m.test(readStatus(thread));
 
 /** Whether SIGKILL is pending, which is the ninth bit of the pending signals. */
 const isKilled = ({ pid }: ProcessId): boolean =>

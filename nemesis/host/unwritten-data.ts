@@ -4,7 +4,7 @@
  *
  * Whatever a program has synced is on the disk, whether by fsync, O_DSYNC, msync or io_uring, and under
  * whichever name. So it stays. The file system does not say what else was not synced: changes within a
- * block that is on the disk, and the names of files. These stay too.
+ * block that is on the disk, and the names of files. These stay too, unless `sync-watch.ts` knows more.
  */
 
 import * as fs from "node:fs";

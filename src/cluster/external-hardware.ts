@@ -9,11 +9,8 @@ import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import { keepMounts, locateInRoot } from "../../nemesis/host/file-boundary.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
-import {
-  dropUnwrittenData,
-  explainNoExtents,
-  syncFiles,
-} from "../../nemesis/host/unwritten-data.js";
+import { type SyncWatch, watchSyncs } from "../../nemesis/host/sync-watch.js";
+import { dropUnwrittenData, syncFiles } from "../../nemesis/host/unwritten-data.js";
 import {
   damageFiles,
   type FaultKind,
@@ -24,6 +21,7 @@ import {
 } from "../../nemesis/index.js";
 import { createDraw } from "../../nemesis/schedule/draw.js";
 import type { Address } from "../core/endpoint.js";
+import { explainNoPowerFailure } from "./fault-support.js";
 import type { HardwareAccess, LaunchCommand, NodeSpec } from "./launch.js";
 import type { HardwareFaults, NodeHardware, NodeHardwareOptions } from "./node-hardware.js";
 
@@ -66,16 +64,35 @@ export async function openExternalHardware(
     await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close()));
   };
 
-  const cutPower = () => dataDisk?.cutPower(release) ?? dropUnwrittenData(dataDir);
+  let watch: SyncWatch | null = null;
+  const endWatch = async (): Promise<void> => watch?.close();
+  const cutPower = async (): Promise<string> => {
+    if (dataDisk !== null) return dataDisk.cutPower(release);
+    if (await watch?.rollBack()) {
+      return "power failure: it had synced nothing in this trial, so all its changes were lost";
+    }
+    return dropUnwrittenData(dataDir);
+  };
 
   return {
     faults: {
       ...clock?.faults,
       ...disk,
-      ...createFileFaults(options, explainNoExtents() === null ? cutPower : null, () => formedMs),
+      async watchSyncs() {
+        if (dataDisk === null) watch = await watchSyncs(dataDir, options.processes);
+        return endWatch;
+      },
+      ...createFileFaults(
+        options,
+        explainNoPowerFailure() === null ? cutPower : null,
+        () => formedMs,
+      ),
     },
-    wrapLaunch: (launch) =>
-      clock === null ? launch : addLibrary(launch, clock.env, hardwarePath(options, "")),
+    wrapLaunch: (launch) => {
+      // Nobody watches the new process.
+      void endWatch();
+      return clock === null ? launch : addLibrary(launch, clock.env, hardwarePath(options, ""));
+    },
     processReady: async () => {
       const [first] = await options.processes();
       if (first !== undefined) mounts.push(keepMounts(first.pid));
@@ -88,6 +105,7 @@ export async function openExternalHardware(
       if (faultKinds.has("damage")) await (dataDisk?.sync() ?? syncFiles(dataDir));
     },
     close: async () => {
+      await endWatch();
       await disk.setDisk(null);
       await release();
       await dataDisk?.close();

@@ -4,6 +4,7 @@
  */
 
 import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { explainNoExtents } from "../../nemesis/host/unwritten-data.js";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { FILE_DAMAGES } from "../../nemesis/host/files.js";
@@ -113,6 +114,10 @@ export function describeAttachedSupport(
   return { kinds, hasLeader, signals: ["SIGKILL"], reasons };
 }
 
+/** Why nodes on this machine cannot lose what they have not synced, or null if they can. */
+export const explainNoPowerFailure = (): string | null =>
+  explainNoDataDisk() === null ? null : (explainNoExtents() ?? explainNoDiskFaults());
+
 /** The hardware faults that the database declares and this machine supports. */
 function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOptions): PartSupport {
   if (hardware === "reference") return { kinds: ["clock", "disk", "damage", "wipe"] };
@@ -125,7 +130,7 @@ function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOpti
   const uninstalled = findFaketime() === null ? "libfaketime is not installed" : null;
   const noClock = hardware.clock === undefined ? undeclared : uninstalled;
   const noDisk = explainNoDiskFaults();
-  const noPowerFailure = explainNoExtents();
+  const noPowerFailure = explainNoPowerFailure();
 
   const kinds: FaultKind[] = [];
   if (noClock === null) kinds.push("clock");

@@ -24,6 +24,7 @@ export type HardwareFaults = Partial<
     | "diskFailures"
     | "damage"
     | "damages"
+    | "watchSyncs"
     | "wipe"
   >
 >;

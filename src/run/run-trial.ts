@@ -62,6 +62,9 @@ export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages">
 /** Runs one trial. Afterwards all faults are reverted, and the clients have stopped. */
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   const { name, family, aims, isWalk } = trial;
+  const watches = hasOnlyPowerFailures(trial)
+    ? await Promise.all(run.system.targets.map(async (target) => target.watchSyncs?.()))
+    : [];
   const { names, cast } = await assignRoles(run, trial);
 
   // The faults that must begin. A drawn fault may turn out to be impossible when its time comes,
@@ -73,7 +76,20 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   run.history.record("trial", { name, family, faults, aims, cast, isWalk });
   run.observer.phase("run", name);
 
-  return new ActionInterpreter(run, trial, names).run();
+  try {
+    return await new ActionInterpreter(run, trial, names).run();
+  } finally {
+    for (const endWatch of watches) await endWatch?.();
+  }
+}
+
+/** Syncs are watched with strace, which would be in the way of other faults. */
+function hasOnlyPowerFailures(trial: Trial): boolean {
+  const faults = listFaults([trial]);
+  return (
+    faults.length > 0 &&
+    faults.every(({ fault }) => fault.f === "damage" && fault.damage.kind === "lose-unsynced")
+  );
 }
 
 /** The node of each role, or null if the faults name nodes and not roles. */

@@ -15,7 +15,7 @@ const format = ([key, value]) =>
   `${JSON.stringify({ key, [VERSION === "1" ? "v" : "value"]: value })}\n`;
 
 function rewrite(entries) {
-  fs.writeFileSync(`${file}.new`, entries.map(format).join(""), { flush: true });
+  fs.writeFileSync(`${file}.new`, entries.map(format).join(""), { flush: BUG !== "only-renames" });
   fs.renameSync(`${file}.new`, file);
 }
 
@@ -38,8 +38,9 @@ async function handle(method, path, body) {
   if (method === "GET") return values.has(path) ? [200, values.get(path)] : [404, "no such key"];
 
   if (method === "PUT") {
-    fs.appendFileSync(file, format([path, body]), { flush: BUG !== "never-syncs" });
     values.set(path, body);
+    if (BUG === "only-renames") rewrite([...values]);
+    else fs.appendFileSync(file, format([path, body]), { flush: BUG !== "never-syncs" });
   } else if (path === "/compact") {
     rewrite(BUG === "compacts-to-nothing" ? [] : [...values]);
   } else {

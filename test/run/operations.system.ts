@@ -30,6 +30,7 @@ test.each([
   ["compact", "compacts-to-nothing", ACTIONS],
   ["rolling upgrade", "ignores-old-format", PREVIOUS],
   ["power failure of all nodes", "never-syncs", { survives: ["power-failure"] }],
+  ["power failure of all nodes", "only-renames", { survives: ["power-failure"] }],
 ])(
   "the trial %s fails a store that %s, and passes its correct twin",
   async (trials, bug, fields) => {

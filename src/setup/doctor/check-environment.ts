@@ -17,7 +17,7 @@ import { createServer, type Server } from "node:net";
 import { availableParallelism, freemem, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import { errorMessage, formatList } from "../../../checker/base/text.js";
-import { explainNoExtents } from "../../../nemesis/host/unwritten-data.js";
+import { explainNoPowerFailure } from "../../cluster/fault-support.js";
 import { explainNoDataDisk } from "../../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../../nemesis/host/faketime.js";
 import { describeEnd, findExecutable, runWithin } from "../../../nemesis/host/run-program.js";
@@ -310,7 +310,7 @@ function size(): Found {
 
 function root(isRoot: boolean): Found {
   if (isRoot) return available("yes");
-  const impact = "a power failure loses only whole blocks at the ends of files";
+  const impact = "a power failure loses only a part of what was not synced";
   return { status: "missing", detail: "no", impact, install: null };
 }
 
@@ -391,11 +391,9 @@ async function diskFaults(install: string): Promise<Found> {
 }
 
 function powerFailures(install: string): Found {
-  const detail = explainNoExtents();
+  const detail = explainNoPowerFailure();
   const loss =
-    explainNoDataDisk() === null
-      ? "all that was not synced"
-      : "the blocks that have never reached the disk";
+    explainNoDataDisk() === null ? "all that was not synced" : "a part of what was not synced";
   if (detail === null) return available(`lose ${loss}`);
   return { status: "missing", detail, impact: LINUX_ONLY["power failures"], install };
 }
