@@ -409,17 +409,26 @@ export const SCRIPTS: Scripts = {
 
 /**
  * Runs an operator's action under load, on one node after the other. What it has done to the files
- * shows only after a restart, which follows if `mayKill` is set.
+ * shows only after a restart, which follows if `mayKill` is set. With `cutsOff`, each node is also cut
+ * off before the undo, so that a former member learns nothing of the writes of the others.
  */
 export function actOnEachNode(
   cast: Cast,
   name: string,
-  { nodes, mayKill }: { readonly nodes: readonly string[]; readonly mayKill: boolean },
+  {
+    nodes,
+    mayKill,
+    cutsOff,
+  }: { readonly nodes: readonly string[]; readonly mayKill: boolean; readonly cutsOff: boolean },
 ): Trial {
+  const isolateBriefly = (node: string): readonly Action[] => {
+    const fault = cut(isolate(node, nodes));
+    return [...hold(fault, cast.holdMs), revert(fault)];
+  };
   const turns = nodes.flatMap((node): readonly Action[] => [
     inject({ f: "action", name, who: [node] }),
-    // The action may have cost the cluster its leader.
-    wait(cast.holdMs),
+    wait(cast.deposedMs),
+    ...(cutsOff ? isolateBriefly(node) : []),
     REVERT_ALL,
     { until: "recovery" },
   ]);

@@ -391,7 +391,13 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
 
   const listKind = (kind: string): readonly Candidate[] => {
     const mayKill = nemesis.trials !== undefined && isWanted(input, "kill");
-    if (supported.actions?.includes(kind)) return [actOnEachNode(cast, kind, { nodes, mayKill })];
+    if (supported.actions?.includes(kind)) {
+      const cutsOff =
+        supported.undoable?.includes(kind) === true &&
+        nemesis.trials !== undefined &&
+        isWanted(input, "partition");
+      return [actOnEachNode(cast, kind, { nodes, mayKill, cutsOff })];
+    }
     if (kind === "upgrade") {
       return [
         upgradeEachNode(cast, { nodes, mayKill, mayGoBack: supported.allowsDowngrade === true }),
