@@ -133,8 +133,14 @@ export function createActions(
     const node = nodes.find((one) => one.name === name)!;
     const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
     if (typeof written !== "function") {
-      const problem = await runStep(definition, toStep(written), node, { ...options, signal });
-      if (problem === null) return "done";
+      let output = "";
+      const onOutput = (text: string) => void (output = text);
+      const problem = await runStep(definition, toStep(written), node, {
+        ...options,
+        signal,
+        onOutput,
+      });
+      if (problem === null) return shorten(hideSecrets(output)) || "done";
       throw new Error(signal.aborted ? `it took longer than ${CALL_TIMEOUT_MS / 1000} s` : problem);
     }
 

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
+import { runAtEnd } from "../../nemesis/host/run-at-end.js";
 import { describeEnd } from "../../nemesis/host/run-program.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
 import { killGroup } from "../../nemesis/host/signal.js";
@@ -45,6 +46,8 @@ export interface StepOptions {
   readonly cwd: string;
   readonly boundary?: SharedBoundary;
   readonly signal: AbortSignal;
+  /** Gets the last lines that a command has printed, or the body of a reply. */
+  readonly onOutput?: (text: string) => void;
   /** How a request to this node is encrypted, if it is. */
   readonly findTls: (node: string) => TlsSettings | undefined;
 }
@@ -106,12 +109,11 @@ export async function runStep(
   node: NodeSpec,
   options: StepOptions,
 ): Promise<string | null> {
-  const { cwd, boundary, signal } = options;
   const { start } = resolveNode(definition, node.name);
   const filled = fillLaunchTemplate(definition, toLaunchTemplate(step, start), node);
   if ("command" in step) {
-    const launch = { ...filled, cwd: resolve(cwd, filled.cwd ?? ".") };
-    return runCommand(launch, boundary, signal).catch(errorMessage);
+    const launch = { ...filled, cwd: resolve(options.cwd, filled.cwd ?? ".") };
+    return runCommand(launch, options).catch(errorMessage);
   }
 
   // Often only the leader accepts a request, and any node may lead.
@@ -129,11 +131,7 @@ export async function runStep(
 export const ANY_NODE = "any";
 
 /** Resolves with the problem, or with null if the command succeeded. */
-async function runCommand(
-  launch: LaunchCommand,
-  boundary: SharedBoundary | undefined,
-  signal: AbortSignal,
-) {
+async function runCommand(launch: LaunchCommand, { boundary, signal, onOutput }: StepOptions) {
   signal.throwIfAborted();
   const { file, words, options } = wrapCommand(launch, boundary);
 
@@ -150,15 +148,16 @@ async function runCommand(
 
   const end = (): void => killGroup(child);
   signal.addEventListener("abort", end);
-  process.on("exit", end);
+  const atEnd =
+    child.pid === undefined ? null : runAtEnd('kill -s KILL -- "-$1"', String(child.pid));
   const result = await child;
   signal.removeEventListener("abort", end);
-  process.off("exit", end);
   end();
+  atEnd?.cancel();
 
-  if (!result.failed) return null;
-  const lastLines = result.all.trim().split("\n").slice(-3);
-  return `${launch.command}: ${describeEnd(result)} ${lastLines.join(" ")}`;
+  const lastLines = result.all.trim().split("\n").slice(-3).join(" ");
+  onOutput?.(lastLines);
+  return result.failed ? `${launch.command}: ${describeEnd(result)} ${lastLines}` : null;
 }
 
 /** Resolves with the problem, or with null if the request succeeded. */
@@ -166,7 +165,7 @@ async function send(
   { method = "POST", to }: Exclude<AfterStart, LaunchCommand>,
   { args: [path, body = ""] = [], env = {} }: LaunchCommand,
   node: NodeSpec,
-  { signal, findTls }: StepOptions,
+  { signal, findTls, onOutput }: StepOptions,
 ): Promise<string | null> {
   const { host, port } = node.peers.find(({ name }) => name === to) ?? node;
   const type =
@@ -181,5 +180,6 @@ async function send(
   });
   const { statusCode = 0 } = reply;
   const replyBody = await text(reply);
+  onOutput?.(replyBody);
   return statusCode < 300 ? null : `${method} ${path}: ${statusCode} ${replyBody}`;
 }

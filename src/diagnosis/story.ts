@@ -249,7 +249,7 @@ function describeState(fault: RecordedFault, nodes: readonly string[], isOver: b
   if (fieldsOf(damage)["kind"] === "lose-unsynced") return `power failure of ${targets}`;
   if (kind === "upgrade") return `${targets} ${to === "previous" ? "downgraded" : "upgraded"}`;
   if (action === kind) {
-    return `${kind} on ${targets}${fault.isEffective === false ? " (without success)" : ""}`;
+    return `${targets} gets the action ${kind}${fault.isEffective === false ? " (without success)" : ""}`;
   }
 
   const cuts = groupCuts(readCutLinks(done)).map(({ left, right, canSend, canReceive }) => {

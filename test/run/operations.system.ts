@@ -1,5 +1,6 @@
 /** Actions, upgrades and power failures on real processes, as an ordinary user. */
 
+import { execFileSync } from "node:child_process";
 import { copyFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
@@ -56,7 +57,7 @@ test("the story of a walk names its actions and the version of each node", async
   );
   expect(exitCode, stdout).toBe(1);
   expect(stdout.replaceAll(/\s+/g, " ")).toMatch(
-    /version: n1 and n2\..*compact on n1.*n1 upgraded.*version: n1\./,
+    /version: n1 and n2\..*n1 [a-z ]+ compact.*n1 upgraded.*version: n1\./,
   );
 });
 
@@ -88,4 +89,17 @@ test("a program that does not exist is refused before anything starts", async ()
       invalid value for previous.start: "./store-1" (expected a program on PATH, or its path)",
     ]
   `);
+});
+
+test("the programs of an action end when kvtest is killed", async () => {
+  const program = `sleep 1000.${process.pid}`;
+  const isRunning = () =>
+    execFileSync("ps", ["-eo", "args"], { encoding: "utf8", maxBuffer: 2 ** 26 })
+      .split("\n")
+      .includes(program);
+
+  const gate = runGate({ actions: { hang: `${program} | cat` } }, { trials: "hang" });
+  await expect.poll(isRunning, { timeout: 60_000 }).toBe(true);
+  gate.kill("SIGKILL");
+  await expect.poll(isRunning, { timeout: 60_000 }).toBe(false);
 });
