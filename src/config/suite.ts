@@ -138,12 +138,20 @@ const SEEDS_APART = 1009;
  */
 export async function loadSuite(given: string | undefined, seed: number): Promise<Suite> {
   const { file, tests, problems, report } = await readSuite(given);
-  const planned = tests.flatMap(({ loaded, ...test }, i): SuiteTest | [] => {
+  const planned = tests.flatMap(({ loaded, definition, ...test }, i): SuiteTest | [] => {
     if (loaded === null) return [];
 
     const plan = planTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
     if (!plan.ok) {
-      for (const problem of plan.problems) report(["tests", i, "run"], problem);
+      for (const problem of plan.problems) {
+        // Some mistakes in a definition show only once the options have decided on its nodes.
+        const { path, message } = splitField(problem);
+        if (definition.fields.includes(path[0] ?? "")) {
+          report([...definition.path, ...path], message);
+        } else {
+          report(["tests", i, "run"], problem);
+        }
+      }
       return [];
     }
     return {
@@ -232,10 +240,9 @@ async function readSuite(given = ".") {
   ): Promise<LoadedTest | null> => {
     const loaded = await loadDatabase(database, cwd, { locate: locateIn(file, read, path) });
     for (const problem of loaded.ok ? [] : loaded.problems) {
-      // The problems of a definition begin with their field.
-      const [, field, message = problem] =
-        typeof database === "object" ? (/^([\w.-]+): (.*)$/s.exec(problem) ?? []) : [];
-      report([...path, ...(field?.split(".") ?? [])], message);
+      const field = splitField(problem);
+      if (typeof database === "object") report([...path, ...field.path], field.message);
+      else report(path, problem);
     }
     return loaded.ok ? loaded.value : null;
   };
@@ -296,6 +303,10 @@ async function readSuite(given = ".") {
     tests.push({
       name,
       loaded,
+      definition: {
+        path: test.database === undefined ? ["database"] : ["tests", i, "database"],
+        fields: Object.keys(test.database ?? suite.database ?? {}),
+      },
       expect,
       expected,
       unknown,
@@ -305,6 +316,12 @@ async function readSuite(given = ".") {
     });
   }
   return { file, tests, problems, report, hasList: suite.tests !== undefined };
+}
+
+/** The problems of a definition begin with their field. The path of any other problem is empty. */
+function splitField(problem: string) {
+  const [, field, message = problem] = /^([\w.-]+): (.*)$/s.exec(problem) ?? [];
+  return { path: field?.split(".") ?? [], message };
 }
 
 /** Formats a path like `tests[0].run`. */

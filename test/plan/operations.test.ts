@@ -120,7 +120,7 @@ test("mistakes in actions and versions are refused", async () => {
   expect(await Promise.all(messages)).toMatchInlineSnapshot(`
     [
       "invalid suite <dir>/kvtest.config.yaml:
-      line 1: run: actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      line 1: database.actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: run: invalid value for actions.compact.to: "n9" (expected one of n1, n2, n3)",
       "invalid suite <dir>/kvtest.config.yaml:
@@ -128,7 +128,7 @@ test("mistakes in actions and versions are refused", async () => {
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.actions.replace: expected a line of shell, { command, args }, a request such as { path: /compact }, a function, or { do, undo, wipe } with two of these",
       "invalid suite <dir>/kvtest.config.yaml:
-      line 1: run: previous.start: unknown placeholder {prot} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      line 1: database.previous.start: unknown placeholder {prot} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.previous: expected start or image",
     ]

@@ -89,6 +89,21 @@ test.each([...DATABASES])(
   },
 );
 
+test("a wrong placeholder is reported at its line of the definition", async () => {
+  const text = `database:
+  name: x
+  start: { command: ./x }
+  http: { read: { path: "/{key}" }, write: { path: "/{key}" } }
+  actions: { compact: "xctl compact {hots}" }
+run: { nodes: 1 }
+`;
+  expect(await problemsOf("kvtest.config.yaml", text)).toMatchInlineSnapshot(`
+    [
+      "line 5: database.actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+    ]
+  `);
+});
+
 test("all problems are reported with their lines", async () => {
   const text = `unknown: maybe
 database: { name: x, start: { command: ./x, arg: [] }, http: { read: { path: kv }, write: { path: /kv } } }
