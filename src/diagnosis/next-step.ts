@@ -68,6 +68,12 @@ export function findNextStep({ status, verdicts, expectedChecks }: RunVerdict): 
 function chooseStep(verdict: Result): NextStep | undefined {
   if (verdict.role === "limit") return "a-limit-could-not-be-measured";
 
+  // The evidence of a fault that could not be undone says what failed.
+  const { faults = [] } = findDetails([verdict], "tested") ?? {};
+  if (faults.some(({ ended, evidence }) => !ended && evidence !== null)) {
+    return "a-fault-had-no-effect";
+  }
+
   const { interrupted, hasMissedAim } = findDetails([verdict], "completed") ?? {};
   if (hasMissedAim === true) return "a-situation-was-not-reached";
   return interrupted === true ? "the-run-was-interrupted" : OF_CHECKER.get(verdict.checker);

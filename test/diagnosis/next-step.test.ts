@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../checker/check-history.js";
 import { ADVICE, findNextStep } from "../../src/diagnosis/next-step.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
-import { COMPLETE, toHistory } from "../checker/run/complete-run.js";
+import { COMPLETE, inject, toHistory } from "../checker/run/complete-run.js";
 
 test.each<[string, string, CheckOptions]>([
   ["has no success", events("0 invoke write 1", "0 fail write 1"), {}],
@@ -16,4 +16,11 @@ test.each<[string, string, CheckOptions]>([
 test("the history of a run gets advice about the run", () => {
   const history = toHistory(...Object.values({ ...COMPLETE, reads: [] }));
   expect(findNextStep(checkHistory(history).verdict)).toBe("the-run-did-not-finish");
+});
+
+test("an action whose undo failed gets the advice to correct it", () => {
+  const end = { effective: true, stuck: true, evidence: "its undo failed: exit code 3" };
+  const during = [...COMPLETE.during, ...inject("replace", {}, end)];
+  const history = toHistory(...Object.values({ ...COMPLETE, during }));
+  expect(findNextStep(checkHistory(history).verdict)).toBe("a-fault-had-no-effect");
 });
