@@ -296,13 +296,15 @@ function listRequests(
   const failAbsent = readRunRecord(history)?.baseline?.failAbsent ?? [];
   return asked.flatMap((row) => {
     const op = columns.operation(row);
-    const node = findAnsweringNode(op) ?? "";
+    // A node that redirects a client answers for what comes of it, like one that forwards the request.
+    const node = op.node ?? "";
     const fromMs = startMs[row]!;
     const toMs = endMs[row]!;
     const isAway = outages.some(
       (one) => one.fromMs <= toMs && fromMs <= one.toMs && one.nodes.includes(node),
     );
-    const mayBeAbsent = isWrite[row] === 0 && op.type !== "ok" && failAbsent.includes(node);
+    const mayBeAbsent =
+      isWrite[row] === 0 && op.type !== "ok" && failAbsent.includes(findAnsweringNode(op) ?? "");
     if (op.key === null || isAway || mayBeAbsent) return [];
 
     return {

@@ -1,5 +1,7 @@
 /** With three copies on five nodes, an outage blocks only some keys. Quorum arithmetic says when. */
 
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepSummary } from "../../src/batch/sweep/summary.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
@@ -11,11 +13,12 @@ async function runWithoutNode(writeQuorum: number) {
   const args = `run ${RING} --read-quorum 1 --write-quorum ${writeQuorum} --time-limit 7`.split(
     " ",
   );
+  const dir = freshDir();
   const { exitCode, stdout } = await kvtestHere(
     [...args, "--faults", "at 500ms kill n1 for 6s", "--expect", "outage < 2s"],
-    freshDir(),
+    dir,
   );
-  return { exitCode, text: stdout.replaceAll(/\s+/g, " ") };
+  return { dir, exitCode, text: stdout.replaceAll(/\s+/g, " ") };
 }
 
 test("keys that take no write miss a limit on outages, although other keys are served", async () => {
@@ -32,6 +35,21 @@ test("keys that take no write miss a limit on outages, although other keys are s
 
 test("the same limit holds if every key keeps its quorum", async () => {
   expect(await runWithoutNode(2)).toMatchObject({ exitCode: 0 });
+});
+
+test("keys that are redirected to a dead node miss the limit too", async () => {
+  const { dir } = await runWithoutNode(3);
+  const file = join(dir, "runs/latest/history.jsonl");
+  const events = readFileSync(file, "utf8")
+    .trim()
+    .split("\n")
+    .map((line) => JSON.parse(line) as object);
+  const redirected = events.map((event) =>
+    "error" in event ? { ...event, redirectedTo: "n1" } : event,
+  );
+  writeFileSync(file, redirected.map((event) => `${JSON.stringify(event)}\n`).join(""));
+
+  expect(await kvtestHere(["check", "runs/latest"], dir)).toMatchObject({ exitCode: 1 });
 });
 
 oneIn(2).each([["--read-quorum 2 --write-quorum 2,3"], ["--read-quorum 2,3 --write-quorum 2"]])(
