@@ -165,6 +165,7 @@ export class RecordReader {
     const { record } = this;
     let { at } = scanner;
     let member = this.#beforeFirst;
+    let seenFields = 0;
     for (;;) {
       // The name: usually the same text follows as in the record before.
       const next = member.following;
@@ -186,9 +187,15 @@ export class RecordReader {
         at = scanner.at;
       }
 
+      const { field } = member;
+      if ((seenFields & (1 << field)) !== 0 && field !== UNUSED) {
+        scanner.at = at;
+        scanner.fail(`${scanner.values.text(member.name)} is there twice`);
+      }
+      seenFields |= 1 << field;
+
       // The value. All bytes are XORed with the digit 0, so a digit is a byte from 0 to 9. `end`
       // becomes the byte after the value, or -1 if the value must be left to `#otherValue`.
-      const { field } = member;
       const start = at;
       let word = view.getInt32(at, true) ^ ZEROS;
       const first = word & 0xff;

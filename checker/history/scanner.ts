@@ -427,7 +427,8 @@ export class Scanner {
     return this.bytes[this.at] === OPEN_MAP ? this.#map(notationsOf) : this.code();
   }
 
-  #map(notationsOf?: (name: string) => Notations | null): number {
+  /** With a `namespace`, as in `#:a{:b 1}`, keywords and symbols without one get it. */
+  #map(notationsOf?: (name: string) => Notations | null, namespace?: string): number {
     const { notations } = this;
     if (++this.#depth > DEPTH_MAX) throw new Malformed(`nests deeper than ${DEPTH_MAX}`);
     const members: [string, number][] = [];
@@ -438,7 +439,10 @@ export class Scanner {
     } else {
       do {
         const { at } = this;
-        const name = this.values.text(this.name());
+        let name = this.values.text(this.name());
+        if (namespace !== undefined && ["keyword", "symbol"].includes(this.#notationAt(at))) {
+          name = name.includes("/") ? name.replace(/^_\//, "") : `${namespace}/${name}`;
+        }
         if (this.isEdn) notations?.addName(name, this.#notationAt(at), this.line);
         if (names.has(name)) this.fail(`${name} is there twice`);
         names.add(name);
@@ -608,8 +612,17 @@ export class Scanner {
 
     const tag = this.passTag();
     const { at } = this;
+    if (tag.startsWith(":") && this.bytes[at] === OPEN_MAP) {
+      const map = this.#map(undefined, tag.slice(1));
+      this.#dispatched = "map";
+      return map;
+    }
+
     const code = this.#form(this.bytes[at]!);
     this.#dispatched = `#${tag} ${this.#notationAt(at)}`;
+    if ((tag === "inst" || tag === "uuid") && this.bytes[at] === QUOTE) {
+      return this.values.code(unifyTagged(tag, this.values.text(code)));
+    }
     // No notation is noted for small integers, nil and booleans, so they keep their tag.
     return code < FALSE ? code : this.values.code(`#${tag} ${this.values.text(code)}`);
   }
@@ -656,8 +669,22 @@ export class Scanner {
   }
 
   #comment(): void {
-    while (this.at < this.end && this.bytes[this.at] !== NEWLINE) this.at++;
+    while (this.at < this.end && !LINE_ENDS.includes(this.bytes[this.at]!)) this.at++;
   }
+}
+
+const LINE_ENDS = [NEWLINE, 0x0d];
+
+/** The tags of EDN itself allow several texts for one value. This chooses one of them. */
+function unifyTagged(tag: string, text: string): string {
+  if (tag === "uuid") return text.toLowerCase();
+
+  // A date keeps only milliseconds, so the fraction stays a text.
+  const [, seconds, fraction = "", zone = "Z"] =
+    /^([\d-]+T[\d:]+)(\.\d+)?(Z|[+-][\d:]+)?$/.exec(text) ?? [];
+  const date = new Date(seconds === undefined ? text : seconds + zone);
+  if (Number.isNaN(date.getTime())) return text;
+  return date.toISOString().replace(".000", fraction.replace(/\.?0*$/, ""));
 }
 
 /** A number, as `high * 10^9 + low`. */

@@ -70,6 +70,42 @@ test.each<[what: string, text: string, verdict: string]>([
     inTurn("write #:a{:b ##Inf}", "read nil -> #:a{:b ##-Inf}"),
     "invalid",
   ],
+  [
+    "a map with a namespace, spelt out",
+    inTurn("write #:a{:b 1 :_/c 2}", "read nil -> {:a/b 1 :c 2}"),
+    "valid",
+  ],
+  [
+    "the same map in another namespace",
+    inTurn("write #:a{:b 1}", "read nil -> #:c{:b 1}"),
+    "invalid",
+  ],
+  [
+    "one instant in two time zones",
+    inTurn(
+      'write #inst "2020-01-01T00:00:00Z"',
+      'read nil -> #inst "2020-01-01T01:00:00.000+01:00"',
+    ),
+    "valid",
+  ],
+  [
+    "instants that are a nanosecond apart",
+    inTurn(
+      'write #inst "2020-01-01T00:00:00Z"',
+      'read nil -> #inst "2020-01-01T00:00:00.000000001Z"',
+    ),
+    "invalid",
+  ],
+  [
+    "comments that end at a carriage return",
+    inTurn("write 1", "write 2", "read nil -> 1").replaceAll("\n", " ; note\r"),
+    "invalid",
+  ],
+  [
+    "a record with two values",
+    inTurn("write 1", "write 2", "read nil -> 1 :value 2"),
+    expect.stringContaining("value is there twice"),
+  ],
   ["a write of false", inTurn("write false", "read nil -> nil"), "invalid"],
   [
     "numbers in a map",
