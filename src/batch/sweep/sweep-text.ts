@@ -33,10 +33,14 @@ const MISSING = "-";
 export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
   const failures = listFailures(settings, faults);
   const hasTrials = settings.some(({ trials }) => trials.length > 0);
+  // kvtest knows no theory for the settings of a user's store, so it must not deny a guarantee.
+  const hasGuarantees = settings.some(({ properties }) =>
+    properties.some(({ guarantee }) => guarantee !== null),
+  );
   const head = [
     "setting",
     ...(settings[0]?.properties ?? []).map(({ name }) => name),
-    "guarantees",
+    ...(hasGuarantees ? ["guarantees"] : []),
     ...(isClosedLoop(plan) ? ["throughput"] : []),
     "write",
     "read",
@@ -45,7 +49,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   const rows = settings.map((one) => [
     one.name,
     ...one.properties.map(formatProperty),
-    formatGuarantees(one.properties),
+    ...(hasGuarantees ? [formatGuarantees(one.properties)] : []),
     ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
     ...[one.write, one.read].map(({ latency }) =>
       latency === null ? MISSING : formatLatency(latency.p50),
@@ -53,13 +57,13 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
     ...(hasTrials ? [describeSurvival(one, failures)] : []),
   ]);
 
-  const legend: Note[] = [
-    [
+  const legend: Note[] = [["write, read", "the median time without faults"]];
+  if (hasGuarantees) {
+    legend.unshift([
       "guarantees",
       "what theory promises and no run refuted; the other columns are what the runs showed",
-    ],
-    ["write, read", "the median time without faults"],
-  ];
+    ]);
+  }
   if (hasTrials) {
     legend.push([
       "survives",
