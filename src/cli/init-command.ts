@@ -375,7 +375,7 @@ async function learnFailover(
 
     const patience = formatDuration(recoveryTimeoutMs);
     process.stderr.write(
-      `taking a node away until the others go on, for up to ${patience} each time (--set failover=2s or never saves this wait)\n`,
+      `measuring the failover: kvtest takes a node away, and waits up to ${patience} for the others (--set failover=2s or never saves this wait)\n`,
     );
 
     const observer = new ProgressLine(false).observeStatus();

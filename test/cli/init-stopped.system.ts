@@ -8,7 +8,7 @@ const REQUESTS = ["--write", "curl -X PUT localhost/kv/a -d b", "--read", "curl 
 
 test.each([
   ["starting n1", "tail -f store.mjs {data} {port}"],
-  ["taking a node away", "node store.mjs {host} {port} {data} {name} {n1.host}:{n1.port}"],
+  ["measuring the failover", "node store.mjs {host} {port} {data} {name} {n1.host}:{n1.port}"],
 ])("init leaves no file and no process if it is stopped while %s", async (phase, start) => {
   const project = freshDir();
   const temporary = freshDir();
