@@ -308,7 +308,7 @@ async function runAll(
     );
     await runSweep({
       ...control,
-      ...followRuns(plan, tasks.length),
+      ...followRuns(plan, tasks.length, plan.settings.length * plan.repeat),
       plan,
       tasks,
       onEnd: createRowPrinter(plan, { earlier, summarize, log }),
@@ -669,11 +669,16 @@ function requireInteger(flag: string, text: string, max: number, min = 1): numbe
   return value;
 }
 
-/** Shows the runs in progress. If only one has the machine, it also shows what that one does. */
+/**
+ * Shows the progress of the last `count` of `total` runs. If only one has the machine, it also shows
+ * what that one does.
+ */
 function followRuns(
   plan: SweepPlan,
   count: number,
+  total = count,
 ): Pick<RunSweepOptions, "observer" | "onRunning"> {
+  const earlier = total - count;
   const progress = new ProgressLine(false);
   const numbers = new Map<SweepTask, number>();
   const listNames = (tasks: readonly SweepTask[]): string =>
@@ -687,14 +692,14 @@ function followRuns(
 
       // A simulation in memory reports no phases.
       if (running.length === 1 && plan.fixed["simulate"] === undefined) {
-        const title = `${numbers.get(running[0]!)}/${count} ${listNames(running)}`;
+        const title = `${earlier + numbers.get(running[0]!)!}/${total} ${listNames(running)}`;
         // A measuring run comes back in the read-back in which it gave way.
         const resumed = isMeasuring(plan, running[0]!.setting) ? "read" : "run";
         progress.beginRun(title, isNew ? "start" : resumed);
         return;
       }
 
-      const parts = [`${ended} of ${formatCount(count, "run")} done`];
+      const parts = [`${earlier + ended} of ${formatCount(total, "run")} done`];
       if (running.length > 0) parts.push(`running: ${listNames(running)}`);
       if (waiting.length > 0) parts.push(`waiting for the replicas of ${listNames(waiting)}`);
       progress.summarize(parts.join("; "));

@@ -453,3 +453,11 @@ test.each([
   const { table } = sweep(QUORUM, [{ setting: quorums(1, 1), ms: 1, run: { scorecard } }]);
   expect(table).toContain(`  ${cell}  `);
 });
+
+test("no setting is called the closest of all while another has not finished", () => {
+  const { recommendation } = sweep({ mode: "quorum" }, [
+    { setting: { readQuorum: "1" }, ms: 1, stale: 100 },
+    { setting: { readQuorum: "2" }, ms: 2, error: "interrupted" },
+  ]);
+  expect(recommendation.sentences[0]).toMatch(/^Of the settings that have finished, R=1/);
+});

@@ -103,10 +103,14 @@ function recommendNone(summary: SweepSummary): Recommendation {
     ? "has finished all its runs yet"
     : "completed its runs with successful reads and writes and without a crash";
   const ending = problem === undefined ? "." : `: ${problem}`;
+  // A setting whose runs are missing may come closer.
+  const scope = settings.some(({ runs, planned }) => runs < planned)
+    ? "Of the settings that have finished, "
+    : "";
   const sentences = [
     closest === undefined
       ? `No setting ${lack}${ending}`
-      : `${nameOf(closest)} comes closest: ${describeRisks(closest)}.`,
+      : `${scope}${nameOf(closest)} comes closest: ${describeRisks(closest)}.`,
     ...listNotes(summary),
   ];
   if (isInvalid && !isViolated) {
