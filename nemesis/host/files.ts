@@ -193,7 +193,10 @@ type ApplyDamage = (fd: number, damage: Damage, facts: FileFacts) => string | nu
 const DAMAGES: Readonly<Record<Damage["kind"], ApplyDamage>> = {
   "lose-unsynced": (fd, _, { syncedBytes }) => {
     const { size } = fstatSync(fd);
-    if (syncedBytes === null || syncedBytes >= size) return null;
+    if (syncedBytes === null) return null;
+
+    // A node that has synced everything has still been through a power failure.
+    if (syncedBytes >= size) return `lost nothing, since all ${size} bytes were synced`;
     ftruncateSync(fd, syncedBytes);
     return `lost the last ${size - syncedBytes} of ${size} bytes, which were not synced`;
   },

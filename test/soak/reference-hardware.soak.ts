@@ -182,12 +182,12 @@ test("a slow fsync delays writes but not reads", async () => {
 test("synced writes survive the loss of unsynced ones, and a torn write is removed", async () => {
   const { cluster, injector, log } = await start();
   expect(await write(cluster, 1)).toMatchObject({ ok: true });
-  const lost = await injector.inject({
+  const lost = await inject(injector, {
     f: "damage",
     who: ["n1"],
     damage: { kind: "lose-unsynced" },
   });
-  expect(lost).toMatchObject({ kind: "unsupported", why: "nothing to damage" });
+  expect(await undo(lost)).toContain("lost nothing");
   expect(await read(cluster)).toBe(1);
 
   // A write that waits for its fsync is in the file, but not acknowledged.
