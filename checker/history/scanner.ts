@@ -680,10 +680,10 @@ function unifyTagged(tag: string, text: string): string {
   if (tag === "uuid") return text.toLowerCase();
 
   // A date keeps only milliseconds, so the fraction stays a text.
-  const [, seconds, fraction = "", zone = "Z"] =
-    /^([\d-]+T[\d:]+)(\.\d+)?(Z|[+-][\d:]+)?$/.exec(text) ?? [];
-  const date = new Date(seconds === undefined ? text : seconds + zone);
-  if (Number.isNaN(date.getTime())) return text;
+  const [, day, time = "T00:00", fraction = "", zone = "Z"] =
+    /^(\d{4}-\d\d-\d\d)(T[\d:]+)?(\.\d+)?(Z|[+-][\d:]+)?$/.exec(text) ?? [];
+  const date = new Date(`${day}${time}${zone}`);
+  if (day === undefined || Number.isNaN(date.getTime())) return text;
   return date.toISOString().replace(".000", fraction.replace(/\.?0*$/, ""));
 }
 

@@ -106,6 +106,11 @@ test.each<[what: string, text: string, verdict: string]>([
     inTurn("write 1", "write 2", "read nil -> 1 :value 2"),
     expect.stringContaining("value is there twice"),
   ],
+  [
+    "different texts that are no instants",
+    inTurn('write #inst "a 1"', 'read nil -> #inst "b 1"'),
+    "invalid",
+  ],
   ["a write of false", inTurn("write false", "read nil -> nil"), "invalid"],
   [
     "numbers in a map",
