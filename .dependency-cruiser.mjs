@@ -12,6 +12,7 @@ const LAYERS = [
   ["src/run"],
   ["src/database", "src/maelstrom", "src/reference"],
   ["src/config"],
+  ["src/harness"],
   ["src/batch", "src/setup"],
   ["src/build", "src/cli", "src/index", "src/vitest", "src/worker"],
 ];
@@ -61,7 +62,7 @@ export default {
     ),
     forbid(
       "only runTest starts a run",
-      { pathNot: within("src/config/run-test") },
+      { pathNot: within("src/harness/run-test") },
       { path: within("src/run/run") },
     ),
 

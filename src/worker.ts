@@ -4,7 +4,7 @@ import { errorMessage } from "../checker/base/text.js";
 import { shareGuardian } from "./cluster/local-host.js";
 import type { Guardian } from "./cluster/guardian.js";
 import { NodeStartError } from "./cluster/node.js";
-import { runTest } from "./config/run-test.js";
+import { runTest } from "./harness/run-test.js";
 import {
   ALL_JOBS,
   type Numbered,
@@ -12,7 +12,7 @@ import {
   type MessageToWorker,
   unpackTest,
   type WorkerJob,
-} from "./config/worker.js";
+} from "./harness/worker.js";
 import type { PickTrial, Trial } from "./core/trial.js";
 import { isUsageError } from "./core/usage-error.js";
 import { isForeignCode } from "./core/foreign-code.js";

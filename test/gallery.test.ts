@@ -14,7 +14,7 @@ import { runCommand } from "../src/cli/run-command.js";
 import { readTestFlags } from "../src/cli/test-options.js";
 import { requireDatabase } from "../src/config/load.js";
 import { withOptions } from "../src/config/loaded-test.js";
-import { requirePlan } from "../src/config/plan.js";
+import { requirePlan } from "../src/config/resolve-test.js";
 import { repoRoot, kvtestHere } from "./cli/kvtest.js";
 
 const gallery = join(repoRoot, "runs/gallery");

@@ -2,8 +2,8 @@
 
 import { rmSync } from "node:fs";
 import type { PlannedTest } from "../config/loaded-test.js";
-import type { RunTestOptions } from "../config/run-test-options.js";
-import { runTest } from "../config/run-test.js";
+import type { RunTestOptions } from "../harness/run-test-options.js";
+import { runTest } from "../harness/run-test.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import type { JudgedHistory, RunResult } from "../run/result.js";
 import { findHistory, readConfig } from "../directory/run-directory.js";

@@ -9,18 +9,18 @@ import { availableParallelism } from "node:os";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
-import { keepProof } from "../config/keep-proof.js";
+import { keepProof } from "../harness/keep-proof.js";
 import type { PlannedTest } from "../config/loaded-test.js";
-import { hasOwnCode } from "../config/plan.js";
-import { chooseNetwork, requireResources } from "../config/requirements.js";
-import type { RunTestOptions } from "../config/run-test-options.js";
+import { hasOwnCode } from "../config/resolve-test.js";
+import { chooseNetwork, requireResources } from "../harness/requirements.js";
+import type { RunTestOptions } from "../harness/run-test-options.js";
 import {
   type Controls,
   describeRunError,
   packTest,
   TestWorker,
   type WorkerJob,
-} from "../config/worker.js";
+} from "../harness/worker.js";
 import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
 import { REFERENCE } from "../reference/reference.js";
 import type { RunResult } from "../run/result.js";

@@ -11,8 +11,8 @@ import { basename, dirname, join, resolve } from "node:path";
 import { Command } from "commander";
 import { SUITE_FILES } from "../config/read-file.js";
 import { createPlan } from "../config/choose-plan.js";
-import { requirePlan } from "../config/plan.js";
-import { requireResourcesOfAll } from "../config/requirements.js";
+import { requirePlan } from "../config/resolve-test.js";
+import { requireResourcesOfAll } from "../harness/requirements.js";
 import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
 import { type Trial, dropRepeated } from "../core/trial.js";
 import { duration, integer, parseValue } from "../option.js";
@@ -41,7 +41,7 @@ import { handleShutdown } from "./signals.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
 import { readTerminalStyle } from "./verdict-text.js";
-import { describeRunError } from "../config/worker.js";
+import { describeRunError } from "../harness/worker.js";
 
 interface Flags {
   readonly out: string;

@@ -1,7 +1,7 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
 import { Command, CommanderError } from "commander";
-import type { NeedsLinux } from "../config/requirements.js";
+import type { NeedsLinux } from "../harness/requirements.js";
 import { hideValues, hideInMessage } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { forgetInputs } from "../core/inputs.js";

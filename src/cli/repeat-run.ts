@@ -14,8 +14,8 @@ import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regres
 import { type Rerun, findHit } from "../batch/shrink/repeat-test.js";
 import { type Repetition, repeatViolation } from "../batch/shrink/repeat-violation.js";
 import type { PlannedTest } from "../config/loaded-test.js";
-import { requireResourcesOfAll } from "../config/requirements.js";
-import { formatLikeCommand } from "../config/run-test.js";
+import { requireResourcesOfAll } from "../harness/requirements.js";
+import { formatLikeCommand } from "../harness/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInCommand } from "../core/secrets.js";
 import type { Trial } from "../core/trial.js";

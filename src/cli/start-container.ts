@@ -20,7 +20,7 @@ import { buildOwnImage } from "../cluster/container/own-image.js";
 import type { Container } from "../cluster/launch.js";
 import { listNodes, resolveNode } from "../cluster/node-definition.js";
 import { findSuiteFile, readConfigFile } from "../config/read-file.js";
-import { CANNOT_RUN, type NeedsLinux } from "../config/requirements.js";
+import { CANNOT_RUN, type NeedsLinux } from "../harness/requirements.js";
 import { listInputs } from "../core/inputs.js";
 import type { ChosenDatabase } from "../database/configure.js";
 import type { DefinedDatabase } from "../database/create-database.js";

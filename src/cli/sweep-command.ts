@@ -22,7 +22,7 @@ import {
   splitSettings,
   normalizeOptions,
 } from "../config/options.js";
-import { configureCluster } from "../config/plan.js";
+import { configureCluster } from "../config/resolve-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { readVersionOfKvtest } from "../core/version.js";
@@ -74,7 +74,7 @@ import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { WORKLOADS } from "../workload/presets.js";
 import type { PlannedTest } from "../config/loaded-test.js";
-import { requireLinux } from "../config/requirements.js";
+import { requireLinux } from "../harness/requirements.js";
 import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
 import { formatRoughly, relativePath } from "./progress-text.js";

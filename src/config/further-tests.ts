@@ -8,7 +8,7 @@ import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
 import { isPromised } from "./expected-checks.js";
 import { type PlannedTest, withOptions } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";
-import { listWorkloads, planTest } from "./plan.js";
+import { listWorkloads, planTest } from "./resolve-test.js";
 import { expectsSomething } from "./possible-faults.js";
 
 /** The workloads of a group use the same methods of a client. A gate has the first that it supports. */

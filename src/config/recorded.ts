@@ -19,7 +19,7 @@ import { readConfig, readTrials } from "../directory/run-directory.js";
 import { isBuiltIn, loadDatabase, refuse } from "./load.js";
 import { type PlannedTest, withOptions, type LoadedTest } from "./loaded-test.js";
 import type { GivenOptions } from "./options.js";
-import { hasOwnCode, restoreTest } from "./plan.js";
+import { hasOwnCode, restoreTest } from "./resolve-test.js";
 import { loadSuite } from "./suite.js";
 
 /**

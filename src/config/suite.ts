@@ -15,7 +15,7 @@ import { planFurtherTests } from "./further-tests.js";
 import { loadDatabase, addParts, isSingleTest } from "./load.js";
 import type { PlannedTest, Origin, LoadedTest } from "./loaded-test.js";
 import { type Expect, mergeOptions, omit, PLAN_OPTIONS } from "./options.js";
-import { planTest } from "./plan.js";
+import { planTest } from "./resolve-test.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
 import { type Test, type TestParts, splitTest } from "./test.js";
 

@@ -36,7 +36,7 @@ import { MessageCapture } from "./message-capture.js";
 import type { RunResult, JudgedHistory } from "./result.js";
 import type { RunInput } from "./run-context.js";
 import type { RunOptions } from "./run-options.js";
-import { runPlan } from "./run-plan.js";
+import { runPlan } from "./run-trials.js";
 import { checkDisk } from "./watches.js";
 import { ActivityRecorder, type RecordedActivity } from "../directory/activity.js";
 import { updateIndex } from "../directory/update-index.js";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { listLeaderChanges } from "../../checker/run/leaders.js";
 import { listSituationsByTrial } from "../../checker/run/situations.js";
 import { arrangeCircumstances } from "../../src/batch/shrink/circumstances.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { parseTrials } from "../../src/directory/config-file.js";
 import { wait } from "../../src/plan/cast.js";
 import { recordStory } from "../checker/run/story.js";

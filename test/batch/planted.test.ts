@@ -2,7 +2,7 @@
 
 import { afterAll, expect, test } from "vitest";
 import { diagnose } from "../../src/diagnosis/violations.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { Runner } from "../../src/batch/runner.js";
 import { createRerunLoop } from "../../src/batch/shrink/repeat-test.js";

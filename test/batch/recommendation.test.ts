@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { withOptions, type LoadedTest } from "../../src/config/loaded-test.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
 import { recommendSetting } from "../../src/batch/sweep/recommendation.js";

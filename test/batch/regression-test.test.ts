@@ -9,7 +9,7 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import type { GivenOptions } from "../../src/config/options.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { freshDir } from "../cli/kvtest.js";
 import { createNumbering } from "../../src/plan/written-plan.js";

@@ -14,7 +14,7 @@ import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definit
 import { expandVariables } from "../../src/cluster/container/variables.js";
 import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
 import { normalizeOptions } from "../../src/config/options.js";
-import { planTest } from "../../src/config/plan.js";
+import { planTest } from "../../src/config/resolve-test.js";
 import { repeatTest } from "../../src/config/recorded.js";
 import { freshDir } from "../cli/kvtest.js";
 import { hideFolders } from "../wording.js";

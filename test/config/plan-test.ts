@@ -3,7 +3,7 @@
 import type { TimedFault } from "../../nemesis/fault.js";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { type GivenOptions, normalizeOptions } from "../../src/config/options.js";
-import { planTest } from "../../src/config/plan.js";
+import { planTest } from "../../src/config/resolve-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { wrapSchedule } from "../../src/plan/written-plan.js";
 import {

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/loaded-test.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";

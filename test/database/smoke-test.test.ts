@@ -16,7 +16,7 @@ import {
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import { UsageError } from "../../src/core/usage-error.js";

@@ -9,7 +9,7 @@ import { type Checker, judgeHistory, linearizable } from "../../checker/judge.js
 import { defineModel, INCONSISTENT } from "../../checker/index.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { NodeStartError } from "../../src/cluster/node.js";
-import { describeRunError } from "../../src/config/worker.js";
+import { describeRunError } from "../../src/harness/worker.js";
 import { freshDir, program } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { addSecrets } from "../../src/core/secrets.js";

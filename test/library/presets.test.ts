@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { FAULT_SETTINGS } from "../../src/config/faults.js";
 import { loadTest } from "../../src/config/load.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 import { defineTest, etcd, faults, runTest, type Test, workloads } from "../../src/index.js";
 
 async function plan(given: Test) {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { requireDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/loaded-test.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 import { listKnownFaults } from "../config/plan-test.js";
 
 test.each(["reference", "mysql"])(

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createTopology } from "../../src/maelstrom/topology.js";
-import { planTest } from "../../src/config/plan.js";
+import { planTest } from "../../src/config/resolve-test.js";
 import { createMaelstromDatabase } from "../../src/maelstrom/create-database.js";
 import { translateMaelstromOptions } from "../../src/maelstrom/options.js";
 import type { Given } from "../../src/option.js";

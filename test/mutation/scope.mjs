@@ -10,7 +10,7 @@ const UNDECISIVE =
 const EVIDENCE = {
   "src/batch/shrink/repeat-test.ts": ["countResults", "listSeen", "judgeRerun", "isSameViolation"],
   "src/run/probe-keys.ts": ["probe"],
-  "src/run/run-plan.ts": ["findBlocked", "noteFailover"],
+  "src/run/run-trials.ts": ["findBlocked", "noteFailover"],
   "src/run/run-trial.ts": ["assignRoles"],
   "src/run/trial-faults.ts": ["hold"],
 };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
 test.each([

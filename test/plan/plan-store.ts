@@ -1,6 +1,6 @@
 import { loadDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 
 /** Plans a test of an HTTP store whose definition has these further fields. */
 export async function planStore(

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
 import { findReached } from "../../src/diagnosis/outline.js";
 import { buildWalk } from "../../src/plan/walk.js";

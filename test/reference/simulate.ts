@@ -14,7 +14,7 @@ import {
   type SimulatedClusterOptions,
 } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
-import { runPlan } from "../../src/run/run-plan.js";
+import { runPlan } from "../../src/run/run-trials.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */

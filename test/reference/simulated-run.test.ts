@@ -4,7 +4,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { RUN_FILES } from "../../src/directory/archive.js";
 import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";

@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import type { Test } from "../../src/config/test.js";
 import { workloads } from "../../src/workload/presets.js";
 import { recountFigures } from "./recount-figures.js";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { listTrials } from "../../checker/run/run-record.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";

@@ -5,7 +5,7 @@
 
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
 /** `npm run soak` runs more seeds. */

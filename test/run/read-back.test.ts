@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import type { Trial } from "../../src/core/trial.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { freshDir } from "../cli/kvtest.js";

@@ -12,7 +12,7 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { oneIn } from "../long-tests.js";
 

@@ -9,7 +9,7 @@ import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { listKinds } from "../../checker/run/services.js";
-import { runTest } from "../../src/config/run-test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";

@@ -10,7 +10,7 @@ import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/loaded-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { GivenOptions } from "../../src/config/options.js";
-import { requirePlan } from "../../src/config/plan.js";
+import { requirePlan } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { completeObserver, type Learned, type RunObserver } from "../../src/core/observer.js";
 import { nameNodes } from "../../src/core/test-spec.js";

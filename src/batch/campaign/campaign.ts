@@ -9,7 +9,7 @@ import { basename, dirname, join, relative } from "node:path";
 import type { PlannedTest } from "../../config/loaded-test.js";
 import { listUnpromised } from "../../config/possible-faults.js";
 import { readRecordedTest } from "../../config/recorded.js";
-import { formatLikeCommand } from "../../config/run-test.js";
+import { formatLikeCommand } from "../../harness/run-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import { hideInOptions, hideInCommand } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";

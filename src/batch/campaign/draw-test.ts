@@ -28,7 +28,7 @@ import {
   planOnCluster,
   type PlanContext,
   replanTest,
-} from "../../config/plan.js";
+} from "../../config/resolve-test.js";
 import { PLANNED_KINDS } from "../../plan/scripts.js";
 import {
   expectsSomething,

@@ -9,8 +9,8 @@ import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
-import { requirePlan } from "../../config/plan.js";
-import type { RunTestOptions } from "../../config/run-test-options.js";
+import { requirePlan } from "../../config/resolve-test.js";
+import type { RunTestOptions } from "../../harness/run-test-options.js";
 import type { SuiteTest } from "../../config/suite.js";
 import { readRecordedTest } from "../../config/recorded.js";
 import { completeObserver, type RunObserver } from "../../core/observer.js";
@@ -43,7 +43,7 @@ import { repeatViolation } from "../shrink/repeat-violation.js";
 import { planMeasurement, stretchWalks } from "../shrink/stretch-walks.js";
 import type { RerunProgress } from "../shrink/reruns.js";
 import { type Sharing, shareTrials } from "./share-trials.js";
-import { describeRunError } from "../../config/worker.js";
+import { describeRunError } from "../../harness/worker.js";
 
 export interface TestResult {
   readonly name: string;

@@ -10,8 +10,8 @@
 
 import { rmSync } from "node:fs";
 import { listMissed, describeMissed, LONG_MS } from "../../../checker/run/situations.js";
-import type { RunTestOptions } from "../../config/run-test-options.js";
-import { describeRunError } from "../../config/worker.js";
+import type { RunTestOptions } from "../../harness/run-test-options.js";
+import { describeRunError } from "../../harness/worker.js";
 import { type Learned, completeObserver } from "../../core/observer.js";
 import {
   dropRepeated,

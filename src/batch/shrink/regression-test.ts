@@ -11,7 +11,7 @@ import { toKebabCase } from "../../../checker/base/text.js";
 import { addParts, loadDatabase, readSuiteOutline } from "../../config/load.js";
 import { type LoadedTest, type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import { normalizeOptions, TEST_OPTIONS, WORKLOAD_PREFIX } from "../../config/options.js";
-import { planTest } from "../../config/plan.js";
+import { planTest } from "../../config/resolve-test.js";
 import { findSuiteFile, readConfigFile } from "../../config/read-file.js";
 import { implyTest } from "../../config/suite.js";
 import { splitTest } from "../../config/test.js";

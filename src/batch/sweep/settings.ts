@@ -12,7 +12,7 @@ import {
   TEST_OPTIONS,
   normalizeOptions,
 } from "../../config/options.js";
-import { planTest } from "../../config/plan.js";
+import { planTest } from "../../config/resolve-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import type { ParseResult } from "../../core/test-spec.js";
 import { type Options, type Given, readMeta, formatValue } from "../../option.js";

@@ -1,7 +1,7 @@
 /** Describes the databases that `--db` accepts. */
 
 import { listMissing } from "../../cluster/packages.js";
-import { listWorkloads } from "../../config/plan.js";
+import { listWorkloads } from "../../config/resolve-test.js";
 import type { KnownDatabase } from "../../database/known/built-in.js";
 import { type DatabaseDefinition, listOperations } from "../../database/definition.js";
 import { readVersion } from "../../cluster/installed-program.js";

@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type LoadedTest, withOptions } from "../../config/loaded-test.js";
-import { requirePlan } from "../../config/plan.js";
-import { runTest } from "../../config/run-test.js";
+import { requirePlan } from "../../config/resolve-test.js";
+import { runTest } from "../../harness/run-test.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import { MEASUREMENT } from "../../plan/scripts.js";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
-import type { RunTestOptions } from "../../../src/config/run-test-options.js";
+import type { RunTestOptions } from "../../../src/harness/run-test-options.js";
 import type { Trial } from "../../../src/core/trial.js";
 import type { RunResult } from "../../../src/run/result.js";
 import { SITUATION_IDS } from "../../../checker/run/situations.js";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Validity } from "../../../checker/verdict.js";
 import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
-import type { RunTestOptions } from "../../../src/config/run-test-options.js";
+import type { RunTestOptions } from "../../../src/harness/run-test-options.js";
 import type { RunResult } from "../../../src/run/result.js";
 import { describeSharing, NO_LEADER } from "./sharing.js";
 

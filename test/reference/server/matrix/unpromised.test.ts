@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { runTest } from "../../../../src/config/run-test.js";
+import { runTest } from "../../../../src/harness/run-test.js";
 import { toOptions } from "../../../../src/batch/sweep/settings.js";
 import {
   type MatrixFault,

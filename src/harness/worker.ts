@@ -15,11 +15,11 @@ import type { ScheduledTest } from "../core/test-spec.js";
 import type { Measured, Trial } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
-import type { PlannedTest, Origin } from "./loaded-test.js";
-import type { GivenOptions } from "./options.js";
-import { restoreTest } from "./plan.js";
+import type { PlannedTest, Origin } from "../config/loaded-test.js";
+import type { GivenOptions } from "../config/options.js";
+import { restoreTest } from "../config/resolve-test.js";
 import type { RunTestOptions } from "./run-test-options.js";
-import { loadOrigin } from "./suite.js";
+import { loadOrigin } from "../config/suite.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
 export type Controls = Pick<RunTestOptions, "signal" | "observer" | "pickTrial" | "giveWay">;

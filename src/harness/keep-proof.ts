@@ -3,7 +3,7 @@
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
 import type { RunResult } from "../run/result.js";
-import type { PlannedTest } from "./loaded-test.js";
+import type { PlannedTest } from "../config/loaded-test.js";
 import type { RunTestOptions } from "./run-test-options.js";
 import { describeRunError } from "./worker.js";
 

@@ -11,15 +11,15 @@ import { readOptions } from "../option.js";
 import type { CheckOptions } from "../check/judge-options.js";
 import type { RunResult, JudgedHistory } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
-import { loadTest } from "./load.js";
-import { type PlannedTest, withOptions } from "./loaded-test.js";
-import { HOST_OPTIONS, formatOptions } from "./options.js";
-import { planTest } from "./plan.js";
-import { needsUserCode } from "./recorded.js";
+import { loadTest } from "../config/load.js";
+import { type PlannedTest, withOptions } from "../config/loaded-test.js";
+import { HOST_OPTIONS, formatOptions } from "../config/options.js";
+import { planTest } from "../config/resolve-test.js";
+import { needsUserCode } from "../config/recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
-import { createPlan } from "./choose-plan.js";
+import { createPlan } from "../config/choose-plan.js";
 import type { RunTestOptions } from "./run-test-options.js";
-import type { Test } from "./test.js";
+import type { Test } from "../config/test.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
 
 /** For a simulated test, of which only the verdict is wanted. */
