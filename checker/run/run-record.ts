@@ -20,7 +20,7 @@ import { faultIntervals } from "./fault-times.js";
 
 /** The values of run events, by their `f`. */
 export type RunEventValues = {
-  readonly start: RunPlan;
+  readonly start: RunStarted;
   readonly baseline: Baseline;
   readonly exit: NodeExit;
   readonly logged: LoggedFailure;
@@ -261,8 +261,8 @@ const load = z.object({
 });
 
 /** What the history records when a run begins. */
-export type RunPlan = Parsed<typeof runPlan>;
-const runPlan = z.extend(dataCoverage, {
+export type RunStarted = Parsed<typeof runStarted>;
+const runStarted = z.extend(dataCoverage, {
   nodes: texts,
   /** The ids of planned faults that belong to no trial. */
   faults: z.optional(texts),
@@ -420,7 +420,7 @@ type Recorded<Value> = Value & { readonly index: number; readonly time: number }
 export type RecordedWait = Recorded<ReplicaWait> & { readonly from: number };
 
 /** Everything that a history says about the run that produced it. */
-export interface RunRecord extends RunPlan {
+export interface RunRecord extends RunStarted {
   /** The ids of the planned faults. */
   readonly faults: readonly string[];
   /** Null if the history records no baseline. */
@@ -468,7 +468,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const parseLast = <Value>(f: keyof RunEventValues, schema: z.ZodMiniType<Value>) =>
     schema.parse(fieldsOf(last(f)?.value));
 
-  const plan = parseLast("start", runPlan);
+  const plan = parseLast("start", runStarted);
   const omitted = parseLast("left-out", leftOut);
   const before = last("baseline") ? parseLast("baseline", baseline) : null;
   const files = all("files", fileFindings).at(-1);

@@ -22,7 +22,7 @@ import type { Verdict } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
 import { formatCount, formatList, formatNumber } from "../base/text.js";
 import { countEach, addTo } from "../base/lists.js";
-import { type RunPlan, fieldsOf, textOf } from "./run-record.js";
+import { type RunStarted, fieldsOf, textOf } from "./run-record.js";
 import { listKinds, wasRejected } from "./services.js";
 
 /** What a run of kvtest had planned. */
@@ -105,7 +105,7 @@ export const checkTested = (
 type Counts = Omit<TestedDetails, "faults" | "reasons" | "outcomes">;
 
 /** Which operations of a user's workload are reads, and which are writes. */
-type Declared = RunPlan["operations"];
+type Declared = RunStarted["operations"];
 
 /** What an operation contributes to a test: a read can show an error, and a write changes data. */
 interface Effects {

@@ -100,7 +100,7 @@ export async function loadRecordedTest(
   if (image !== undefined && !hasPrograms) {
     return refuse(`its programs were those of an image: add --db-image ${quoteArgument(image)}`);
   }
-  return repeatTest(loaded, recorded);
+  return restoreRecorded(loaded, recorded);
 }
 
 /**
@@ -122,7 +122,10 @@ async function loadFromSuite(
 }
 
 /** Plans the recorded test, with its settings, on the code of `loaded`. */
-export function repeatTest(loaded: LoadedTest, recorded: ScheduledTest): ParseResult<PlannedTest> {
+export function restoreRecorded(
+  loaded: LoadedTest,
+  recorded: ScheduledTest,
+): ParseResult<PlannedTest> {
   // Secrets were not recorded. Other values may end up in a command, so they must be plain words or
   // numbers, unless the user gave the same value.
   const settings = Object.entries(recorded.test.database.settings).filter(

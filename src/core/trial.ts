@@ -296,7 +296,7 @@ export interface TrialResult {
 export type Measured = Pick<Baseline, "leader" | "failover">;
 
 /** What a plan can ask its run. */
-export interface PlanRun extends Measured {
+export interface PlanFeedback extends Measured {
   /** Present if several clusters share the plan. */
   readonly pickTrial?: PickTrial;
 }
@@ -323,7 +323,7 @@ export interface Plan {
    * Yields each trial after receiving the result of the previous trial. Returns what the plan has
    * left out.
    */
-  trials(run: PlanRun): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
+  trials(run: PlanFeedback): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
 }
 
 /** Leaves out each trial whose outage another of these trials has too. */

@@ -24,7 +24,7 @@ import {
   estimateDuration,
   hasLoad,
   listFaults,
-  type PlanRun,
+  type PlanFeedback,
 } from "../core/trial.js";
 import {
   assumeLeader,
@@ -137,7 +137,7 @@ class PlanProgress {
   readonly #input: PlanInput;
   readonly #number = createNumbering();
   readonly #done: Trial[] = [];
-  #run: PlanRun;
+  #run: PlanFeedback;
   /** The plan, until another failover is measured. */
   #arranged: ReturnType<typeof arrangeTrials> | null = null;
   #elapsedMs = 0;
@@ -146,7 +146,7 @@ class PlanProgress {
   /** The kinds of faults that have taken effect. */
   readonly #effective = new Set<string>();
 
-  constructor(input: PlanInput, run: PlanRun) {
+  constructor(input: PlanInput, run: PlanFeedback) {
     this.#input = input;
     this.#run = run;
   }

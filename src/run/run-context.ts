@@ -5,7 +5,7 @@
  */
 
 import { errorMessage } from "../../checker/base/text.js";
-import type { Baseline, RunPlan, Failover } from "../../checker/run/run-record.js";
+import type { Baseline, RunStarted, Failover } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import { nameClient } from "../../nemesis/system.js";
@@ -30,7 +30,7 @@ import { RunTracker } from "./run-tracker.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { History } from "../../checker/history/operation.js";
 
-/** What the caller of `runPlan` provides. */
+/** What the caller of `runTrials` provides. */
 export interface RunInput extends RunnableTest, StartedDatabase {
   readonly plan: Plan;
   /** Present if several clusters share the trials of the plan. */
@@ -273,7 +273,7 @@ function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): numbe
 export const mustReachAims = ({ test: { nemesis }, pickTrial }: RunInput): boolean =>
   pickTrial === undefined && !nemesis.mayMissAims && !nemesis.random;
 
-function describeRun(run: ConnectedRun, rate: number | null): RunPlan {
+function describeRun(run: ConnectedRun, rate: number | null): RunStarted {
   const { test, cluster, clients, workload, data, serving } = run;
   const { concurrency, timeLimitMs, nemesis } = test;
   return {

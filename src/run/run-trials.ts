@@ -35,7 +35,7 @@ import { wait } from "../plan/cast.js";
  * Measures the baseline, runs the trials of the plan, and reads everything back. All events are
  * recorded in `input.history`.
  */
-export async function runPlan(input: RunInput, measure = measureBaseline): Promise<void> {
+export async function runTrials(input: RunInput, measure = measureBaseline): Promise<void> {
   const connected = prepareRun(input);
   const { signal, history, clients, threads } = connected;
   // The wait for each node adds a listener.
@@ -57,7 +57,7 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
     watchLeader(run, watching.signal);
 
     if (listSilentNodes(run.serving, run.baseline).length === 0) {
-      await runTrials(run);
+      await runEachTrial(run);
       if (!signal.aborted) await readBackAll(run);
     }
     history.record("end", { interrupted: input.signal.aborted });
@@ -73,7 +73,7 @@ export async function runPlan(input: RunInput, measure = measureBaseline): Promi
  * Runs one trial after the other, each with a read-back, until the plan has no more or the database
  * cannot go on.
  */
-async function runTrials(run: Run): Promise<void> {
+async function runEachTrial(run: Run): Promise<void> {
   const { plan, baseline, history, tracker, time, pickTrial } = run;
   const done: Trial[] = [];
   const trials = repeatMissed(run, plan.trials({ ...baseline, pickTrial }), done);

@@ -36,7 +36,7 @@ import { MessageCapture } from "./message-capture.js";
 import type { RunResult, JudgedHistory } from "./result.js";
 import type { RunInput } from "./run-context.js";
 import type { RunOptions } from "./run-options.js";
-import { runPlan } from "./run-trials.js";
+import { runTrials } from "./run-trials.js";
 import { checkDisk } from "./watches.js";
 import { ActivityRecorder, type RecordedActivity } from "../directory/activity.js";
 import { updateIndex } from "../directory/update-index.js";
@@ -294,7 +294,7 @@ async function record(
 
   recordingRuns++;
   try {
-    const running = runPlan({
+    const running = runTrials({
       ...runnable,
       ...recording,
       history,
@@ -402,7 +402,7 @@ export async function runInMemory(
     listener: (event) => events.push(event),
     time: cluster.time,
   });
-  const running = runPlan({
+  const running = runTrials({
     ...runnable,
     ...control,
     cluster,

@@ -15,7 +15,7 @@ import { expandVariables } from "../../src/cluster/container/variables.js";
 import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
 import { normalizeOptions } from "../../src/config/options.js";
 import { planTest } from "../../src/config/resolve-test.js";
-import { repeatTest } from "../../src/config/recorded.js";
+import { restoreRecorded } from "../../src/config/recorded.js";
 import { freshDir } from "../cli/kvtest.js";
 import { hideFolders } from "../wording.js";
 
@@ -280,7 +280,7 @@ describe("a setting", () => {
       const planned = plan({ start }, { set: ["BASH_ENV=script"] });
       if (!("test" in planned)) throw new Error(planned.problems.join());
       const loaded = { database, checkers: [], options: {}, origin: null };
-      return JSON.stringify(repeatTest(loaded, { test: planned.test, written: null }));
+      return JSON.stringify(restoreRecorded(loaded, { test: planned.test, written: null }));
     };
     expect(repeat({})).toMatchInlineSnapshot(
       `"{"ok":false,"problems":["its variable BASH_ENV is not in the definition: add it to \\"settings\\" there, or use the command in its report"]}"`,

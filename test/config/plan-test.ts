@@ -10,7 +10,7 @@ import {
   listFaults,
   estimateDuration,
   findNeeds,
-  type PlanRun,
+  type PlanFeedback,
   type Trial,
 } from "../../src/core/trial.js";
 import type { ParseResult } from "../../src/core/test-spec.js";
@@ -52,7 +52,7 @@ export const withFaults = (planned: PlannedTest, faults: readonly TimedFault[]):
  */
 export async function unfoldPlan(
   planned: PlannedTest,
-  cluster: Partial<PlanRun> & { readonly idle?: readonly string[] } = {},
+  cluster: Partial<PlanFeedback> & { readonly idle?: readonly string[] } = {},
 ) {
   const { leader = null, failover: measured = { ms: 1000, nodes: [] }, idle = [] } = cluster;
   let failover = findStatedFailover(planned.database);

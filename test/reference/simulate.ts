@@ -14,7 +14,7 @@ import {
   type SimulatedClusterOptions,
 } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
-import { runPlan } from "../../src/run/run-trials.js";
+import { runTrials } from "../../src/run/run-trials.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */
@@ -71,7 +71,7 @@ export async function simulateEvents(
   const clients = wrap(own, history, cluster.time, cluster);
   prepare?.(cluster, history);
   await cluster.drive(
-    runPlan(
+    runTrials(
       { ...runnable, plan: createPlan(runnable), cluster, clients, history, ...control },
       prepare && skipBaseline,
     ),

@@ -16,7 +16,7 @@ import { describeClients } from "../../src/reference/reference.js";
 import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
-import { runPlan } from "../../src/run/run-trials.js";
+import { runTrials } from "../../src/run/run-trials.js";
 import { planReference, withFaults } from "../config/plan-test.js";
 import { FAULTS, createNoOpSystem, nodes } from "../nemesis/no-op-system.js";
 import { storeOf } from "../reference/simulate.js";
@@ -61,7 +61,7 @@ async function runWith(
     observer: SILENT_OBSERVER,
   };
   await cluster.drive(
-    runPlan({
+    runTrials({
       ...planned,
       plan,
       cluster: testCluster,
