@@ -138,7 +138,7 @@ export function checkCompletion(
 
 /** Says what the trials were to bring about and did not. Empty if a pass needs nothing more. */
 function explainMissedAim({ requires, failover }: RunRecord, reached: Reached | null): string {
-  if (requires.includes("takeovers") && failover?.blocked !== undefined) return failover.blocked;
+  if (requires.includes("takeovers") && failover?.state === "blocked") return failover.blocked;
   return requires.includes("aims") ? describeMissed(listMissed(reached)).slice(0, -1) : "";
 }
 

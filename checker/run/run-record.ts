@@ -112,18 +112,44 @@ const failedService = z.extend(service, {
   key: maybe(z.string()),
 });
 
-/** Whether the other nodes serve every key while one node is away. */
-export type Failover = Parsed<typeof failover>;
-const failover = z.object({
-  /** How long it takes until the last key is served; null if keys stay blocked. */
-  ms: z.nullable(z.number()),
-  /** The nodes whose keys were taken over, if each node was taken away in turn. */
-  nodes: z.optional(texts),
-  /** What was seen, in words, if keys stayed blocked although the definition does not say so. */
-  blocked: maybe(z.string()),
-  /** Set if nobody has stated that keys stay blocked, but other settings leave no node to go on. */
-  isImplied: maybe(z.boolean()),
-});
+/**
+ * Whether the other nodes serve every key while one node is away. As long as that is neither stated
+ * nor measured, there is no such value.
+ */
+export type Failover = Parsed<typeof failoverStates>;
+const failoverStates = z.discriminatedUnion("state", [
+  z.object({
+    state: z.literal("known"),
+    /** How long it takes until the last key is served. */
+    ms: z.number(),
+    /** The nodes whose keys were taken over, if each node was taken away in turn. */
+    nodes: z.optional(texts),
+  }),
+  // The definition says that keys stay blocked.
+  z.object({
+    state: z.literal("never"),
+    /** Set if nobody has stated that, but other settings leave no node to go on. */
+    isImplied: maybe(z.boolean()),
+  }),
+  // Keys stayed blocked although the definition does not say so. `blocked` has what was seen.
+  z.object({ state: z.literal("blocked"), blocked: z.string() }),
+]);
+const failover = z.pipe(z.transform(addState), failoverStates);
+
+/** Histories of earlier versions have no `state`, and null for the time if keys stay blocked. */
+function addState(value: unknown): unknown {
+  if (!isObject(value) || "state" in value) return value;
+  if (value["ms"] !== null) return { ...value, state: "known" };
+  return { ...value, state: typeof value["blocked"] === "string" ? "blocked" : "never" };
+}
+
+/** Whether nothing says that the keys of an absent node stay blocked. */
+export const mayFailOver = (given: Failover | undefined): boolean =>
+  given === undefined || given.state === "known";
+
+/** The failover with its time, if the database is known to have one. */
+export const ifKnown = (given: Failover | undefined) =>
+  given?.state === "known" ? given : undefined;
 
 export type OutageStart = Parsed<typeof outageStart>;
 export const outageStart = z.object({

@@ -23,7 +23,7 @@ import {
   findTakeover,
   isPartlyServed,
 } from "./outages.js";
-import { readRunRecord } from "./run-record.js";
+import { readRunRecord, ifKnown, mayFailOver } from "./run-record.js";
 
 /** Leases and timers of several seconds expire within this time. */
 export const LONG_MS = 10_000;
@@ -45,7 +45,7 @@ const needsFailover: Obstacle = ({ record: { baseline, failover }, outages }) =>
   if (!baseline?.canProbeKeys) {
     return "kvtest cannot send writes of its own to single nodes; try --workload register";
   }
-  if (failover?.ms !== null || failover.blocked !== undefined || outages.some(hasFailedOver)) {
+  if (failover?.state !== "never" || outages.some(hasFailedOver)) {
     return false;
   }
   return failover.isImplied
@@ -54,7 +54,7 @@ const needsFailover: Obstacle = ({ record: { baseline, failover }, outages }) =>
 };
 
 const needsServedKeys: Obstacle = ({ record, outages }) =>
-  !outages.some(hasFailedOver) && (record.failover?.blocked ?? false);
+  !outages.some(hasFailedOver) && record.failover?.state === "blocked" && record.failover.blocked;
 
 const needsKeys: Obstacle = ({ record }) =>
   !record.hasRegisters && "a run had no registers; try --workload register";
@@ -72,7 +72,7 @@ const needsClientsBehindCut: Obstacle = (observed) => {
 };
 
 const needsWritesWithoutNode: Obstacle = ({ record, outages }) =>
-  record.failover?.ms === null &&
+  !mayFailOver(record.failover) &&
   outages.some(({ nodes }) => nodes.length === 1) &&
   outages.every(({ missed }) => missed.length === 0) &&
   "no write succeeded while a node was away; try a longer outage with --faults";
@@ -330,7 +330,7 @@ export function countSituations(history: History): Reached | null {
  * has looked for one, this returns the outages as if the nodes that served had taken over.
  */
 function assumeTakeovers(id: string, { record, outages }: ObservedRun): readonly ObservedOutage[] {
-  const isMeasured = record.failover?.nodes !== undefined || outages.some(hasFailedOver);
+  const isMeasured = ifKnown(record.failover)?.nodes !== undefined || outages.some(hasFailedOver);
   const aimed = record.trials.filter(({ aims }) => aims.includes(id));
   return outages
     .filter(({ from }) => isMeasured || aimed.some((trial) => trial.from < from && from < trial.to))

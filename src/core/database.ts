@@ -115,6 +115,8 @@ export interface ConfiguredDatabase {
    * valid run. Resolves with a warning if the keys stay, or null.
    */
   removeKeys?(prefix: string): Promise<string | null>;
+  /** Whether the files of the nodes are deleted after a run that found nothing. Default: no. */
+  readonly discardsData?: boolean;
 }
 
 export interface PreparedPrograms {
@@ -209,8 +211,11 @@ export function findStatedFailover({
   tolerance,
 }: Pick<ConfiguredDatabase, "support" | "tolerance">): Failover | undefined {
   const { fixedLeader, hasFailover = fixedLeader === undefined } = support;
-  if (!hasFailover && tolerance.failoverMs !== null) return { ms: null, isImplied: true };
-  return tolerance.failoverMs === undefined ? undefined : { ms: tolerance.failoverMs };
+  if (!hasFailover && tolerance.failoverMs !== null) return { state: "never", isImplied: true };
+  if (tolerance.failoverMs === null) return { state: "never" };
+  return tolerance.failoverMs === undefined
+    ? undefined
+    : { state: "known", ms: tolerance.failoverMs };
 }
 
 /** The part of `Tolerance` that a definition states as it is. */

@@ -78,52 +78,38 @@ export function describeTrial(names: readonly string[]) {
   );
 }
 
-export type Action =
-  | Injection
-  /**
-   * Reverts the fault with this name, or "all" faults. After `limitMs` the next action follows,
-   * even if a node is still starting.
-   */
-  | { readonly revert: string; readonly limitMs?: number }
-  | Sending
-  | Repetition
-  | Passing
-  | Wait
-  /** Replaces the load. A trial begins with `{}`, which is the load of the test. */
-  | { readonly load: Load };
+/** One step of a trial. `run/run-trial.ts` has one case for each kind. */
+export type Action = Described<typeof describeAction>;
 
-function describeAction(names: readonly string[]) {
-  const byVerb = {
-    inject: describeInjection(names),
-    revert: z.strictObject({ revert: faultName, limitMs: milliseconds.exactOptional() }),
-    send: describeSending(names),
-    repeat: describeRepetition(names),
-    pass: passing,
-    until: wait,
-    load: z.strictObject({ load: describeLoad(names) }),
-  };
+export type ActionOf<Kind extends Action["kind"]> = Extract<Action, { kind: Kind }>;
 
-  // A union would not say which field of an action is wrong.
-  return z.custom<Action>().superRefine((action, context) => {
-    const [, schema] = Object.entries(byVerb).find(([verb]) => verb in Object(action)) ?? [];
-    if (schema === undefined) context.addIssue(`expected one of ${Object.keys(byVerb).join(", ")}`);
-    for (const issue of schema?.safeParse(action).error?.issues ?? []) {
-      context.addIssue({ ...issue });
-    }
-  });
-}
+const describeAction = (names: readonly string[]) =>
+  z.discriminatedUnion(
+    "kind",
+    [
+      describeInjection(names),
+      reversion,
+      describeSending(names),
+      describeRepetition(names),
+      passing,
+      // Replaces the load. A trial begins with `{}`, which is the load of the test.
+      z.strictObject({ kind: z.literal("load"), load: describeLoad(names) }),
+      z.strictObject({ kind: z.literal("sleep"), ms: milliseconds }),
+      ...waits,
+    ],
+    "a kind of action, such as inject, revert or sleep",
+  );
 
 /**
  * Injects a fault. The next action follows when the fault is in effect. With `forMs`, it follows at
  * once, and the fault ends by itself.
  */
-export type Injection = Described<typeof describeInjection>;
-
 const describeInjection = (names: readonly string[]) =>
   z.strictObject({
-    inject: describeFault(names),
+    kind: z.literal("inject"),
+    fault: describeFault(names),
     /** The name by which `revert` and the history know the fault. */
-    as: faultName,
+    id: faultName,
     /** After this time the next action follows, even if the fault is not in effect yet. */
     limitMs: milliseconds.exactOptional(),
     // These fields mean the same as in `TimedFault`.
@@ -132,17 +118,26 @@ const describeInjection = (names: readonly string[]) =>
     withinMs: milliseconds.exactOptional(),
   });
 
+/**
+ * Reverts the fault with this id, or "all" faults. After `limitMs` the next action follows, even if
+ * a node is still starting.
+ */
+const reversion = z.strictObject({
+  kind: z.literal("revert"),
+  id: faultName,
+  limitMs: milliseconds.exactOptional(),
+});
+
 const positiveCount = z.int("a count").min(1, "a count").max(1000, "at most 1000");
 
 const describeNodes = (names: readonly string[]) =>
   z.array(oneOf(names), "a list of nodes").min(1, "a list of nodes").readonly();
 
 /** Sends `count` requests of the workload, to the nodes in turn. */
-export type Sending = Described<typeof describeSending>;
-
 const describeSending = (names: readonly string[]) =>
   z.strictObject({
-    send: oneOf(REQUEST_KINDS),
+    kind: z.literal("send"),
+    request: oneOf(REQUEST_KINDS),
     to: describeNodes(names),
     count: positiveCount,
     /** The longest wait for their answers, which may still come later. Default: none. */
@@ -150,51 +145,56 @@ const describeSending = (names: readonly string[]) =>
   });
 
 /** Sends a request to one node after the other, until a node that is not away has served one. */
-export type Repetition = Described<typeof describeRepetition>;
-
 const describeRepetition = (names: readonly string[]) =>
-  z.strictObject({ repeat: oneOf(REQUEST_KINDS), to: describeNodes(names), limitMs: milliseconds });
+  z.strictObject({
+    kind: z.literal("repeat"),
+    request: oneOf(REQUEST_KINDS),
+    to: describeNodes(names),
+    limitMs: milliseconds,
+  });
 
 /**
  * Waits until so many messages have passed between the nodes. All further ones are held, so that
- * the next faults fall between two messages. The next `until`, `repeat` or `pass` releases them.
+ * the next faults fall between two messages. The next wait, `repeat` or `pass` releases them.
  */
-export type Passing = Readonly<z.output<typeof passing>>;
-
 const passing = z.strictObject({
-  pass: positiveCount,
+  kind: z.literal("pass"),
+  count: positiveCount,
   /** As in `MessageLimit`. */
   silenceMs: milliseconds.exactOptional(),
   limitMs: milliseconds,
 });
 
-/**
- * What a trial can wait for.
- * - time: nothing but the limit.
- * - asked: if keys were taken over, the clients have sent `count` more requests to both sides.
- * - writes: the nodes that are not away have acknowledged `count` more writes.
- * - takeover: those nodes have served every probe key.
- * - recovery: every probe key is served, and the roles have their nodes. The trial ends here if
- *   that does not happen, or if keys stayed blocked earlier in the trial.
- */
-const CONDITIONS = ["time", "asked", "writes", "takeover", "recovery"] as const;
+const waitFields = {
+  /** The longest wait. Default: as long as the database may take to recover. */
+  limitMs: milliseconds.exactOptional(),
+};
+const count = z.int("a count").nonnegative("a count");
 
-const wait = z
-  .strictObject({
-    until: oneOf(CONDITIONS),
-    /** Default: 1. */
-    count: z.int("a count").nonnegative("a count").exactOptional(),
-    /** The longest wait. Default: as long as the database may take to recover. */
-    limitMs: milliseconds.exactOptional(),
+/** What a trial can wait for. */
+const waits = [
+  // If keys were taken over, the clients have sent `count` more requests to both sides.
+  z.strictObject({ kind: z.literal("await-requests"), count, ...waitFields }),
+  // The nodes that are not away have acknowledged `count` more writes.
+  z.strictObject({ kind: z.literal("await-writes"), count, ...waitFields }),
+  // Those nodes have served every probe key.
+  z.strictObject({
+    kind: z.literal("await-takeover"),
+    ...waitFields,
     /**
-     * How long a wait for a takeover lasts at least if every key is served and no takeover is seen.
-     * The absent node itself may have answered, behind a redirect that the client does not report.
+     * How long the wait lasts at least if every key is served and no takeover is seen. The absent
+     * node itself may have answered, behind a redirect that the client does not report.
      */
     holdMs: milliseconds.exactOptional(),
-  })
-  .refine(({ until, limitMs }) => until !== "time" || limitMs !== undefined, "needs limitMs");
+  }),
+  // Every probe key is served, and the roles have their nodes. The trial ends here if that does not
+  // happen, or if keys stayed blocked earlier in the trial.
+  z.strictObject({ kind: z.literal("await-recovery"), ...waitFields }),
+] as const;
 
-export type Wait = Readonly<z.output<typeof wait>>;
+/** Whether the action only lets time pass, while the clients go on as they are. */
+export const isWait = ({ kind }: Action): boolean =>
+  kind === "sleep" || waits.some(({ shape }) => shape.kind.value === kind);
 
 /** How the load differs from that of the test. */
 export type Load = Described<typeof describeLoad>;
@@ -243,38 +243,47 @@ export const listFaults = (
   trials: readonly Trial[],
 ): readonly Pick<TimedFault, "id" | "fault" | "after">[] =>
   trials
-    .flatMap(({ actions }) => actions.filter((action) => "inject" in action))
-    .map(({ as: id, inject: fault, after }) => ({ id, fault, after }));
+    .flatMap(({ actions }) => actions.filter((action) => action.kind === "inject"))
+    .map(({ id, fault, after }) => ({ id, fault, after }));
 
 /** A cluster has the previous version only until its first such trial. */
 export const hasUpgrades = (trial: Trial): boolean =>
   listFaults([trial]).some(({ fault }) => fault.f === "upgrade");
 
-export const listWaits = ({ actions }: Trial): readonly Wait[] =>
-  actions.filter((action) => "until" in action);
+export const hasAction = ({ actions }: Trial, kind: Action["kind"]): boolean =>
+  actions.some((action) => action.kind === kind);
 
 /** Whether the trial has this load at some time. */
 export const hasLoad = ({ actions }: Trial, requests: Load["requests"]): boolean =>
-  actions.some((action) => "load" in action && action.load.requests === requests);
+  actions.some((action) => action.kind === "load" && action.load.requests === requests);
 
-/** What a wait usually takes, for each of its `count`. */
-const USUAL_MS = {
-  time: Infinity,
-  asked: 2,
-  writes: 5,
-  takeover: 1500,
-  recovery: 500,
-};
+/** What a request, a write, a takeover and a recovery usually take. */
+const USUAL_MS = { request: 2, write: 5, takeover: 1500, recovery: 500 };
 
 /** Most steps of a walk hit no leader, so they take only about this share of their limits. */
 const USUAL_SHARE = 0.2;
 
 function estimateAction(action: Action): number {
-  if ("repeat" in action || "pass" in action) return Math.ceil(USUAL_SHARE * action.limitMs);
-  if (!("until" in action)) return 0;
-
-  const { until, count = 1, limitMs = Infinity } = action;
-  return Math.min(limitMs, count * USUAL_MS[until]);
+  switch (action.kind) {
+    case "inject":
+    case "revert":
+    case "send":
+    case "load":
+      return 0;
+    case "repeat":
+    case "pass":
+      return Math.ceil(USUAL_SHARE * action.limitMs);
+    case "sleep":
+      return action.ms;
+    case "await-requests":
+      return Math.min(action.limitMs ?? Infinity, action.count * USUAL_MS.request);
+    case "await-writes":
+      return Math.min(action.limitMs ?? Infinity, action.count * USUAL_MS.write);
+    case "await-takeover":
+      return Math.min(action.limitMs ?? Infinity, USUAL_MS.takeover);
+    case "await-recovery":
+      return Math.min(action.limitMs ?? Infinity, USUAL_MS.recovery);
+  }
 }
 
 /** The time that the waits of these trials usually take, in ms. */
@@ -301,8 +310,10 @@ export interface PlanFeedback extends Measured {
   readonly pickTrial?: PickTrial;
 }
 
-/** Standard and written plans both have this type. */
+/** Says which trials a run has. */
 export interface Plan {
+  /** Whether the trials are the scripts and walks of kvtest, drawn during the run, or written down. */
+  readonly kind: "standard" | "random" | "written";
   /**
    * The trials that are expected before the run. The run may still change them, and there are
    * none if they are drawn at random.
@@ -374,7 +385,7 @@ export function findNeeds(trials: readonly Trial[], more = NO_NEEDS): FaultNeeds
     clients: faults.flatMap(listClients),
     distributions,
     slowsClients: links.some(({ from, to }) => from === CLIENTS || to === CLIENTS),
-    isRelayed: trials.some(({ isWalk, actions }) => isWalk ?? actions.some((one) => "pass" in one)),
+    isRelayed: trials.some((trial) => trial.isWalk ?? hasAction(trial, "pass")),
   });
 }
 

@@ -178,6 +178,7 @@ function configure(
     },
     listFiles,
     removeKeys: (prefix) => removeOwnKeys(written, prefix),
+    discardsData: true,
     canReconnect: attach === undefined && placed.network !== "hosts",
     canShareProcess: isBuiltIn || !runsCodeBesideNodes([written, listActionSteps(written)]),
     async start(context) {

@@ -16,14 +16,52 @@ export function parseTrials(
 
   const ofRoles = describeTrial(listRoles(nodes.length));
   const ofNodes = describeTrial(nodes);
-  const read = list.map((item: unknown, i) =>
-    validate<Trial>(isObject(item) && "hasRoles" in item ? ofRoles : ofNodes, item, ["trials", i]),
-  );
+  const read = list
+    .map(upgradeTrial)
+    .map((item, i) =>
+      validate<Trial>(isObject(item) && "hasRoles" in item ? ofRoles : ofNodes, item, [
+        "trials",
+        i,
+      ]),
+    );
 
   const problems = read.flatMap((trial) => trial.problems.map((problem) => problem.text));
   return problems.length > 0
     ? { ok: false, problems }
     : { ok: true, value: read.map(({ value }) => value!) };
+}
+
+/** Earlier versions named an action by a field with its main value, which is now in this field. */
+const FIELD_OF_VERB = {
+  inject: "fault",
+  revert: "id",
+  send: "request",
+  repeat: "request",
+  pass: "count",
+  load: "load",
+};
+
+/** Keeps the runs and the regression tests of earlier versions readable. */
+function upgradeTrial(trial: unknown): unknown {
+  if (!isObject(trial) || !Array.isArray(trial["actions"])) return trial;
+  return { ...trial, actions: trial["actions"].map(upgradeAction) };
+}
+
+function upgradeAction(action: unknown): unknown {
+  if (!isObject(action) || "kind" in action) return action;
+
+  const { until, as: id, ...fields } = action;
+  if (until === "time") return { kind: "sleep", ms: fields["limitMs"] };
+  if (until === "asked") return { kind: "await-requests", count: 1, ...fields };
+  if (until === "writes") return { kind: "await-writes", count: 1, ...fields };
+  if (typeof until === "string") return { kind: `await-${until}`, ...fields };
+
+  for (const [kind, field] of Object.entries(FIELD_OF_VERB)) {
+    const { [kind]: value, ...rest } = fields;
+    if (value !== undefined)
+      return { kind, [field]: value, ...(id !== undefined && { id }), ...rest };
+  }
+  return action;
 }
 
 /** Validates the content of `config.json`. Each problem names its field. */

@@ -4,7 +4,7 @@
  * The cast of a cluster is its nodes in their roles, together with the times that suit it.
  */
 
-import type { Failover } from "../../checker/run/run-record.js";
+import { type Failover, mayFailOver, ifKnown } from "../../checker/run/run-record.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { type Grudge, isolate } from "../../nemesis/schedule/grudge.js";
 import {
@@ -14,7 +14,7 @@ import {
   type ConfiguredDatabase,
 } from "../core/database.js";
 import type { TestSpec } from "../core/test-spec.js";
-import { listRoles, type Measured, type Action, type Injection, type Wait } from "../core/trial.js";
+import { listRoles, type Measured, type Action, type ActionOf } from "../core/trial.js";
 
 /** What a plan is made from. */
 export interface PlanInput {
@@ -91,14 +91,14 @@ export function createCast({ test, database }: PlanInput, measured: Measured): C
   const leasesMs = HOLD_LEASES * (test.nemesis.leaseMs ?? 0);
   const usualMs = Math.max(
     HOLD_MIN_MS,
-    HOLD_FAILOVERS * (failover?.ms ?? tolerance.failoverMs ?? guessedMs),
+    HOLD_FAILOVERS * (ifKnown(failover)?.ms ?? tolerance.failoverMs ?? guessedMs),
     2 * (support.delayMs ?? 0),
     leasesMs,
   );
 
   const hasRoles = measured.leader !== null && test.nodes.length > 1;
   // Nodes without roles are alike, so the first two and the last stand for all.
-  const named = [...new Set([...(failover?.nodes ?? []), ...test.nodes])]
+  const named = [...new Set([...(ifKnown(failover)?.nodes ?? []), ...test.nodes])]
     .filter((_, i) => i < 2 || i === test.nodes.length - 1)
     .map((node) => ({ node, name: node }));
   const leader = { node: "leader", name: "leader" };
@@ -131,11 +131,11 @@ export const assumeLeader = ({ database }: PlanInput, measured: Measured): Measu
   database.support.faults.hasLeader ? { ...measured, leader: "leader" } : measured;
 
 export const hasElections = ({ hasRoles, failover }: Cast): boolean =>
-  hasRoles && failover?.ms !== null;
+  hasRoles && mayFailOver(failover);
 
 /** Whether keys are expected to depend on this node, and others to take them over. */
 export const isReplaceable = ({ failover }: Cast, node: string): boolean =>
-  failover?.ms !== null && (node === "leader" || failover?.nodes?.includes(node) === true);
+  mayFailOver(failover) && (node === "leader" || ifKnown(failover)?.nodes?.includes(node) === true);
 
 export const listOthers = ({ nodes }: Cast, node: string): readonly string[] =>
   nodes.filter((peer) => peer !== node);
@@ -187,28 +187,35 @@ export const delayPastTimeouts = ({ holdMs }: Cast, from: string, to: string): F
 export const IMPATIENT_MS = 50;
 
 /** Until `createNumbering` gives it an id, a fault is its own name. */
-export const inject = (fault: Fault): Injection => ({ inject: fault, as: JSON.stringify(fault) });
+export const inject = (fault: Fault): ActionOf<"inject"> => ({
+  kind: "inject",
+  fault: fault,
+  id: JSON.stringify(fault),
+});
 
 /**
  * Injects a fault directly after a write, because a write that was acknowledged too early is lost
  * only if the fault comes at once. There may be no write, so the wait for it is limited.
  */
-export const injectAfterWrite = (fault: Fault): Injection => ({
+export const injectAfterWrite = (fault: Fault): ActionOf<"inject"> => ({
   ...inject(fault),
   after: "write",
   withinMs: HOLD_MIN_MS,
 });
 
-export const revert = (fault: Fault): Action => ({ revert: inject(fault).as });
+export const revert = (fault: Fault): ActionOf<"revert"> => ({
+  kind: "revert",
+  id: inject(fault).id,
+});
 
-export const REVERT_ALL: Action = { revert: "all" };
+export const REVERT_ALL: Action = { kind: "revert", id: "all" };
 
-export const USUAL_LOAD: Action = { load: {} };
+export const USUAL_LOAD: Action = { kind: "load", load: {} };
 
-export const wait = (ms: number): Wait => ({ until: "time", limitMs: Math.ceil(ms) });
+export const wait = (ms: number): Action => ({ kind: "sleep", ms: Math.ceil(ms) });
 
-export const awaitWrites = (count: number, limitMs?: number): Wait => ({
-  until: "writes",
+export const awaitWrites = (count: number, limitMs?: number): Action => ({
+  kind: "await-writes",
   count,
   limitMs,
 });
@@ -217,7 +224,7 @@ export const awaitWrites = (count: number, limitMs?: number): Wait => ({
 const REQUESTS_PER_NODE = 16;
 
 /** Waits until the other nodes serve every key and, at any rate, both sides have been asked. */
-export const awaitTakeover = ({ nodes, limitMs }: Cast, holdMs?: number): readonly Wait[] => [
-  { until: "takeover", limitMs, ...(holdMs !== undefined && { holdMs }) },
-  { until: "asked", count: REQUESTS_PER_NODE * nodes.length, limitMs },
+export const awaitTakeover = ({ nodes, limitMs }: Cast, holdMs?: number): readonly Action[] => [
+  { kind: "await-takeover", limitMs, ...(holdMs !== undefined && { holdMs }) },
+  { kind: "await-requests", count: REQUESTS_PER_NODE * nodes.length, limitMs },
 ];

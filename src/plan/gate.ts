@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { LONG_MS } from "../../checker/run/situations.js";
-import { type Action, hasLoad, listFaults, type Trial } from "../core/trial.js";
+import { type Action, hasLoad, listFaults, type Trial, type ActionOf } from "../core/trial.js";
 import { USUAL_LOAD, wait } from "./cast.js";
 
 /** The clients rest in a long partition, except for this time at its beginning and at its end. */
@@ -23,24 +23,16 @@ export function saveRequests(trial: Trial, { hasLeases }: { readonly hasLeases: 
 
   const mayRest = !hasLeases && listFaults([trial]).every(({ fault }) => fault.f === "partition");
 
-  const lightLoad: Action = { load: hasLeases ? {} : { requests: "few" } };
+  const lightLoad: Action = { kind: "load", load: hasLeases ? {} : { requests: "few" } };
 
   const replace = (action: Action): readonly Action[] => {
     if (isUsualLoad(action)) return [lightLoad];
-    if (!("until" in action)) return [action];
-
-    const { until, count = 1, limitMs = 0 } = action;
-    if (until === "writes" && hasLoad(trial, "fill")) {
-      return [{ ...action, count: Math.ceil(count / 2) }];
-    }
-    if (until === "writes" && limitMs > 0 && trial.aims?.includes("far-behind")) {
-      return [{ ...action, limitMs: SLOWDOWN * limitMs }];
-    }
-    if (until !== "time" || limitMs < LONG_MS || !mayRest) return [action];
+    if (action.kind === "await-writes") return [adjustWrites(action, trial)];
+    if (action.kind !== "sleep" || action.ms < LONG_MS || !mayRest) return [action];
     return [
       wait(AROUND_REST_MS),
-      { load: { requests: "none" } },
-      wait(limitMs - 2 * AROUND_REST_MS),
+      { kind: "load", load: { requests: "none" } },
+      wait(action.ms - 2 * AROUND_REST_MS),
       lightLoad,
       wait(AROUND_REST_MS),
     ];
@@ -49,10 +41,18 @@ export function saveRequests(trial: Trial, { hasLeases }: { readonly hasLeases: 
   return { ...trial, actions: [lightLoad, ...trial.actions.flatMap(replace)] };
 }
 
+function adjustWrites(action: ActionOf<"await-writes">, trial: Trial): Action {
+  const { count, limitMs } = action;
+  if (hasLoad(trial, "fill")) return { ...action, count: Math.ceil(count / 2) };
+
+  const needsMoreTime = limitMs !== undefined && trial.aims?.includes("far-behind");
+  return needsMoreTime ? { ...action, limitMs: SLOWDOWN * limitMs } : action;
+}
+
 /** Whether a script mostly waits, so that it can run beside walks. */
 export const isQuiet = ({ actions }: Trial): boolean =>
   actions.every(
-    (action) => !("load" in action) || isUsualLoad(action) || action.load.requests === "none",
+    (action) => action.kind !== "load" || isUsualLoad(action) || action.load.requests === "none",
   );
 
 const isUsualLoad = (action: Action): boolean => isDeepStrictEqual(action, USUAL_LOAD);

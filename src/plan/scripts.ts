@@ -83,7 +83,10 @@ const pause = (node: string): Fault => ({ f: "pause", who: [node] });
 const hold = (fault: Fault, ms: number): readonly Action[] => [inject(fault), wait(ms)];
 
 /** The beginning of a trial for defects that need a write at the right moment. */
-const BUSY: readonly Action[] = [{ load: { requests: "max" } }, awaitWrites(BUSY_WRITES)];
+const BUSY: readonly Action[] = [
+  { kind: "load", load: { requests: "max" } },
+  awaitWrites(BUSY_WRITES),
+];
 
 /** Marks trials whose outages also occur in the trials of another family. */
 const repeatedIn = (family: string | undefined, trials: readonly Trial[]): readonly Trial[] =>
@@ -128,7 +131,9 @@ const takeEachAway = (
   forEach(cast.subjects, title, (node) => [takeAway(node)]).map((trial): Trial => {
     const isLeader = trial.subject === "leader";
     if (!isReplaceable(cast, trial.subject!)) {
-      const check: Action[] = isLeader ? [{ until: "takeover", limitMs: CHECK_BLOCKED_MS }] : [];
+      const check: Action[] = isLeader
+        ? [{ kind: "await-takeover", limitMs: CHECK_BLOCKED_MS }]
+        : [];
       return { ...trial, actions: [...trial.actions, wait(cast.holdMs), ...check] };
     }
 
@@ -138,7 +143,7 @@ const takeEachAway = (
       aims: isLeader ? ["all-served", "failover", ...aims] : ["all-served"],
       actions: [
         awaitWrites(WRITES_BEFORE_ELECTION),
-        { until: "recovery" },
+        { kind: "await-recovery" },
         ...trial.actions,
         ...awaitTakeover(cast, cast.holdMs),
         wait(cast.deposedMs),
@@ -198,14 +203,14 @@ export function writeLargeValues(cast: Cast, kinds: readonly string[]): Trial {
   const { nodes, holdMs, limitMs, hasRoles, againstKillingAll } = cast;
   const absent = nodes.at(-1)!;
   const to = nodes.length > 1 ? listOthers(cast, absent) : nodes;
-  const awaitWrite: Action = { repeat: "write", to, limitMs };
+  const awaitWrite: Action = { kind: "repeat", request: "write", to, limitMs };
   const requests: readonly Action[] = [
-    { send: "write-large", to, count: 4, limitMs: holdMs },
-    { send: "read", to: nodes, count: RECENT_KEYS, limitMs: holdMs },
-    { send: "write", to, count: 4, limitMs: holdMs },
+    { kind: "send", request: "write-large", to, count: 4, limitMs: holdMs },
+    { kind: "send", request: "read", to: nodes, count: RECENT_KEYS, limitMs: holdMs },
+    { kind: "send", request: "write", to, count: 4, limitMs: holdMs },
   ];
 
-  const actions: Action[] = [{ load: { requests: "none" } }, ...requests];
+  const actions: Action[] = [{ kind: "load", load: { requests: "none" } }, ...requests];
   if (kinds.includes("partition") && nodes.length > 1) {
     actions.push(
       inject(cutOff(cast, absent)),
@@ -259,7 +264,12 @@ export function measureFailover(
     const fault = wanted?.f === "partition" && mustSilence ? pause(node) : wanted;
     return fault === undefined
       ? []
-      : [{ until: "recovery" }, inject(fault), ...awaitTakeover({ ...cast, limitMs }), REVERT_ALL];
+      : [
+          { kind: "await-recovery" },
+          inject(fault),
+          ...awaitTakeover({ ...cast, limitMs }),
+          REVERT_ALL,
+        ];
   });
   if (actions.length === 0 || nodes.length < 2) return null;
 
@@ -331,7 +341,11 @@ export const SCRIPTS: Scripts = {
     const impatient: Trial = {
       name: "no quorum for impatient clients",
       aims: majorityLost.aims,
-      actions: [{ load: { timeout: { ms: IMPATIENT_MS } } }, wait(IMPATIENT_MS), ...loseMajority],
+      actions: [
+        { kind: "load", load: { timeout: { ms: IMPATIENT_MS } } },
+        wait(IMPATIENT_MS),
+        ...loseMajority,
+      ],
     };
 
     // Slow links stretch the transfer of the snapshot. The node gets further each time.
@@ -365,7 +379,7 @@ export const SCRIPTS: Scripts = {
     // the election. The clients stay quiet during the election.
     const quiet = forEach(listElected(cast), "NODE lost after a quiet time", (leader) => [
       ...hold(pause("follower"), cast.deposedMs),
-      { load: { requests: "none" } },
+      { kind: "load", load: { requests: "none" } },
       wait(QUIET_MS),
       ...hold(cutOff(cast, leader), LATENCY_MS.lagging),
       revert(pause("follower")),
@@ -400,7 +414,7 @@ export const SCRIPTS: Scripts = {
       // nodes see what these writes did. Walks send too few requests for that. The fault lasts as
       // long as its latency, so that the requests have timed out before it ends.
       ...forEach(listElected(cast), "late replies from NODE to one other", (leader) => [
-        { load: { timeout: { ms: IMPATIENT_MS, at: "follower" } } },
+        { kind: "load", load: { timeout: { ms: IMPATIENT_MS, at: "follower" } } },
         ...hold(delayPastTimeouts(cast, leader, "follower"), 2 * holdMs),
       ]),
     ];
@@ -430,7 +444,7 @@ export function actOnEachNode(
     wait(cast.deposedMs),
     ...(cutsOff ? isolateBriefly(node) : []),
     REVERT_ALL,
-    { until: "recovery" },
+    { kind: "await-recovery" },
   ]);
   const trial = { name, actions: [awaitWrites(WRITES_BEFORE_ELECTION), ...turns] };
   return mayKill && !cast.againstKillingAll ? addRestart(trial, nodes) : trial;
@@ -479,13 +493,13 @@ export function upgradeEachNode(
   const change = (node: string, to: Version): readonly Action[] => [
     inject({ f: "upgrade", who: [node], to }),
     REVERT_ALL,
-    { until: "recovery" },
+    { kind: "await-recovery" },
     wait(deposedMs),
   ];
   const trial: Trial = {
     name: ROLLING_UPGRADE,
     actions: [
-      { load: { requests: "fill" } },
+      { kind: "load", load: { requests: "fill" } },
       awaitWrites(writesUntilSnapshot, Math.max(limitMs, SLOW_WRITE_MS * writesUntilSnapshot)),
       USUAL_LOAD,
       ...(mayGoBack ? [...change(nodes[0]!, "new"), ...change(nodes[0]!, "previous")] : []),
@@ -519,16 +533,16 @@ export function listHalfDoneWrites(cast: Cast): readonly Trial[] {
     name: HALF_DONE_WRITES,
     hasRoles: hasRoles || undefined,
     actions: [
-      { load: { requests: "none" } },
+      { kind: "load", load: { requests: "none" } },
       inject(loss),
-      { send: "write", to: [node], ...requests },
+      { kind: "send", request: "write", to: [node], ...requests },
       inject({ f: "delay", links: listLinks([node], others), latencyMs }),
       revert(loss),
       wait(holdMs),
-      { send: "read", to: [node], ...requests },
-      { send: "read", to: others, ...requests },
+      { kind: "send", request: "read", to: [node], ...requests },
+      { kind: "send", request: "read", to: others, ...requests },
       // If reads are local, only a write gives the slow links something to delay.
-      { send: "write", to: nodes, ...requests },
+      { kind: "send", request: "write", to: nodes, ...requests },
     ],
   }));
 }

@@ -63,7 +63,7 @@ import { drawWalk, listWalkKinds, WALKS } from "./walk.js";
 import { createNumbering } from "./written-plan.js";
 import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
 import { majorityOf } from "../../checker/base/quorum.js";
-import { WALK } from "../../checker/run/run-record.js";
+import { WALK, ifKnown, mayFailOver } from "../../checker/run/run-record.js";
 import { nameFault } from "../../nemesis/fault.js";
 
 /** The calm time around the faults of a trial. About half of it comes before them. */
@@ -73,7 +73,7 @@ const CALM_WRITES = 500;
 const CALM_MS = 3500;
 const CALM: Trial = {
   name: NO_FAULT,
-  actions: [{ load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)],
+  actions: [{ kind: "load", load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)],
 };
 /**
  * The writes that fill the database before its last restart. They are enough for most stores to
@@ -100,6 +100,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   if (test.nemesis.random) {
     const isRelayed = listWalkKinds(input).length > 0;
     return {
+      kind: "random",
       known: [],
       needs: findNeeds([], { ...findDrawnNeeds(input, kinds), isRelayed }),
       trials: (run) => new PlanProgress(input, run).drawTrials(),
@@ -116,6 +117,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   // The baseline decides which faults are drawn, unless there are only scripts.
   const hasDrawnFaults = names === undefined || trials.some(({ isWalk }) => isWalk);
   return {
+    kind: "standard",
     known: known.map(createNumbering()),
     needs: findNeeds(trials, hasDrawnFaults ? findDrawnNeeds(input, kinds) : undefined),
     arrange: (measured) => arrangeTrials(input, measured),
@@ -279,7 +281,7 @@ class PlanProgress {
     // The leader is only a hint. If no key depended on it, each node is taken away in turn.
     this.#hasFoundOwner ||= outages.some(hasFailedOver);
     const wasServed = outages.some(({ keys }) => findFailoverMs(keys) !== null);
-    if (this.#hasFoundOwner || !wasServed || !trial.hasRoles || failover?.ms === null) return;
+    if (this.#hasFoundOwner || !wasServed || !trial.hasRoles || !mayFailOver(failover)) return;
 
     this.#hasFoundOwner = true;
     const cast = createCast(this.#input, { leader: null });
@@ -353,7 +355,8 @@ function addMeasurement(
   trials: readonly Trial[],
 ): readonly Trial[] {
   const { failover, hasRoles } = cast;
-  const isKnown = failover?.ms === null || (hasRoles ? failover : failover?.nodes) !== undefined;
+  const isKnown =
+    !mayFailOver(failover) || (hasRoles ? failover : ifKnown(failover)?.nodes) !== undefined;
   const isNeeded = trials.some(({ isWalk, aims }) => isWalk ?? aims?.includes("all-served"));
   const others = trials.filter(({ measuresFailover }) => !measuresFailover);
   if (isKnown || !isNeeded) return others;
@@ -462,7 +465,11 @@ function findDataLoss({ nodes, againstKillingAll }: Cast, trial: Trial): string 
 /** Every trial that this cluster can have, as `--trials all` runs them. */
 function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
   const { nemesis, nodes } = input.test;
-  const fill: Action[] = [{ load: { requests: "fill" } }, awaitWrites(MANY_WRITES), USUAL_LOAD];
+  const fill: Action[] = [
+    { kind: "load", load: { requests: "fill" } },
+    awaitWrites(MANY_WRITES),
+    USUAL_LOAD,
+  ];
   const restart = killAll("restart after many writes", nodes, fill);
 
   // Walks and the measurement choose their faults themselves, whatever the settings of a kind are.
@@ -472,7 +479,7 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
 
   const measurement = measureFailover({ ...cast, canPause: false }, nemesis.faults);
   const unmeasured =
-    measurement && cast.failover?.ms !== null
+    measurement && mayFailOver(cast.failover)
       ? [
           {
             ...measurement,

@@ -11,7 +11,7 @@
 import * as fc from "fast-check";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { deriveSeed } from "../../checker/base/random.js";
-import { WALK } from "../../checker/run/run-record.js";
+import { WALK, mayFailOver } from "../../checker/run/run-record.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
@@ -115,18 +115,22 @@ const ENDS: Record<Step["until"], End> = {
   write: {
     weight: 3,
     quickWeight: 1,
-    actions: ({ present }, { limitMs }) => [{ repeat: "write", to: present, limitMs }],
+    actions: ({ present }, { limitMs }) => [
+      { kind: "repeat", request: "write", to: present, limitMs },
+    ],
   },
   read: {
     weight: 3,
     quickWeight: 1,
-    actions: ({ present }, { limitMs }) => [{ repeat: "read", to: present, limitMs }],
+    actions: ({ present }, { limitMs }) => [
+      { kind: "repeat", request: "read", to: present, limitMs },
+    ],
   },
   // In a sharded store, one write says nothing about the keys of the absent nodes.
   "every key": {
     weight: 1,
     quickWeight: 0,
-    actions: (_, { limitMs }) => [{ until: "takeover", limitMs }],
+    actions: (_, { limitMs }) => [{ kind: "await-takeover", limitMs }],
   },
   // A store that compacts its log early must now send a snapshot. The first requests to the absent
   // nodes have timed out meanwhile, so they get another, which is open when they return.
@@ -134,17 +138,18 @@ const ENDS: Record<Step["until"], End> = {
     weight: 2,
     quickWeight: 2,
     actions: ({ away, present }, { holdMs, limitMs }) => [
-      { repeat: "write", to: present, limitMs },
+      { kind: "repeat", request: "write", to: present, limitMs },
       ...Array.from(
         { length: MANY_WRITES / WRITES_AT_ONCE },
         (): Action => ({
-          send: "write",
+          kind: "send",
+          request: "write",
           to: present,
           count: WRITES_AT_ONCE,
           limitMs: Math.ceil(ANSWERS * holdMs),
         }),
       ),
-      { send: "write", to: away, count: away.length },
+      { kind: "send", request: "write", to: away, count: away.length },
     ],
   },
   // The first messages after a silence are those of a timeout, such as a request for a vote.
@@ -152,7 +157,7 @@ const ENDS: Record<Step["until"], End> = {
     weight: 3,
     quickWeight: 1,
     actions: ({ messages }, { holdMs }) => [
-      { pass: messages, silenceMs: Math.ceil(SILENCE * holdMs), limitMs: holdMs },
+      { kind: "pass", count: messages, silenceMs: Math.ceil(SILENCE * holdMs), limitMs: holdMs },
     ],
     countsMessages: true,
   },
@@ -160,8 +165,8 @@ const ENDS: Record<Step["until"], End> = {
     weight: 3,
     quickWeight: 3,
     actions: ({ messages, present }, { holdMs }) => [
-      { send: "write", to: present, count: 1 },
-      { pass: messages, limitMs: holdMs },
+      { kind: "send", request: "write", to: present, count: 1 },
+      { kind: "pass", count: messages, limitMs: holdMs },
     ],
     countsMessages: true,
   },
@@ -196,7 +201,7 @@ export function drawWalk(input: PlanInput, cast: Cast, number: number): Trial {
   const dueKind = kinds[number];
   const hasDueKind = (steps: readonly Step[]): boolean =>
     dueKind === undefined ||
-    listActions(steps, input, cast).some((one) => "inject" in one && one.inject.f === dueKind);
+    listActions(steps, input, cast).some((one) => one.kind === "inject" && one.fault.f === dueKind);
   const isQuick = number >= WALKS && number % 3 !== 0;
   const walks = describeSteps(input, cast, isQuick).filter(hasDueKind);
   const seed = deriveSeed(input.test.seed, number, WALK);
@@ -215,7 +220,9 @@ export function buildWalk(
   cast = withHold(createCast(input, { leader: null }), walk.holdMs),
 ): Trial {
   const actions = listActions(walk.steps, input, cast).map((action, turn) =>
-    "inject" in action ? { ...action, inject: applySettings(input, action.inject, turn) } : action,
+    action.kind === "inject"
+      ? { ...action, fault: applySettings(input, action.fault, turn) }
+      : action,
   );
   return { name: WALK, isWalk: true, lines: formatWalk(walk), actions };
 }
@@ -290,7 +297,7 @@ function describeSteps(
   // To hold messages is to cut their links.
   const canCount =
     kinds.includes("partition") && input.database.support.faults.countsMessages === true;
-  const hasFailover = failover?.ms !== null;
+  const hasFailover = mayFailOver(failover);
   const isQuick = prefersQuick && canCount && hasFailover;
   // A campaign draws settings, which may make snapshots frequent, and has the time for them.
   const { writesUntilSnapshot = Infinity } = input.database.tolerance;
@@ -371,10 +378,10 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
   // A fault can only lose data that exists, so a write and a change come first. A pass needs a
   // success of each kind of request, so a read follows.
   const actions: Action[] = [
-    { load: { requests: "none" } },
-    { repeat: "write", to: nodes, limitMs: cast.limitMs },
-    { send: "write", to: nodes, count: 1, limitMs: holdMs },
-    { send: "read", to: nodes, count: 1, limitMs: holdMs },
+    { kind: "load", load: { requests: "none" } },
+    { kind: "repeat", request: "write", to: nodes, limitMs: cast.limitMs },
+    { kind: "send", request: "write", to: nodes, count: 1, limitMs: holdMs },
+    { kind: "send", request: "read", to: nodes, count: 1, limitMs: holdMs },
   ];
 
   // New faults begin before the old ones end, so that the cluster cannot recover in between.
@@ -387,7 +394,7 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       if (!active.includes(name)) actions.push({ ...inject(fault), ...(limitMs && { limitMs }) });
     }
     for (const name of active) {
-      if (!wanted.has(name)) actions.push({ revert: name, limitMs: toMs(START) });
+      if (!wanted.has(name)) actions.push({ kind: "revert", id: name, limitMs: toMs(START) });
     }
     active = [...wanted.keys()];
   };
@@ -424,28 +431,46 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     changeTo(faults);
 
     // The first election may end in a tie, so there is time for a second.
-    const limitMs = way.isPartial || failover?.ms === null ? holdMs : 2 * holdMs;
-    if (step.absentWrites > 0) actions.push({ send: "write", to: away, count: step.absentWrites });
+    const limitMs = way.isPartial || !mayFailOver(failover) ? holdMs : 2 * holdMs;
+    if (step.absentWrites > 0)
+      actions.push({ kind: "send", request: "write", to: away, count: step.absentWrites });
     actions.push(...end.actions(step, { holdMs, limitMs }));
 
     operate("during");
 
     // Both sides are asked for the latest write. A paused node finds that request as it wakes up.
-    actions.push({ send: "read-latest", to: nodes, count: nodes.length, limitMs: toMs(ARRIVAL) });
+    actions.push({
+      kind: "send",
+      request: "read-latest",
+      to: nodes,
+      count: nodes.length,
+      limitMs: toMs(ARRIVAL),
+    });
     changeTo(faults.filter(({ f }) => f !== "pause"));
     if (step.reads > 0) {
-      actions.push({ send: "read", to: present, count: step.reads, limitMs: toMs(ANSWERS) });
+      actions.push({
+        kind: "send",
+        request: "read",
+        to: present,
+        count: step.reads,
+        limitMs: toMs(ANSWERS),
+      });
     }
 
     operate("after");
     if (hasUndo) {
       // A node that is no member any more must not answer from its old state.
       actions.push(
-        { repeat: "write", to: present, limitMs },
-        { send: "read", to: away, count: RECENT_KEYS, limitMs: toMs(ANSWERS) },
+        { kind: "repeat", request: "write", to: present, limitMs },
+        { kind: "send", request: "read", to: away, count: RECENT_KEYS, limitMs: toMs(ANSWERS) },
       );
       changeTo([]);
-      actions.push(revert(operation!), { repeat: "write", to: away, limitMs: cast.limitMs });
+      actions.push(revert(operation!), {
+        kind: "repeat",
+        request: "write",
+        to: away,
+        limitMs: cast.limitMs,
+      });
     }
   }
   return actions;
@@ -453,7 +478,8 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
 
 /** The number of the step, from 0, in which the action of a walk at this position is. */
 export const findStep = ({ actions }: Trial, position: number): number =>
-  actions.slice(0, position).filter((one) => "send" in one && one.send === "read-latest").length;
+  actions.slice(0, position).filter((one) => one.kind === "send" && one.request === "read-latest")
+    .length;
 
 /** Gives a fault the signal or the kind of cut that the test asks for. */
 function applySettings(input: PlanInput, fault: Fault, turn: number): Fault {

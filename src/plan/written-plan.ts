@@ -15,6 +15,7 @@ import {
 import { wait } from "./cast.js";
 
 export const createWrittenPlan = (trials: readonly Trial[]): Plan => ({
+  kind: "written",
   known: trials,
   needs: findNeeds(trials),
   async *trials() {
@@ -39,7 +40,7 @@ export function listScheduleActions(
   for (const { id, atMs, fault, ...timing } of faults.toSorted((a, b) => a.atMs - b.atMs)) {
     if (atMs >= lengthMs) break;
     if (atMs > nowMs) actions.push(wait(atMs - nowMs));
-    actions.push({ inject: fault, as: id, ...timing });
+    actions.push({ kind: "inject", fault, id, ...timing });
     nowMs = atMs;
   }
   return [...actions, wait(lengthMs - nowMs)];
@@ -54,11 +55,11 @@ export function createNumbering(prefix = "f"): (trial: Trial) => Trial {
   let count = 0;
   const ids = new Map<string, string>();
   const rename = (action: Action): Action => {
-    if ("revert" in action) return { ...action, revert: ids.get(action.revert) ?? action.revert };
-    if (!("inject" in action)) return action;
+    if (action.kind === "revert") return { ...action, id: ids.get(action.id) ?? action.id };
+    if (action.kind !== "inject") return action;
 
-    ids.set(action.as, `${prefix}${++count}`);
-    return { ...action, as: `${prefix}${count}` };
+    ids.set(action.id, `${prefix}${++count}`);
+    return { ...action, id: `${prefix}${count}` };
   };
   return (trial) => ({ ...trial, actions: trial.actions.map(rename) });
 }

@@ -19,7 +19,7 @@ import { homeOfThread } from "../core/client.js";
 import type { Log } from "../core/log.js";
 import type { Learned, RunObserver } from "../core/observer.js";
 import { isRegister, needsSessions, hasStandardTrials } from "../core/test-spec.js";
-import { type Plan, type Trial, type PickTrial, listWaits } from "../core/trial.js";
+import { type Plan, type Trial, type PickTrial, isWait } from "../core/trial.js";
 import { createLoad } from "../core/load.js";
 import { findProbe, type WorkloadParameters } from "../workload/workload.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
@@ -199,7 +199,9 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
   // Unlike a schedule, the trials of an earlier run wait for events.
   const repeatsTrials =
     test.nemesis.script !== undefined &&
-    plan.known.flatMap(listWaits).some(({ until }) => until !== "time");
+    plan.known
+      .flatMap(({ actions }) => actions)
+      .some((action) => isWait(action) && action.kind !== "sleep");
   const parameters = {
     seed,
     concurrency,

@@ -6,7 +6,12 @@
  */
 
 import { formatNumber } from "../../checker/base/text.js";
-import type { TrialStart, Remark } from "../../checker/run/run-record.js";
+import {
+  type TrialStart,
+  type Remark,
+  ifKnown,
+  mayFailOver,
+} from "../../checker/run/run-record.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
 import type { OpEvent } from "../../checker/history/event.js";
 import { ANY_UPDATE } from "../../checker/run/services.js";
@@ -20,14 +25,11 @@ import {
   type Trial,
   type TrialResult,
   type Action,
-  type Injection,
   type Load,
-  type Passing,
-  type Repetition,
-  type Sending,
-  type Wait,
-  listWaits,
   UNCOUNTED_MESSAGES,
+  isWait,
+  type ActionOf,
+  hasAction,
 } from "../core/trial.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
@@ -70,8 +72,8 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   // The faults that must begin. A drawn fault may turn out to be impossible when its time comes,
   // and a trial may end at a recovery.
   const planned =
-    run.plan.known.length === 0 || isWalk ? [] : listFaults([trial]).map(({ id }) => id);
-  const mayEndEarly = listWaits(trial).some(({ until }) => until === "recovery");
+    run.plan.kind === "random" || isWalk ? [] : listFaults([trial]).map(({ id }) => id);
+  const mayEndEarly = hasAction(trial, "await-recovery");
   const faults = mayEndEarly ? planned.slice(0, 1) : planned;
   run.history.record("trial", { name, family, faults, aims, cast, isWalk });
   run.observer.phase("run", name);
@@ -104,6 +106,17 @@ const REPETITIONS_MAX = 25;
 /** The requests per second and node of the load "few". */
 const FEW_REQUESTS = 15;
 
+/** A wait until the clients have done something `count` times. */
+interface ClientWait {
+  readonly what: string;
+  readonly unit: "requests" | "writes";
+  readonly count: number;
+  readonly countDone: () => number;
+  readonly patienceMs: () => number;
+  /** Whether the trial stalls without any, even if the database need not go on without a node. */
+  readonly isRequired?: boolean;
+}
+
 class ActionInterpreter {
   readonly #whole: Run;
   /** The run, with a signal that is also aborted if the trial ends early. */
@@ -120,6 +133,9 @@ class ActionInterpreter {
   #writes = { fromEvent: 0, count: 0 };
   /** Whether the database did not go on when it was expected to. */
   #hasStalled = false;
+  #hasInjected = false;
+  /** Set at a recovery after which the trial cannot go on. */
+  #hasEndedEarly = false;
   /** Whether the network holds all messages between the nodes. */
   #isHolding = false;
   /** Aborted when the time of the trial is over. */
@@ -183,7 +199,7 @@ class ActionInterpreter {
       // database has acknowledged one.
       const isCalm = listFaults([this.#trial]).length === 0;
       if (isCalm && prober !== null && tracker.succeeded.writes === 0) {
-        await this.#wait({ until: "writes" });
+        await this.#awaitWrites({ count: 1 });
       }
 
       const askEachNode = isWalk && (() => this.#writeAtEachNode());
@@ -213,31 +229,16 @@ class ActionInterpreter {
    * rest of the outage in which that happened.
    */
   async #performAll(): Promise<readonly Action[]> {
-    const { actions, name } = this.#trial;
-    const { signal, tracker, time } = this.#run;
-    let hasInjected = false;
+    const { actions } = this.#trial;
 
     for (const [i, action] of actions.entries()) {
       if (this.#overdue.signal.aborted) return actions.slice(0, i);
-      if ("until" in action || "repeat" in action) await this.#releaseMessages();
+      if (isWait(action) || action.kind === "repeat") await this.#releaseMessages();
 
-      if ("until" in action && action.until === "recovery") {
-        const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
-        if (!mustEnd()) await this.#wait(action).finally(this.#easeLoad());
-        if (this.#hasStalled) {
-          this.#untested.push({
-            what: `some outages of ${name}`,
-            why: "writes did not go on in time",
-          });
-        }
-        if (mustEnd()) return hasInjected ? actions.slice(0, i) : actions;
-
-        if (hasInjected) this.#names = (await assignRoles(this.#run, this.#trial)).names;
-        this.#dueMs = time.nowMs();
-      } else if (!signal.aborted) {
-        hasInjected ||= "inject" in action;
-        await this.#perform(action);
-      }
+      // A trial that was cut short skips its actions up to the next recovery, where it ends.
+      if (this.#run.signal.aborted && action.kind !== "await-recovery") continue;
+      await this.#perform(action);
+      if (this.#hasEndedEarly) return this.#hasInjected ? actions.slice(0, i) : actions;
     }
     return actions;
   }
@@ -279,44 +280,96 @@ class ActionInterpreter {
     return () => cancel();
   }
 
-  async #perform(action: Action): Promise<void> {
-    const { time, signal } = this.#run;
-    if ("load" in action) {
-      this.#setLoad(action.load);
-    } else if ("until" in action && action.until === "time") {
-      this.#dueMs += action.limitMs!;
-      await sleepUntil(this.#dueMs, signal, time);
-    } else if ("inject" in action && action.forMs !== undefined) {
-      void this.#inject(action);
-    } else {
-      if ("inject" in action) await this.#within(action.limitMs, this.#inject(action));
-      else if ("revert" in action) await this.#revert(action);
-      else if ("send" in action) await this.#send(action);
-      else if ("repeat" in action) await this.#repeat(action);
-      else if ("pass" in action) await this.#pass(action);
-      else await this.#wait(action).finally(this.#easeLoad());
-      this.#dueMs = time.nowMs();
+  #perform(action: Action): Promise<unknown> {
+    switch (action.kind) {
+      case "load":
+        return Promise.resolve(this.#setLoad(action.load));
+      case "sleep":
+        return this.#sleep(action.ms);
+      case "inject":
+        return this.#inject(action);
+      case "revert":
+        return this.#takeTime(this.#revert(action));
+      case "send":
+        return this.#takeTime(this.#send(action));
+      case "repeat":
+        return this.#takeTime(this.#repeat(action));
+      case "pass":
+        return this.#takeTime(this.#pass(action));
+      case "await-requests":
+        return this.#waitUnderLoad(this.#awaitRequests(action));
+      case "await-writes":
+        return this.#waitUnderLoad(this.#awaitWrites(action));
+      case "await-takeover":
+        return this.#waitUnderLoad(this.#awaitKeys(action));
+      case "await-recovery":
+        return this.#takeTime(this.#recover(action));
     }
   }
 
-  #inject({ inject, as: id, forMs = Infinity, after, withinMs }: Injection): Promise<void> {
+  /** Waits for work whose length is not planned, so that the next sleep counts from its end. */
+  async #takeTime(work: Promise<unknown>): Promise<void> {
+    await work;
+    this.#dueMs = this.#run.time.nowMs();
+  }
+
+  #waitUnderLoad(wait: Promise<void>): Promise<void> {
+    return this.#takeTime(wait.finally(this.#easeLoad()));
+  }
+
+  async #sleep(ms: number): Promise<void> {
+    this.#dueMs += ms;
+    await sleepUntil(this.#dueMs, this.#run.signal, this.#run.time);
+  }
+
+  async #recover({ limitMs }: ActionOf<"await-recovery">): Promise<void> {
+    const { signal, tracker } = this.#run;
+    const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
+
+    if (!mustEnd()) await this.#waitUnderLoad(this.#awaitKeys({ limitMs, isRequired: true }));
+    if (this.#hasStalled) {
+      this.#untested.push({
+        what: `some outages of ${this.#trial.name}`,
+        why: "writes did not go on in time",
+      });
+    }
+
+    this.#hasEndedEarly = mustEnd();
+    if (this.#hasInjected && !this.#hasEndedEarly) {
+      this.#names = (await assignRoles(this.#run, this.#trial)).names;
+    }
+  }
+
+  async #inject(action: ActionOf<"inject">): Promise<void> {
+    this.#hasInjected = true;
+    const begun = this.#beginFault(action);
+    if (action.forMs === undefined) await this.#takeTime(this.#within(action.limitMs, begun));
+  }
+
+  #beginFault({
+    fault: planned,
+    id,
+    forMs = Infinity,
+    after,
+    withinMs,
+  }: ActionOf<"inject">): Promise<void> {
     // `restrictFault` leaves the word "leader" alone where it stands for whichever node leads when
     // the fault begins.
-    const fault = (this.#names && restrictFault(inject, this.#names)) ?? inject;
+    const fault = (this.#names && restrictFault(planned, this.#names)) ?? planned;
 
     // The fault would have to wait for that node, which in turn may wait for one that is away.
     if (this.#faults.hitsReturningNode(fault)) return Promise.resolve();
     return this.#faults.inject({ id, fault, atMs: this.#dueMs, forMs, after, withinMs });
   }
 
-  async #revert({ revert, limitMs }: Extract<Action, { revert: string }>): Promise<void> {
-    if (revert === "all" && !this.#trial.isWalk) await probeLastKeys(this.#run);
-    await this.#within(limitMs, this.#faults.revert(revert));
+  async #revert({ id, limitMs }: ActionOf<"revert">): Promise<void> {
+    if (id === "all" && !this.#trial.isWalk) await probeLastKeys(this.#run);
+    await this.#within(limitMs, this.#faults.revert(id));
   }
 
-  async #send({ send, to, count, limitMs }: Sending): Promise<void> {
+  async #send({ request, to, count, limitMs }: ActionOf<"send">): Promise<void> {
     const answers = Array.from({ length: count }, (_, i) =>
-      this.#request(send, to[i % to.length]!),
+      this.#request(request, to[i % to.length]!),
     );
     if (limitMs !== undefined) await this.#within(limitMs, Promise.all(answers));
   }
@@ -324,10 +377,10 @@ class ActionInterpreter {
   /** Resolves with whether the clients of each node could write within a few seconds. */
   async #writeAtEachNode(): Promise<boolean> {
     const { clients, signal, endTrials, baseline } = this.#whole;
-    const limitMs = 2 * Math.max(FAILOVER_MS, baseline.failover?.ms ?? 0);
+    const limitMs = 2 * Math.max(FAILOVER_MS, ifKnown(baseline.failover)?.ms ?? 0);
     const ended = AbortSignal.any([signal, endTrials, this.#clients.ended]);
     const writes = clients.homes.map((home) =>
-      this.#repeat({ repeat: "write", to: [home], limitMs }, ended),
+      this.#repeat({ kind: "repeat", request: "write", to: [home], limitMs }, ended),
     );
     const isServed = (await Promise.all(writes)).every(Boolean);
     return isServed && this.#whole.tracker.sinceReverted.serves({ node: null, kind: ANY_UPDATE });
@@ -337,7 +390,10 @@ class ActionInterpreter {
    * Resolves with whether a request was served. Each node gets one at a time, so a node that cannot
    * answer holds up no other.
    */
-  async #repeat({ repeat, to, limitMs }: Repetition, signal = this.#run.signal): Promise<boolean> {
+  async #repeat(
+    { request, to, limitMs }: ActionOf<"repeat">,
+    signal = this.#run.signal,
+  ): Promise<boolean> {
     const { time, tracker } = this.#run;
     const served = new AbortController();
     const ended = AbortSignal.any([served.signal, signal]);
@@ -345,7 +401,7 @@ class ActionInterpreter {
 
     const ask = async (node: string): Promise<void> => {
       asked.add(node);
-      const answer = await this.#request(repeat, node);
+      const answer = await this.#request(request, node);
       asked.delete(node);
       if (answer === null || tracker.timeline.isAway(answer.redirectedTo ?? answer.node ?? null)) {
         return;
@@ -369,7 +425,7 @@ class ActionInterpreter {
     return pacer.request(kind, own.length > 0 ? own : all);
   }
 
-  async #pass({ pass: count, silenceMs, limitMs }: Passing): Promise<void> {
+  async #pass({ count, silenceMs, limitMs }: ActionOf<"pass">): Promise<void> {
     const { system, history } = this.#run;
     const counted = system.network?.holdAfter?.({ count, silenceMs });
     if (counted === undefined) {
@@ -431,37 +487,86 @@ class ActionInterpreter {
     }
   }
 
-  async #wait({ until, count = 1, limitMs, holdMs }: Wait): Promise<void> {
-    const run = this.#run;
-    const { history, tracker, baseline, signal } = run;
-    const { timeline } = tracker;
+  /** How long a wait may last. Without `limitMs`, that is as long as a recovery, up to `maxMs`. */
+  #choosePatience(limitMs: number | undefined, maxMs = Infinity): number {
+    if (this.#run.tracker.hasFailed || this.#hasStalled) {
+      return Math.min(SHORT_PATIENCE_MS, limitMs ?? Infinity);
+    }
+    return limitMs ?? Math.min(chooseRecoveryPatience(this.#run), maxMs);
+  }
+
+  async #awaitRequests({ count, limitMs }: ActionOf<"await-requests">): Promise<void> {
+    const { history, tracker } = this.#run;
 
     // A leader may have been replaced although no takeover was seen.
     const mayBeReplaced = (outage: Outage): boolean =>
       this.#trial.hasRoles ? findFailoverMs(outage.keys) !== null : hasFailedOver(outage);
-    if (run.rate === 0 || (until === "asked" && !timeline.open.some(mayBeReplaced))) return;
+    if (!tracker.timeline.open.some(mayBeReplaced)) return;
+
+    const sentBefore = history.counts.invoke;
+    await this.#awaitClients({
+      what: "requests of the clients",
+      unit: "requests",
+      count,
+      countDone: () => history.counts.invoke - sentBefore,
+      patienceMs: () => this.#choosePatience(limitMs),
+    });
+  }
+
+  async #awaitWrites({ count, limitMs }: Omit<ActionOf<"await-writes">, "kind">): Promise<void> {
+    const { tracker, pacer } = this.#run;
 
     // The first write may take as long as a recovery. The wait for later writes is capped, so that
     // it does not grow with the length of earlier faults.
-    const chooseLimit = (): number => {
-      if (tracker.hasFailed || this.#hasStalled) {
-        return Math.min(SHORT_PATIENCE_MS, limitMs ?? Infinity);
-      }
-      const isWarm = until === "writes" && tracker.succeeded.writes > 0;
-      return limitMs ?? Math.min(chooseRecoveryPatience(run), isWarm ? WARM_UP_MAX_MS : Infinity);
+    const patienceMs = (): number =>
+      this.#choosePatience(limitMs, tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity);
+
+    pacer.wantsWrites = true;
+    await this.#awaitClients({ ...this.#countWrites(count), patienceMs });
+    pacer.wantsWrites = false;
+  }
+
+  /** Begins to count acknowledged writes, of which `count` are wanted. */
+  #countWrites(count: number): Omit<ClientWait, "patienceMs"> {
+    const { history, tracker } = this.#run;
+
+    // If the trial fills the database, the keys of earlier trials replace up to half of its writes.
+    const earlierKeys = Math.min(tracker.keys.size, Math.floor(count / 2));
+    this.#writes = {
+      fromEvent: history.events,
+      count: this.#load.requests === "fill" ? earlierKeys : 0,
     };
-    const needsProbes = until === "takeover" || until === "recovery";
-    if (needsProbes && !baseline.canProbeKeys && this.#load.requests === "none") {
+    return {
+      what: "acknowledged writes",
+      unit: "writes",
+      count,
+      countDone: () => this.#writes.count,
+    };
+  }
+
+  /** Waits until every probe key is served. Without probes, one write must do for all keys. */
+  async #awaitKeys({
+    limitMs,
+    holdMs,
+    isRequired,
+  }: Omit<ActionOf<"await-takeover">, "kind"> & Pick<ClientWait, "isRequired">): Promise<void> {
+    const run = this.#run;
+    const { history, tracker, baseline, signal } = run;
+    const { timeline } = tracker;
+    const patienceMs = (): number => this.#choosePatience(limitMs);
+    if (run.rate === 0) return;
+
+    if (!baseline.canProbeKeys && this.#load.requests === "none") {
       const to = run.test.nodes.filter((node) => !timeline.isAway(node));
-      await this.#repeat({ repeat: "write", to, limitMs: chooseLimit() });
+      await this.#repeat({ kind: "repeat", request: "write", to, limitMs: patienceMs() });
       return;
     }
-    if (!needsProbes || !baseline.canProbeKeys) {
-      return this.#awaitClients({ until, count }, chooseLimit);
+    if (!baseline.canProbeKeys) {
+      return this.#awaitClients({ ...this.#countWrites(1), patienceMs, isRequired });
     }
 
     const startMs = run.time.nowMs();
-    const keys = await probeKeys(run, chooseLimit);
+    const keys = await probeKeys(run, patienceMs);
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);
@@ -472,39 +577,34 @@ class ActionInterpreter {
     }
   }
 
-  /** Waits for requests or writes of the clients. Without probes, one write must do for all keys. */
-  async #awaitClients({ until, count = 1 }: Wait, patienceMs: () => number): Promise<void> {
+  async #awaitClients({
+    what,
+    unit,
+    count,
+    countDone,
+    patienceMs,
+    isRequired = false,
+  }: ClientWait): Promise<void> {
     const run = this.#run;
-    const { history, tracker, pacer, signal, test } = run;
+    const { tracker, signal, test } = run;
+    if (run.rate === 0) return;
+
     const present = test.nodes.filter((node) => !tracker.timeline.isAway(node));
-    const sentBefore = history.counts.invoke;
-
-    // If the trial fills the database, the keys of earlier trials replace up to half of its writes.
-    const earlierKeys = Math.min(tracker.keys.size, Math.floor(count / 2));
-    this.#writes = {
-      fromEvent: history.events,
-      count: this.#load.requests === "fill" ? earlierKeys : 0,
-    };
-    const countDone = (): number =>
-      until === "asked" ? history.counts.invoke - sentBefore : this.#writes.count;
-
-    pacer.wantsWrites = until === "writes";
     const { isDone } = await waitFor(run, {
-      what: until === "asked" ? "requests of the clients" : "acknowledged writes",
+      what,
       describe: () => ({
         done: countDone(),
         of: count,
-        missing: [`${until === "asked" ? "requests" : "writes"} at ${present.join(", ")}`],
+        missing: [`${unit} at ${present.join(", ")}`],
       }),
       patienceMs,
       look: () => countDone() >= count,
     });
-    pacer.wantsWrites = false;
     if (isDone || signal.aborted) return;
 
     // If the other nodes do not go on, each further outage would take its whole time too.
-    const mustGoOn = present.length < test.nodes.length && run.baseline.failover?.ms !== null;
-    const isStuck = countDone() === 0 && (until === "recovery" || mustGoOn);
+    const mustGoOn = present.length < test.nodes.length && mayFailOver(run.baseline.failover);
+    const isStuck = countDone() === 0 && (isRequired || mustGoOn);
     this.#hasStalled ||= isStuck || tracker.succeeded.writes === 0;
     if (!this.#isFullSpeed) return;
 

@@ -25,7 +25,7 @@ import { runTrial, type TrialOutcome } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 import { countSituations, listMissed, LONG_MS } from "../../checker/run/situations.js";
-import type { Failover, Remark } from "../../checker/run/run-record.js";
+import { type Failover, type Remark, mayFailOver, ifKnown } from "../../checker/run/run-record.js";
 import { formatDuration, formatList } from "../../checker/base/text.js";
 import { PROBE_KEYS } from "./prober.js";
 import { createNumbering } from "../plan/written-plan.js";
@@ -133,7 +133,7 @@ const FIRST_TAKEOVER_SHARE = 1 / 3;
  */
 async function tryFirstTakeover(run: Run, trial: Trial): Promise<TrialOutcome> {
   const actions = trial.actions.map((action) =>
-    "until" in action && action.until === "takeover" && action.limitMs !== undefined
+    action.kind === "await-takeover" && action.limitMs !== undefined
       ? { ...action, limitMs: Math.ceil(FIRST_TAKEOVER_SHARE * action.limitMs) }
       : action,
   );
@@ -172,8 +172,8 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
   const { outages } = outcome;
   const { history, observer, baseline } = run;
   const times = outages.flatMap(({ keys }) => findFailoverMs(keys) ?? []);
-  if (baseline.failover?.ms === null) {
-    if (times.length > 0 && baseline.failover.blocked === undefined) {
+  if (!mayFailOver(baseline.failover)) {
+    if (times.length > 0 && baseline.failover?.state === "never") {
       observer.warning(
         "writes succeeded without the leader, but this test has no trials about elections; state the time of a failover in the definition, such as `failover: 2s`",
       );
@@ -188,9 +188,10 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
   const waitsMs = times.length > 0 ? times : outages.map(({ fromMs, toMs }) => toMs - fromMs);
   const owners = outages.filter(hasFailedOver).flatMap(({ nodes }) => nodes);
   const failover: Failover = stuck
-    ? { ms: null, blocked: describeBlocked(stuck) }
+    ? { state: "blocked", blocked: describeBlocked(stuck) }
     : {
-        ms: Math.ceil(Math.max(baseline.failover?.ms ?? 0, ...waitsMs)),
+        state: "known",
+        ms: Math.ceil(Math.max(ifKnown(baseline.failover)?.ms ?? 0, ...waitsMs)),
         nodes: trial.hasRoles ? undefined : owners,
       };
   run.baseline = { ...baseline, failover };

@@ -113,7 +113,6 @@ async function runInDirectory(
 ): Promise<Omit<RunResult, "warnings">> {
   const { out, observer, signal, hosts, keeper } = options;
   const { test, plan, database } = runnable;
-  const info = test.database;
   const usesKeyPrefix = database.removeKeys !== undefined;
 
   observer.phase("start", dir);
@@ -169,12 +168,12 @@ async function runInDirectory(
   const isClean = judged.verdict.status === "valid" && describeLogged(judged.verdict) === null;
   if (!isClean) await keeper?.release(dir);
 
-  if (info.logs === "failures") {
-    const isValid = judged.verdict.status === "valid";
-    const leftover = isValid ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
-    if (leftover !== null) observer.warning(leftover);
-    // The data can take hundreds of megabytes. After a violation or failure it may show the cause.
-    if (isClean) rmSync(join(dir, "data"), { recursive: true, force: true });
+  const isValid = judged.verdict.status === "valid";
+  const leftover = isValid ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
+  if (leftover !== null) observer.warning(leftover);
+  // The data can take hundreds of megabytes. After a violation or failure it may show the cause.
+  if (isClean && database.discardsData) {
+    rmSync(join(dir, "data"), { recursive: true, force: true });
   }
 
   // A search with many runs has a page of its own.

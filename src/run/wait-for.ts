@@ -5,7 +5,7 @@
  * accuse the database is to report that it did not recover, which needs the longest patience.
  */
 
-import type { Service } from "../../checker/run/run-record.js";
+import { type Service, ifKnown } from "../../checker/run/run-record.js";
 import { describeFailure } from "../../checker/run/services.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { FAILOVER_MS } from "../core/database.js";
@@ -122,7 +122,7 @@ export function findRecoveryLimit(run: Run, mayAccuse = true): number {
   const { test, database, tracker, baseline } = run;
   const usualMs = Math.max(
     mayAccuse ? SLOWEST_RECOVERY_MS : USUAL_RECOVERY_MS,
-    10 * (baseline.failover?.ms ?? database.tolerance.failoverMs ?? FAILOVER_MS),
+    10 * (ifKnown(baseline.failover)?.ms ?? database.tolerance.failoverMs ?? FAILOVER_MS),
   );
   // The requests that timed out may wait in a queue. New requests use less than half of the
   // database's rate meanwhile, so the queue takes at most twice as long as at the full rate.

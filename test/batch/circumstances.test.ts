@@ -24,7 +24,7 @@ function arrange(story: string, run: Run = {}) {
   const trials: Trial[] = [
     { name: "a", actions: [] },
     { name: "b", actions: [] },
-    { name: "c", actions: [{ load }] },
+    { name: "c", actions: [{ kind: "load", load }] },
   ];
   const history = recordStory(`trial, ${story}`, { baseline });
   const planned = {
@@ -132,17 +132,18 @@ test("a takeover uses no fault that the definition excludes", () => {
 });
 
 test("a takeover hits whichever node leads, and may take nine times as long as measured", () => {
-  const [takeover] = arrange(CHANGED, { baseline: { failover: { ms: 4000 } } }).prelude!;
+  const [takeover] = arrange(CHANGED, { baseline: { failover: { state: "known", ms: 4000 } } })
+    .prelude!;
 
   expect(takeover!.hasRoles).toBe(true);
-  expect(takeover!.actions).toContainEqual({ until: "takeover", limitMs: 36_000 });
+  expect(takeover!.actions).toContainEqual({ kind: "await-takeover", limitMs: 36_000 });
 });
 
 test("a takeover is at full speed if the failing trial was", () => {
   const findLoad = (requests: Load["requests"]) =>
     arrange(CHANGED, { load: { requests } }).prelude![0]!.actions[0];
 
-  expect(findLoad("max")).toEqual({ load: { requests: "max" } });
-  expect(findLoad("fill")).toEqual({ load: { requests: "max" } });
-  expect(findLoad("none")).toEqual({ load: {} });
+  expect(findLoad("max")).toEqual({ kind: "load", load: { requests: "max" } });
+  expect(findLoad("fill")).toEqual({ kind: "load", load: { requests: "max" } });
+  expect(findLoad("none")).toEqual({ kind: "load", load: {} });
 });

@@ -147,8 +147,8 @@ tests:
     return (JSON.parse(text) as { trials: Trial[] }).trials;
   });
   expect(faults[0]![0]!.actions.slice(0, 2)).toMatchObject([
-    { limitMs: 500 },
-    { forMs: 500, inject: { f: "pause", who: ["n2"] } },
+    { kind: "sleep", ms: 500 },
+    { forMs: 500, fault: { f: "pause", who: ["n2"] } },
   ]);
   expect(listFaults(faults[1]!)[0]?.fault).toMatchObject({
     f: "delay",

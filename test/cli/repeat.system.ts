@@ -42,8 +42,8 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   // The partition lasts for a number of writes, so that n3 is asked for some on any machine.
   const fault = { f: "partition", pattern: "by-hand", grudge: isolate("n3", ["n1", "n2", "n3"]) };
   const actions = [
-    { inject: fault, as: "f1" },
-    { until: "writes", count: 60 },
+    { kind: "inject", fault, id: "f1" },
+    { kind: "await-writes", count: 60 },
   ];
   writeFileSync(
     join(dir, "trials.json"),

@@ -1,5 +1,6 @@
 /** Plans tests of the reference store from options as a suite writes them. */
 
+import type { Failover } from "../../checker/run/run-record.js";
 import type { TimedFault } from "../../nemesis/fault.js";
 import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { type GivenOptions, normalizeOptions } from "../../src/config/options.js";
@@ -11,7 +12,9 @@ import {
   estimateDuration,
   findNeeds,
   type PlanFeedback,
+  type Action,
   type Trial,
+  isWait,
 } from "../../src/core/trial.js";
 import type { ParseResult } from "../../src/core/test-spec.js";
 import { REFERENCE, reference } from "../../src/reference/reference.js";
@@ -54,7 +57,11 @@ export async function unfoldPlan(
   planned: PlannedTest,
   cluster: Partial<PlanFeedback> & { readonly idle?: readonly string[] } = {},
 ) {
-  const { leader = null, failover: measured = { ms: 1000, nodes: [] }, idle = [] } = cluster;
+  const {
+    leader = null,
+    failover: measured = { state: "known", ms: 1000, nodes: [] },
+    idle = [],
+  } = cluster;
   let failover = findStatedFailover(planned.database);
   const plan = createPlan(planned).trials({ ...cluster, leader, failover });
 
@@ -73,3 +80,15 @@ export async function unfoldPlan(
   }
   return { trials, untested: [...next.value, ...(planned.test.nemesis.omitted ?? [])] };
 }
+
+/** A failover that takes this long, or null for none. */
+export const toFailover = (ms: number | null): Failover =>
+  ms === null ? { state: "never" } : { state: "known", ms };
+
+/** The waits of a trial, each with the longest time that it takes. */
+export const listWaits = ({
+  actions,
+}: Trial): readonly { kind: Action["kind"]; count?: number; limitMs?: number }[] =>
+  actions
+    .filter(isWait)
+    .map((wait) => (wait.kind === "sleep" ? { ...wait, limitMs: wait.ms } : wait));

@@ -70,11 +70,11 @@ test("a member is removed only while it is away, and is back before the next ste
 
     const active = new Set<string>();
     for (const action of walk.actions) {
-      if ("inject" in action) active.add(action.as);
-      if (!("revert" in action)) continue;
+      if (action.kind === "inject") active.add(action.id);
+      if (action.kind !== "revert") continue;
 
-      active.delete(action.revert);
-      if (action.revert.includes("replace")) {
+      active.delete(action.id);
+      if (action.id.includes("replace")) {
         expect([active.size, action.limitMs]).toEqual([0, undefined]);
       }
     }

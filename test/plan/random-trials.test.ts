@@ -8,9 +8,9 @@ import { loadDatabase } from "../../src/config/load.js";
 import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
 import { runTest } from "../../src/harness/run-test.js";
-import { type Trial, listWaits } from "../../src/core/trial.js";
+import type { Trial } from "../../src/core/trial.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { planReference, unfoldPlan } from "../config/plan-test.js";
+import { listWaits, toFailover, planReference, unfoldPlan } from "../config/plan-test.js";
 import { wait } from "../../src/plan/cast.js";
 import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 
@@ -24,13 +24,13 @@ const RAFT = {
 
 /** The trials on a cluster with this failover time, where these kinds have no effect. */
 async function drawAll(planned: PlannedTest, ms: number | null, idle: readonly string[] = []) {
-  const { trials } = await unfoldPlan(planned, { failover: { ms }, idle });
+  const { trials } = await unfoldPlan(planned, { failover: toFailover(ms), idle });
   return trials.map((trial) => ({
     ...trial,
     faults: trial.actions.flatMap((action, i) => {
-      if (!("inject" in action)) return [];
+      if (action.kind !== "inject") return [];
       const { limitMs = 0 } = listWaits({ ...trial, actions: trial.actions.slice(i) })[0] ?? {};
-      return { fault: action.inject, forMs: action.forMs ?? limitMs };
+      return { fault: action.fault, forMs: action.forMs ?? limitMs };
     }),
   }));
 }
@@ -70,7 +70,7 @@ test("a leader that is not replaced is waited for once, and a fixed one never", 
   const countWaits = async (planned: PlannedTest) =>
     (await drawAll(planned, null))
       .flatMap(listWaits)
-      .filter(({ until, limitMs }) => until === "takeover" && limitMs! > 1000).length;
+      .filter(({ kind, limitMs }) => kind === "await-takeover" && limitMs! > 1000).length;
   expect(
     await countWaits(
       await planStore({ leader: async () => "n1" }, { nemesis: "kill", timeLimit: 200 }),

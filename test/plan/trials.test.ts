@@ -5,14 +5,21 @@ import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { planStore } from "./plan-store.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
-import { listFaults, dropRepeated, listWaits, estimateDuration } from "../../src/core/trial.js";
-import { listKnownFaults, listProblems, planReference, unfoldPlan } from "../config/plan-test.js";
+import { listFaults, dropRepeated, estimateDuration } from "../../src/core/trial.js";
+import {
+  listWaits,
+  toFailover,
+  listKnownFaults,
+  listProblems,
+  planReference,
+  unfoldPlan,
+} from "../config/plan-test.js";
 import { drawIntervals } from "../../src/maelstrom/schedule.js";
 import { shortenLists } from "../wording.js";
 
 /** The trials of a run whose baseline has this leader, besides the measurement. */
 function unfold(planned: PlannedTest, leader: string | null = null, ms: number | null = 1000) {
-  const failover = { ms, ...findStatedFailover(planned.database), nodes: [] };
+  const failover = { ...(findStatedFailover(planned.database) ?? toFailover(ms)), nodes: [] };
   const { trials, untested } = createPlan(planned).arrange!({ leader, failover });
   return { trials, untested: [...untested, ...(planned.test.nemesis.omitted ?? [])] };
 }
@@ -70,7 +77,7 @@ test("more nodes do not mean more trials, which aim at the nodes on which keys d
   const unfoldWith = async (nodes: number) =>
     (
       await unfoldPlan(await planStore({}, { trials: "all", nodes }), {
-        failover: { ms: 1000, nodes: ["n4"] },
+        failover: { state: "known", ms: 1000, nodes: ["n4"] },
       })
     ).trials;
   const trials = await unfoldWith(9);
@@ -145,7 +152,7 @@ test("with an interval, the faults are one trial, and a fault of each kind begin
   const trial = drawIntervals(planReference({ nemesis: "partition,kill", timeLimit: "10s" }), 2000);
   const begins = trial.actions.flatMap((action, i) => {
     const atMs = estimateDuration([{ ...trial, actions: trial.actions.slice(0, i) }]);
-    return "inject" in action ? `${action.inject.f} ${Math.floor(atMs / 2000)}` : [];
+    return action.kind === "inject" ? `${action.fault.f} ${Math.floor(atMs / 2000)}` : [];
   });
   expect(begins).toEqual([0, 1, 2, 3, 4].flatMap((turn) => [`partition ${turn}`, `kill ${turn}`]));
 });
@@ -194,16 +201,19 @@ test("a cluster that shares the plan runs what it is given, and rests in a long 
   const planned = await planStore({}, { trials: "long partition of n3" });
   const given = [...unfold(planned).trials];
   const pickTrial = async () => given.shift() ?? null;
-  const { trials } = await unfoldPlan(planned, { failover: { ms: 1000 }, pickTrial });
+  const { trials } = await unfoldPlan(planned, {
+    failover: { state: "known", ms: 1000 },
+    pickTrial,
+  });
 
   expect(trials.map(({ name }) => name)).toEqual(["long partition of n3"]);
-  expect(trials[0]!.actions[0]).toEqual({ load: { requests: "few" } });
+  expect(trials[0]!.actions[0]).toEqual({ kind: "load", load: { requests: "few" } });
   expect(trials[0]!.actions.slice(4, 9)).toEqual([
-    { until: "time", limitMs: 1000 },
-    { load: { requests: "none" } },
-    { until: "time", limitMs: 8000 },
-    { load: { requests: "few" } },
-    { until: "time", limitMs: 1000 },
+    { kind: "sleep", ms: 1000 },
+    { kind: "load", load: { requests: "none" } },
+    { kind: "sleep", ms: 8000 },
+    { kind: "load", load: { requests: "few" } },
+    { kind: "sleep", ms: 1000 },
   ]);
 });
 
@@ -233,7 +243,7 @@ test("a long partition has its whole time after the cut, however long that takes
   const { trials } = unfold(await planStore({}, { trials: "long partition of n3" }));
 
   expect(trials[0]!.actions.slice(2, 4)).toEqual([
-    { inject: expect.anything(), as: expect.any(String) },
-    { until: "time", limitMs: 10_000 },
+    { kind: "inject", fault: expect.anything(), id: expect.any(String) },
+    { kind: "sleep", ms: 10_000 },
   ]);
 });

@@ -13,7 +13,7 @@ import { planReference } from "../config/plan-test.js";
 import { planStore } from "./plan-store.js";
 
 const arrange = (planned: PlannedTest, failoverMs = 1000) =>
-  createPlan(planned).arrange!({ leader: "n1", failover: { ms: failoverMs } });
+  createPlan(planned).arrange!({ leader: "n1", failover: { state: "known", ms: failoverMs } });
 
 function drawWalks(planned: PlannedTest, failoverMs?: number): readonly Trial[] {
   const { drawWalk } = arrange(planned, failoverMs);
@@ -35,8 +35,10 @@ test("the seed and the number decide a walk, which is plain data", async () => {
 test("a walk has no load, no roles, no aim and no recovery", async () => {
   for (const { actions, hasRoles, aims } of drawWalks(await planStore({}))) {
     expect([hasRoles, aims]).toEqual([undefined, undefined]);
-    expect(actions.filter((one) => "load" in one)).toEqual([{ load: { requests: "none" } }]);
-    expect(actions).not.toContainEqual({ until: "recovery" });
+    expect(actions.filter((one) => one.kind === "load")).toEqual([
+      { kind: "load", load: { requests: "none" } },
+    ]);
+    expect(actions).not.toContainEqual({ kind: "await-recovery" });
   }
 });
 
@@ -45,7 +47,9 @@ test.each(["pause", "kill", "partition,pause", "delay,kill,partition,pause"])(
   async (nemesis) => {
     const walks = drawWalks(await planStore({}, { nemesis, trials: "all" }));
     expect([listKinds(walks), listKinds(walks.slice(0, 4))]).toEqual([nemesis, nemesis]);
-    expect(listActions(walks).some((one) => "pass" in one)).toBe(nemesis.includes("partition"));
+    expect(listActions(walks).some((one) => one.kind === "pass")).toBe(
+      nemesis.includes("partition"),
+    );
   },
 );
 
@@ -80,7 +84,9 @@ test("of five nodes, a step takes one or two away", async () => {
 
 test("a step has time for a slow failover", async () => {
   const actions = listActions(drawWalks(await planStore({}), 15_000));
-  const limits = actions.flatMap((one) => ("repeat" in one || "pass" in one ? one.limitMs : []));
+  const limits = actions.flatMap((one) =>
+    one.kind === "repeat" || one.kind === "pass" ? one.limitMs : [],
+  );
   expect(Math.min(...limits)).toBeGreaterThan(15_000);
 });
 
@@ -88,7 +94,7 @@ test("where kvtest does not carry the traffic, walks count no messages, and the 
   const direct = await planStore({}, { network: "direct", trials: "all" });
 
   expect(listKinds(drawWalks(direct))).toBe("kill,pause");
-  expect(listActions(drawWalks(direct)).filter((one) => "pass" in one)).toEqual([]);
+  expect(listActions(drawWalks(direct)).filter((one) => one.kind === "pass")).toEqual([]);
   expect(arrange(direct).untested).toContainEqual(UNCOUNTED_MESSAGES);
   expect(arrange(await planStore({})).untested).not.toContainEqual(UNCOUNTED_MESSAGES);
 });
@@ -142,11 +148,11 @@ test.each([
 });
 
 test("a walk whose requests mostly go to an absent node still has a verdict", async () => {
-  const inVain: Action = { send: "write", to: ["n3"], count: 2, limitMs: 100 };
+  const inVain: Action = { kind: "send", request: "write", to: ["n3"], count: 2, limitMs: 100 };
   const actions: readonly Action[] = [
-    { load: { requests: "none" } },
-    { repeat: "write", to: ["n1"], limitMs: 5000 },
-    { inject: { f: "kill", who: ["n3"] }, as: "f1" },
+    { kind: "load", load: { requests: "none" } },
+    { kind: "repeat", request: "write", to: ["n1"], limitMs: 5000 },
+    { kind: "inject", fault: { f: "kill", who: ["n3"] }, id: "f1" },
     ...Array.from({ length: 60 }, () => inVain),
   ];
   const planned = planReference({ simulate: true, mode: "abd", nodes: 3, rate: 20 }, 1);

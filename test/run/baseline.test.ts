@@ -222,5 +222,5 @@ test.each([
   });
   const start = (await simulateEvents(planned)).find(({ f }) => f === "start");
 
-  expect(start?.value).toMatchObject({ load: { threads: hasSessions ? 3 : 24 } });
+  expect(start?.value).toMatchObject({ kind: "load", load: { threads: hasSessions ? 3 : 24 } });
 });

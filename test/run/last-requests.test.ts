@@ -8,7 +8,10 @@ import { runService, sleep } from "./virtual-service.js";
 const WRITE_AT_N3: Trial = {
   name: "one write",
   isWalk: true,
-  actions: [{ load: { requests: "none" } }, { send: "write", to: ["n3"], count: 1, limitMs: 100 }],
+  actions: [
+    { kind: "load", load: { requests: "none" } },
+    { kind: "send", request: "write", to: ["n3"], count: 1, limitMs: 100 },
+  ],
 };
 
 /** The first write of the trial takes effect without a reply, at these nodes. */

@@ -17,7 +17,11 @@ import { oneIn } from "../long-tests.js";
 const CALM: Trial = { name: "calm", actions: [wait(1000)] };
 const KILL: Trial = {
   name: "leader killed",
-  actions: [wait(500), { inject: { f: "kill", who: "leader" }, as: "f1", forMs: 2000 }, wait(2500)],
+  actions: [
+    wait(500),
+    { kind: "inject", fault: { f: "kill", who: "leader" }, id: "f1", forMs: 2000 },
+    wait(2500),
+  ],
 };
 const TRIALS = [{ ...CALM, name: "before" }, KILL, { ...CALM, name: "after" }];
 

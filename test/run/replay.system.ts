@@ -63,11 +63,11 @@ test("a hand-written schedule is executed as written", async () => {
   );
   const dir = await run(out, "--faults", script, "--time-limit", "2.5");
   expect(planIn(dir)).toMatchObject([
-    { until: "time", limitMs: 300 },
-    { as: "f1", forMs: 600, inject: { f: "partition", pattern: "by-hand" } },
-    { until: "time", limitMs: 900 },
-    { as: "f2", forMs: 400, inject: { f: "pause", who: "leader" } },
-    { until: "time", limitMs: 1300 },
+    { kind: "sleep", ms: 300 },
+    { id: "f1", forMs: 600, fault: { f: "partition", pattern: "by-hand" } },
+    { kind: "sleep", ms: 900 },
+    { id: "f2", forMs: 400, fault: { f: "pause", who: "leader" } },
+    { kind: "sleep", ms: 1300 },
   ]);
   // How late a fault begins depends on the load of the machine.
   expect(faultsIn(dir).find(({ fault }) => fault === "f2")!.time / 1e6).toBeGreaterThan(1195);

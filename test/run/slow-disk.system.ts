@@ -81,14 +81,19 @@ test.runIf(canRun).each([
     // Reverting the crash loop waits for the crash that is under way.
     const who = ["n1"];
     const actions = [
-      { until: "writes", count: 50 },
+      { kind: "await-writes", count: 50 },
       {
-        inject: { f: "disk", who, failure: { kind: "slow", on: "fsync", delayMs: 2000 } },
-        as: "disk",
+        kind: "inject",
+        fault: { f: "disk", who, failure: { kind: "slow", on: "fsync", delayMs: 2000 } },
+        id: "disk",
       },
-      { inject: { f: "crash-loop", who, upMs: 60_000, downMs: 1, atSlowCalls: true }, as: "crash" },
-      { until: "time", limitMs: 50 },
-      { revert: "crash" },
+      {
+        kind: "inject",
+        fault: { f: "crash-loop", who, upMs: 60_000, downMs: 1, atSlowCalls: true },
+        id: "crash",
+      },
+      { kind: "sleep", ms: 50 },
+      { kind: "revert", id: "crash" },
     ];
     const dir = defineStore(order);
     writeFileSync(

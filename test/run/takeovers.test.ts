@@ -220,8 +220,8 @@ oneIn(3).each([1, 2, 5])(
 
 test("a trial from a file that misses its aim runs once more, and is then no pass", async () => {
   const planned = planReference({ mode: "raft", nodes: 3, simulate: true, rate: 100 });
-  const pause = { inject: { f: "pause", who: ["n1"] }, as: "f1" } as const;
-  const actions = [{ until: "writes", count: 20 }, pause, { until: "time", limitMs: 50 }] as const;
+  const pause = { kind: "inject", fault: { f: "pause", who: ["n1"] }, id: "f1" } as const;
+  const actions = [{ kind: "await-writes", count: 20 }, pause, { kind: "sleep", ms: 50 }] as const;
   const written = [{ name: "short pause", aims: ["failover"], actions }] as const;
 
   const { history, verdict } = await runTest({ ...planned, written }, { out: null });

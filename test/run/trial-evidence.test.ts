@@ -102,7 +102,7 @@ test("a fault that waits for a write begins, and lasts for as many writes as it 
 
 test("a trial that lacks some of its many writes says so", async () => {
   const { find } = await runActions([
-    { load: { requests: "max" } },
+    { kind: "load", load: { requests: "max" } },
     awaitWrites(1),
     awaitWrites(1250, 50),
   ]);
@@ -112,9 +112,9 @@ test("a trial that lacks some of its many writes says so", async () => {
 });
 
 const pauseUntil = (until: "takeover" | "time", ...who: string[]): readonly Action[] => [
-  { until: "recovery" },
+  { kind: "await-recovery" },
   inject({ f: "pause", who }),
-  { until, limitMs: 1500 },
+  until === "time" ? wait(1500) : { kind: "await-takeover", limitMs: 1500 },
   REVERT_ALL,
 ];
 
@@ -141,7 +141,7 @@ test.each([
   async (until, goesOn) => {
     const { find } = await runActions([
       ...pauseUntil(until, "n1", "n2"),
-      { until: "recovery" },
+      { kind: "await-recovery" },
       inject({ f: "kill", who: ["n3"] }),
     ]);
     expect(find("kill") !== undefined).toBe(goesOn);
@@ -155,7 +155,7 @@ test("a trial waits for a slow election before it gives out its roles, and recor
     set: { "election-timeout": "12000..20000", heartbeat: 2000 },
   };
   const { events, find } = await runActions(
-    [...pause("leader"), { until: "takeover", limitMs: 60_000 }],
+    [...pause("leader"), { kind: "await-takeover", limitMs: 60_000 }],
     slow,
     { hasRoles: true },
   );
@@ -172,7 +172,7 @@ test.each<[Load, string]>([
 ])("with the load %j, the requests are: %s", async (load, expected) => {
   for (const rate of [60, "max"]) {
     const { events, find } = await runActions(
-      [{ load }, wait(500), inject({ f: "pause", who: ["n3"] })],
+      [{ kind: "load", load }, wait(500), inject({ f: "pause", who: ["n3"] })],
       { rate },
     );
     const sent = events.slice(0, find("pause")!.index).filter(isOpEvent);
@@ -181,7 +181,10 @@ test.each<[Load, string]>([
 });
 
 test("a timeout for one node makes only its clients impatient", async () => {
-  const { events } = await runActions([{ load: { timeout: { ms: 1, at: "n3" } } }, wait(500)]);
+  const { events } = await runActions([
+    { kind: "load", load: { timeout: { ms: 1, at: "n3" } } },
+    wait(500),
+  ]);
   const late = events.filter(isOpEvent).filter(({ error }) => error?.startsWith("timeout"));
   expect(new Set(late.map(({ process }) => process % 3))).toEqual(new Set([2]));
 });
@@ -236,7 +239,7 @@ test("without probes, an outage in which no write succeeds is no failover", asyn
   });
 
   expect(find("measured")).toMatchObject({
-    ms: null,
+    state: "blocked",
     blocked: expect.stringMatching(/^writes were still blocked/),
   });
 });

@@ -338,7 +338,7 @@ test("a leader that comes back before anybody has replaced it is no failover", a
     writeNode: "n1",
     rate: 200,
   });
-  expect(seen.find(({ f }) => f === "measured")!.value).toMatchObject({ ms: null });
+  expect(seen.find(({ f }) => f === "measured")!.value).toMatchObject({ state: "blocked" });
   expect(expectStatus("unknown", verdict)).toMatchInlineSnapshot(
     `"Inconclusive: 16 of 16 keys that kvtest tried were still blocked after n1 had been paused for 10 s."`,
   );

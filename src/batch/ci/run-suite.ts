@@ -4,7 +4,7 @@ import { mkdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDetails } from "../../../checker/details.js";
-import { readRunRecord } from "../../../checker/run/run-record.js";
+import { readRunRecord, ifKnown } from "../../../checker/run/run-record.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
@@ -310,7 +310,8 @@ async function runUndivided(
   const measured = await run(measurement);
   if (measured.verdict.status !== "valid") return [walked, measured];
 
-  const failoverMs = readRunRecord((await readRun(measured.dir)).history)?.failover?.ms ?? null;
+  const failoverMs =
+    ifKnown(readRunRecord((await readRun(measured.dir)).history)?.failover)?.ms ?? null;
   if (failoverMs === null) {
     throw new Error("no failover could be measured, so the steps of the walk may be too short");
   }

@@ -453,7 +453,7 @@ class SharedTest {
       if (result !== null) rmSync(result.dir, { recursive: true, force: true });
     }
     // Keys that stayed blocked in the measurement did so while their cluster ran alone.
-    if (needed.some(isInvalid) || this.#learned.failover?.blocked) return needed;
+    if (needed.some(isInvalid) || this.#learned.failover?.state === "blocked") return needed;
 
     const valid = needed.filter(isValid);
     const undecided = needed.filter((one) => !isValid(one));

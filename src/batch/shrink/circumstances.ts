@@ -3,7 +3,7 @@
 import type { History } from "../../../checker/history/operation.js";
 import { listLeaderChanges, listLeaderships } from "../../../checker/run/leaders.js";
 import { listOutages } from "../../../checker/run/outages.js";
-import { readRunRecord, type RunRecord } from "../../../checker/run/run-record.js";
+import { readRunRecord, type RunRecord, mayFailOver } from "../../../checker/run/run-record.js";
 import { listSituationsByTrial, type SituationId } from "../../../checker/run/situations.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
 import { type Action, hasLoad, type Trial } from "../../core/trial.js";
@@ -71,7 +71,7 @@ function createTakeover(
   planned: Pick<PlannedTest, "test" | "database">,
 ): Trial | null {
   const { support, promises, tolerance } = planned.database;
-  if (!baseline?.leader || failover?.ms === null || !promises.underFaults) return null;
+  if (!baseline?.leader || !mayFailOver(failover) || !promises.underFaults) return null;
 
   const cast = createCast(planned, { leader: baseline.leader, failover });
   const kinds = support.faults.kinds.filter((kind) => !tolerance.withoutFaults?.includes(kind));
@@ -79,7 +79,7 @@ function createTakeover(
   if (trial === null) return null;
 
   const isBusy = hasLoad(failing, "max") || hasLoad(failing, "fill");
-  const load: Action = { load: { requests: isBusy ? "max" : undefined } };
+  const load: Action = { kind: "load", load: { requests: isBusy ? "max" : undefined } };
   return createNumbering("takeover")({
     name: trial.name,
     hasRoles: true,

@@ -8,6 +8,7 @@ import { buildWalk, findStep, readWalk } from "../../plan/walk.js";
 import { changesVersion } from "../../plan/walk-operations.js";
 import type { Step, Walk } from "../../plan/walk-text.js";
 import { createNumbering } from "../../plan/written-plan.js";
+import { mayFailOver } from "../../../checker/run/run-record.js";
 
 /** The trials of one rerun. */
 export type Series = readonly Trial[];
@@ -50,7 +51,7 @@ export const changeWalks = (
  * changes versions, which it can do only once.
  */
 export function giveEachNodeTurn(series: Series, input: PlanInput): Series {
-  const isForEachNode = series.length === 1 && findStatedFailover(input.database)?.ms !== null;
+  const isForEachNode = series.length === 1 && mayFailOver(findStatedFailover(input.database));
   return changeWalks(series, input, ({ steps }) => ({
     isForEachNode: isForEachNode && !steps.some(changesVersion),
   }));
@@ -66,8 +67,8 @@ export const listEpisodes = (series: Series, input: PlanInput): readonly Episode
 function splitAtRecoveries(actions: readonly Action[]): readonly (readonly number[])[] {
   const parts: number[][] = [[]];
   for (const [i, action] of actions.entries()) {
-    const isRecovery = "until" in action && action.until === "recovery";
-    if (isRecovery && parts.at(-1)!.some((k) => "inject" in actions[k]!)) parts.push([]);
+    const isRecovery = action.kind === "await-recovery";
+    if (isRecovery && parts.at(-1)!.some((k) => actions[k]!.kind === "inject")) parts.push([]);
     parts.at(-1)!.push(i);
   }
   return parts;
@@ -88,7 +89,9 @@ function joinEpisodes(episodes: readonly Episode[], input: PlanInput): Series {
 /** How large a series is. A request that is repeated until it succeeds counts once. */
 export function measureSeries(series: Series, input: PlanInput) {
   const actions = series.flatMap((trial) => trial.actions);
-  const requests = actions.map((one) => ("send" in one ? one.count : Number("repeat" in one)));
+  const requests = actions.map((one) =>
+    one.kind === "send" ? one.count : Number(one.kind === "repeat"),
+  );
   return {
     steps: listEpisodes(series, input).length,
     requests: requests.reduce((sum, count) => sum + count, 0),
@@ -110,7 +113,7 @@ export function proposeLikely(
   const inProof = lastFaults.flatMap((idWithTurn) => {
     const id = idWithTurn.split("/").at(-1);
     const index = episodes.findIndex(({ trial, positions }) => {
-      const position = trial.actions.findIndex((one) => "inject" in one && one.as === id);
+      const position = trial.actions.findIndex((one) => one.kind === "inject" && one.id === id);
       return trial.isWalk && position >= 0 && findStep(trial, position) === positions[0];
     });
     return index < 0 ? [] : index;

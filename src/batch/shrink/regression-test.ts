@@ -79,10 +79,13 @@ function writeWalk({ trials }: MeasuredRate, loaded: LoadedTest): string | null 
   const faults = trials[0]!.lines?.join("\n");
   if (faults === undefined) return null;
 
-  const listActions = (series: readonly Trial[]): string =>
-    JSON.stringify(series.map(createNumbering()).map(({ actions }) => actions));
+  // A saved action lacks the fields that are undefined.
+  const listActions = (series: readonly Trial[]): unknown =>
+    JSON.parse(JSON.stringify(series.map(createNumbering()).map(({ actions }) => actions)));
   const again = planTest(withOptions(loaded, { faults }));
-  return again.ok && listActions(again.value.written!) === listActions(trials) ? faults : null;
+  return again.ok && isDeepStrictEqual(listActions(again.value.written!), listActions(trials))
+    ? faults
+    : null;
 }
 
 /**

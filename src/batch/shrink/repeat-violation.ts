@@ -203,8 +203,9 @@ async function adaptWalks(
     text === undefined
       ? undefined
       : ({ result: "other", text, seed: test.test.seed, dir: ended!.dir } as const);
-  if (failover === undefined || failover.ms === null) {
-    const why = failover?.blocked ?? ended?.result?.because ?? ended?.error;
+  if (failover?.state !== "known") {
+    const why =
+      failover?.state === "blocked" ? failover.blocked : (ended?.result?.because ?? ended?.error);
     if (why) {
       observer.warning(
         `no failover was measured, so these reruns can confirm no fix: ${why} (${ended?.dir ?? kept.out})`,
@@ -274,7 +275,7 @@ function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: Test
   );
   const timeout = { ms: estimateDuration([trial]) + timeoutMs, clients };
   const actions = [USUAL_LOAD, ...trial.actions].map((action) =>
-    "load" in action ? { load: { timeout, ...action.load } } : action,
+    action.kind === "load" ? { ...action, load: { timeout, ...action.load } } : action,
   );
   return listFaults([trial]).length === 0 || trial.isWalk ? trial : { ...trial, actions };
 }

@@ -7,15 +7,16 @@
 
 import { listFaultNames } from "../../config/choose-plan.js";
 import type { PlannedTest } from "../../config/loaded-test.js";
-import type { Action } from "../../core/trial.js";
+import { type Action, isWait } from "../../core/trial.js";
 import { awaitWrites, createCast } from "../../plan/cast.js";
 import { measureFailover } from "../../plan/scripts.js";
 import { buildWalk, readWalk } from "../../plan/walk.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import { changeWalks, type Series } from "./fewer-trials.js";
 import { planRerun } from "./repeat-test.js";
+import { mayFailOver } from "../../../checker/run/run-record.js";
 
-const FEW: Action = { load: { requests: "few" } };
+const FEW: Action = { kind: "load", load: { requests: "few" } };
 
 const listHolds = (series: Series, planned: PlannedTest): readonly number[] =>
   series.flatMap((trial) => readWalk(trial, planned)?.holdMs ?? []);
@@ -24,7 +25,7 @@ const listHolds = (series: Series, planned: PlannedTest): readonly number[] =>
 export function planMeasurement(series: Series, planned: PlannedTest): PlannedTest | null {
   const { recoveryTimeoutMs, seed } = planned.test;
   const cast = createCast(planned, { leader: null });
-  if (listHolds(series, planned).length === 0 || cast.failover?.ms === null) return null;
+  if (listHolds(series, planned).length === 0 || !mayFailOver(cast.failover)) return null;
 
   const kinds = listFaultNames(series);
   const trial = measureFailover({ ...cast, failover: undefined }, kinds, recoveryTimeoutMs);
@@ -32,10 +33,15 @@ export function planMeasurement(series: Series, planned: PlannedTest): PlannedTe
 
   // The outages have no load, as in the walk. A store may pass its walks and be swamped by the load.
   // Probes are no part of the history, so each outage ends with a write, which a pass needs.
-  const write: Action = { repeat: "write", to: planned.test.nodes, limitMs: cast.limitMs };
+  const write: Action = {
+    kind: "repeat",
+    request: "write",
+    to: planned.test.nodes,
+    limitMs: cast.limitMs,
+  };
   const outages = trial.actions.flatMap((action) => {
-    if (!("until" in action) || action.until === "recovery") return [action];
-    return action.until === "takeover" ? [action, write] : [];
+    if (!isWait(action) || action.kind === "await-recovery") return [action];
+    return action.kind === "await-takeover" ? [action, write] : [];
   });
   const { actions: opening } = buildWalk(planned, { holdMs: cast.holdMs, steps: [] });
   const quiet = { ...trial, actions: [...opening, ...outages, FEW, awaitWrites(1)] };
@@ -46,6 +52,9 @@ export function planMeasurement(series: Series, planned: PlannedTest): PlannedTe
 export function stretchWalks(series: Series, planned: PlannedTest, failoverMs: number): Series {
   if (failoverMs <= Math.min(...listHolds(series, planned))) return series;
 
-  const { holdMs } = createCast(planned, { leader: null, failover: { ms: failoverMs } });
+  const { holdMs } = createCast(planned, {
+    leader: null,
+    failover: { state: "known", ms: failoverMs },
+  });
   return changeWalks(series, planned, () => ({ holdMs }));
 }

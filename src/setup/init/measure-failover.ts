@@ -30,7 +30,10 @@ export async function measureFailoverOf(
 
   const learned = ({ failover }: Learned): void => {
     if (failover === undefined) return;
-    ms = failover.ms === null ? null : PRECISION_MS * (1 + Math.floor(failover.ms / PRECISION_MS));
+    ms =
+      failover.state !== "known"
+        ? null
+        : PRECISION_MS * (1 + Math.floor(failover.ms / PRECISION_MS));
     measured.abort();
   };
 

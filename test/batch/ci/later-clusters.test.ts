@@ -38,7 +38,7 @@ async function share(
       trial = await pickTrial!(NO_LEADER)
     ) {
       const { name, measuresFailover } = trial;
-      if (measuresFailover) observer!.learned!({ failover: { ms: 1 } });
+      if (measuresFailover) observer!.learned!({ failover: { state: "known", ms: 1 } });
       done.push(name);
       pattern = stops[name];
     }
@@ -88,8 +88,11 @@ test("the walks of the plan run without time, and further ones while there is so
 });
 
 test("scripts about races run before a second cluster starts, and many writes after the walks", async () => {
-  const busy: Trial = { name: "x", actions: [{ load: { requests: "max" } }] };
-  const impatient: Trial = { name: "y", actions: [{ load: { timeout: { ms: 50 } } }] };
+  const busy: Trial = { name: "x", actions: [{ kind: "load", load: { requests: "max" } }] };
+  const impatient: Trial = {
+    name: "y",
+    actions: [{ kind: "load", load: { timeout: { ms: 50 } } }],
+  };
   const behind: Trial = { ...busy, name: "f", aims: ["far-behind"] };
   const trials = [TRIALS[3]!, behind, busy, impatient, WALK, WALK];
 
