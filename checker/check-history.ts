@@ -34,7 +34,7 @@ import {
   type RunVerdict,
 } from "./judge.js";
 import type { ModelName } from "./model/models.js";
-import type { Verdict } from "./verdict.js";
+import type { CheckResult } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
 import { checkFinalReads } from "./workload/final-reads.js";
 import { withoutClientCrashes } from "./workload/kafka.js";
@@ -44,6 +44,7 @@ import { readRunRecord } from "./run/run-record.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
 import { formatCount, errorMessage } from "./base/text.js";
 import { formatRecord } from "./history/from-code.js";
+import { nameResults, type NamedResults } from "./checks.js";
 
 type Expected = CheckName | ConsistencyName | LevelName;
 
@@ -63,7 +64,7 @@ export interface CheckOptions
 }
 
 /** The result of `checkHistory`. */
-export interface CheckedHistory {
+export interface CheckedHistory extends NamedResults {
   /** The history that the verdict refers to. */
   readonly history: History;
   /** Null if the history is one of plain objects, such as registers, that a model describes. */
@@ -229,7 +230,7 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     isDetected && options.expectedChecks === undefined ? allowLag(judged, read) : judged;
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
   const assumed = hasInit ? ["the first operation, init, gives the initial rows"] : [];
-  return { history, workload, verdict, notes: [...read.notes, ...assumed, ...notes] };
+  return { history, workload, verdict, ...nameResults(verdict.verdicts), notes: [...read.notes, ...assumed, ...notes] };
 }
 
 /** @throws HistoryError if the workload, or else the model, does not know some kind of operation */
@@ -248,7 +249,7 @@ export function requireKnownOperations(
 function listAssumptions(
   read: ReadHistory,
   options: CheckOptions,
-  { history, verdict, workload }: CheckedHistory,
+  { history, verdict, workload }: Judged & Pick<CheckedHistory, "workload">,
 ): readonly FindReading[] {
   const { foreign, test } = read;
   if (foreign === null || typeof options.model === "object") return [];
@@ -340,7 +341,7 @@ function createJudge(
 /**
  * An unknown verdict if nothing shows that the database came back after its last fault, or null.
  */
-function findMissingRecovery(history: History): Verdict<null> | null {
+function findMissingRecovery(history: History): CheckResult<null> | null {
   const end = history.faults.findLast(({ phase }) => phase === "end");
   if (end === undefined) return null;
 
@@ -388,7 +389,7 @@ function applyExpected(
       };
 }
 
-type Judged = Omit<CheckedHistory, "workload">;
+type Judged = Pick<CheckedHistory, "history" | "verdict" | "notes">;
 
 /** The ways in which a history can be read, and the means to judge each. */
 interface Readings {

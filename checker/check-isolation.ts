@@ -41,7 +41,7 @@ import { withMissedRows } from "./isolation/predicates.js";
 import { separateWrites } from "./isolation/repeats.js";
 import { checkRetries, findRetries } from "./isolation/retries.js";
 import { replay } from "./isolation/replay.js";
-import { type Verdict, toValidity } from "./verdict.js";
+import { type CheckResult, toValidity } from "./verdict.js";
 
 /** What the transactions do, and which levels they must have. */
 export interface IsolationOptions {
@@ -90,7 +90,7 @@ const PASS_STEPS = 100;
 export const checkIsolation = (
   history: TxnHistory,
   options: IsolationOptions,
-): Verdict<IsolationDetails> => {
+): CheckResult<IsolationDetails> => {
   const { workload, consistency = ["strict-serializable"] } = options;
   if (history.workload !== workload) {
     throw new RangeError(`the history was read as ${history.workload}, not as ${workload}`);
@@ -110,7 +110,7 @@ export const checkIsolation = (
     ),
   ];
   const baseDetails = emptyDetails(history, listNames(expected));
-  const unknown = (because: string, details: IsolationDetails): Verdict<IsolationDetails> => {
+  const unknown = (because: string, details: IsolationDetails): CheckResult<IsolationDetails> => {
     return {
       status: "unknown",
       checker: "isolation",
@@ -149,7 +149,7 @@ export const checkIsolation = (
  */
 export function prepareStrictCheck(
   history: TxnHistory,
-): (stepsMax: number) => Verdict<IsolationDetails> {
+): (stepsMax: number) => CheckResult<IsolationDetails> {
   const { workload } = history;
   const separated = separateWrites(history);
   const observed = observe(separated);
@@ -219,7 +219,7 @@ const judgeLevels = (
     isBrief = false,
     levels = levelsShownBy(history),
   }: IsolationOptions & { readonly levels?: readonly Level[] },
-): Verdict<IsolationDetails> => {
+): CheckResult<IsolationDetails> => {
   const { committed, findings, writers, missedOwnWrites } = observed;
   const stepsMax = budget ?? STEPS_MAX;
 

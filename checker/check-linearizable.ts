@@ -13,7 +13,7 @@
 
 import type { History } from "./history/operation.js";
 import { columnsOf, withChanges } from "./history/operation-columns.js";
-import type { Verdict } from "./verdict.js";
+import type { CheckResult } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
 import { createKeyChecks } from "./check-keys.js";
@@ -57,7 +57,7 @@ export interface LinearizableOptions extends ModelChoice {
 export function checkLinearizable(
   history: History,
   options: LinearizableOptions = {},
-): Verdict<LinearizabilityDetails> {
+): CheckResult<LinearizabilityDetails> {
   const stepsMax = options.stepsMax ?? STEPS_MAX;
   const chosen = choose(history, options);
   if (chosen.kind === "none") {

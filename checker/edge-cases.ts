@@ -8,7 +8,7 @@ import { isObject, type Json } from "./base/json.js";
 import { draw, uniformIndex } from "./base/random.js";
 import type { History, Operation } from "./history/operation.js";
 import { readRunRecord } from "./run/run-record.js";
-import type { Verdict } from "./verdict.js";
+import type { CheckResult } from "./verdict.js";
 import { columnsOf } from "./history/operation-columns.js";
 
 /** How a key, and the numbers that are written to it, are sent to the database. */
@@ -132,7 +132,7 @@ export const isUnexpectedReply = (value: Json): value is UnexpectedReply =>
  */
 export function checkIntact(
   history: History,
-): Verdict<{ readonly edgeCases: readonly string[] }> | null {
+): CheckResult<{ readonly edgeCases: readonly string[] }> | null {
   const record = readRunRecord(history);
   if (record === null) return null;
 

@@ -43,7 +43,7 @@ export { fromOperations } from "./history/transactions.js";
 export type { IsolationDetails } from "./isolation/details.js";
 export {
   type Checker,
-  type CheckerResult,
+  type CustomResult,
   type CheckName,
   CHECK_NAMES,
   linearizable,
@@ -70,7 +70,7 @@ export { checkTested } from "./run/tested.js";
 export type { StalenessDetails } from "./staleness/details.js";
 export { checkWeakRegister } from "./staleness/regular.js";
 export { checkStaleness } from "./staleness/staleness.js";
-export type { Validity, Verdict } from "./verdict.js";
+export type { Validity, CheckResult } from "./verdict.js";
 export { checkBank } from "./workload/bank.js";
 export { checkCausalReverse } from "./workload/causal-reverse.js";
 export { checkCounter, checkPnCounter } from "./workload/counter.js";

@@ -31,9 +31,9 @@ import {
   type LostWrites,
   SEVERITY,
   type Validity,
-  type Verdict,
+  
   worstValidity,
-  type Result,
+  type CheckResult,
   formatAnswer,
 } from "./verdict.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
@@ -51,7 +51,7 @@ import { nameFaults } from "./run/fault-names.js";
 import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
 import { fieldsOf, isReadAtRest, readRunRecord, textOf } from "./run/run-record.js";
 import { checkRobustness, checkSurvival } from "./run/survival.js";
-import { findDetails, hasAllowedExits, hasComparedDumps } from "./details.js";
+import { findDetails, hasAllowedExits, hasComparedDumps, type DetailsByChecker, toCheckerName, isAmong, type CheckerName } from "./checks.js";
 
 export { checkerForWorkload };
 
@@ -79,12 +79,12 @@ export interface Checker {
   readonly check: (
     history: History,
     found: Pick<RunVerdict, "verdicts" | "lostWrites">,
-  ) => CheckerResult;
+  ) => CustomResult;
 }
 
-/** A `Verdict` whose other fields are optional. */
-export type CheckerResult = Pick<Verdict, "status" | "because"> &
-  Partial<Pick<Verdict<unknown>, "checker" | "witness" | "details" | "role">>;
+/** What a checker of your own returns: a `CheckResult` whose other fields are optional. */
+export type CustomResult = Pick<CheckResult, "status" | "because"> &
+  Partial<Pick<CheckResult<unknown>, "checker" | "witness" | "details" | "role">>;
 
 /** What is expected of a history, and how much work the checkers may do. */
 export interface JudgeOptions {
@@ -134,11 +134,11 @@ export interface JudgeOptions {
    * Checkers to run in addition to those of the expectations, for information. Default: all that
    * apply.
    */
-  readonly informational?: readonly string[];
+  readonly informational?: readonly CheckerName[];
   /** Whether to measure latency, throughput and availability, too. Default: true. */
   readonly statistics?: boolean;
   /** Verdicts already computed elsewhere, by checker name. */
-  readonly knownVerdicts?: { readonly [checker: string]: Result };
+  readonly knownVerdicts?: { readonly [checker in CheckerName]?: CheckResult };
 }
 
 /**
@@ -151,20 +151,24 @@ export interface RunVerdict {
   /** One or two sentences for people. */
   readonly because: string;
   /** Names of the checkers whose verdict counts. */
-  readonly expectedChecks: readonly string[];
-  readonly verdicts: readonly (Result & { readonly details?: unknown })[];
+  readonly expectedChecks: readonly CheckerName[];
+  readonly verdicts: readonly (CheckResult)[];
   /** The acknowledged writes that are missing at the end, or null if they were not counted. */
   readonly lostWrites: LostWrites | null;
 }
 
 /** Whether the verdict is about how well the database was tested, not about what it guarantees. */
-export const isEvidence = ({ role }: Pick<Result, "role">): boolean => role === "evidence";
+export const isEvidence = ({ role }: Pick<CheckResult, "role">): boolean => role === "evidence";
 
 /** Returns the verdict of the named checker, or null if that does not apply to the history. */
-type GetVerdict = (checker: string) => Result | null;
+type GetVerdict = (checker: CheckerName) => CheckResult | null;
 
 /** A built-in checker. It may use the verdicts of others, and returns null if it does not apply. */
-type Check = (history: History, options: JudgeOptions, verdictOf: GetVerdict) => Result | null;
+type Check<Details = unknown> = (history: History, options: JudgeOptions, verdictOf: GetVerdict) => CheckResult<Details> | null;
+
+type CheckTable = {
+  readonly [Name in CheckerName]?: Check<Name extends keyof DetailsByChecker ? DetailsByChecker[Name] : never>;
+};
 
 /**
  * The step budget for finding the strongest consistency model if none is expected. It grows with
@@ -174,7 +178,7 @@ type Check = (history: History, options: JudgeOptions, verdictOf: GetVerdict) =>
 const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
 
 /** Checkers that understand only register operations. */
-const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
+const REGISTER_CHECKERS: CheckTable = {
   linearizable: (history, { stepsMax, model }) => checkLinearizable(history, { stepsMax, model }),
   consistency: (history, { consistency, expectedChecks }, verdictOf) => {
     const budget = expectedChecks.includes("consistency")
@@ -190,7 +194,7 @@ const REGISTER_CHECKERS: { readonly [name: string]: Check } = {
 };
 
 /** Checkers that decide whether the database was tested. */
-const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
+const EVIDENCE_CHECKERS: CheckTable = {
   survived: (history) => {
     const record = readRunRecord(history);
     return record === null ? null : checkSurvival(history, record);
@@ -221,7 +225,7 @@ const EVIDENCE_CHECKERS: { readonly [name: string]: Check } = {
 };
 
 /** Checkers that apply to every history. */
-const GENERAL_CHECKERS: { readonly [name: string]: Check } = {
+const GENERAL_CHECKERS: CheckTable = {
   // The protocol of Maelstrom has no request for the state of a replica.
   converges: (history, { expectedChecks, latestWriteWins = false }) =>
     expectedChecks.includes("protocol")
@@ -253,7 +257,7 @@ function findLossInWorkload(
   history: History,
   workload: CheckableWorkload | undefined,
   verdictOf: GetVerdict,
-): Verdict<null> | null {
+): CheckResult<null> | null {
   const checker = checkerForWorkload(workload?.name ?? "register");
   const { lostWrites, witness = [] } = (checker && verdictOf(checker)) ?? {};
   if (lostWrites === undefined || lostWrites.count === 0 || readRunRecord(history) !== null) {
@@ -265,7 +269,7 @@ function findLossInWorkload(
   return { checker: "durable", status: "invalid", because, witness: proof, details: null };
 }
 
-function checkersFor(workload: CheckableWorkload | undefined): { readonly [name: string]: Check } {
+function checkersFor(workload: CheckableWorkload | undefined): CheckTable {
   const name = workload === undefined ? null : checkerForWorkload(workload.name);
   if (workload === undefined || name === null) return { ...REGISTER_CHECKERS, ...GENERAL_CHECKERS };
 
@@ -299,10 +303,10 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
 
   // Durability is judged by the details of convergence.
   const needed = required.includes("durable") ? [...required, "converges"] : required;
-  const isWanted = (name: string): boolean =>
+  const isWanted = (name: CheckerName): boolean =>
     informational === undefined || informational.includes(name) || needed.includes(name);
   const destruction = findDestruction(history, options);
-  const answered = Object.keys(checkersFor(options.workload))
+  const answered = Object.keys(checkersFor(options.workload)).map(toCheckerName)
     .filter((name) => isWanted(name) && !replaced.includes(name))
     .flatMap((name) => verdictOf(name) ?? [])
     .map((verdict) => {
@@ -356,7 +360,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
 /** Returns a function that runs each built-in checker at most once. */
 function rememberVerdicts(history: History, options: JudgeOptions): GetVerdict {
   const checkers = checkersFor(options.workload);
-  const answers = new Map<string, Result | null>(Object.entries(options.knownVerdicts ?? {}));
+  const answers = new Map<string, CheckResult | null>(Object.entries(options.knownVerdicts ?? {}));
 
   const verdictOf: GetVerdict = (name) => {
     if (!answers.has(name)) {
@@ -376,12 +380,12 @@ function listRequired(
   history: History,
   options: JudgeOptions,
   verdictOf: GetVerdict,
-): readonly string[] {
+): readonly CheckerName[] {
   const { expectedChecks, convergesIfReadable = true, allowUntested = false } = options;
   const addsConvergence =
     convergesIfReadable &&
     readRunRecord(history)?.waits.some(({ expectsConvergence }) => expectsConvergence) === true;
-  const general = ["intact", "robust", "survived", "logs", "recovered", "completed"].filter(
+  const general = (["intact", "robust", "survived", "logs", "recovered", "completed"] as const).filter(
     (name) => verdictOf(name) !== null,
   );
 
@@ -392,13 +396,13 @@ function listRequired(
     completion?.endedEarly === true || (allowUntested && columnsOf(history).count > 0);
 
   return [
-    ...new Set([...expectedChecks, ...(addsConvergence ? ["converges"] : [])]),
+    ...new Set([...expectedChecks, ...(addsConvergence ? ["converges" as const] : [])]),
     ...general,
-    ...(mayBeUntested ? [] : ["tested"]),
+    ...(mayBeUntested ? [] : ["tested" as const]),
   ];
 }
 
-const undecided = (checker: string, because: string): Verdict<null> => ({
+const undecided = (checker: CheckerName, because: string): CheckResult<null> => ({
   status: "unknown",
   checker,
   because,
@@ -414,7 +418,7 @@ const undecided = (checker: string, because: string): Verdict<null> => ({
 function excuseDestruction(
   history: History,
   destroyed: FaultEvent | undefined,
-  required: readonly Result[],
+  required: readonly CheckResult[],
 ) {
   const excused = required.filter(
     ({ status, provenBefore }) => status === "invalid" && provenBefore === undefined,
@@ -427,21 +431,24 @@ function excuseDestruction(
       ? `may not have been undone (${textOf(evidence)})`
       : "changed files, which the database does not promise to survive; require that with --expect";
   const because = `${nameFaults(history).get(destroyed.fault)} ${what}. Observed: ${excused.map(describeVerdict).join(", ")}.`;
-  const excuse: Result = { ...undecided("expected", because), role: "evidence" };
+  const excuse: CheckResult = { ...undecided("expected", because), role: "evidence" };
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
 }
 
-const runOwnChecker = (
+function runOwnChecker(
   checker: Checker,
   history: History,
   found: Parameters<Checker["check"]>[1],
-): Result =>
-  runChecker(checker.name, () => {
-    const result = requireResult(checker.check(history, found));
+): CheckResult {
+  const name = toCheckerName(checker.name);
+  const result = runChecker(name, () => {
+    const given = requireResult(checker.check(history, found));
     // A checker may pass on the result of a built-in one, which then has that name.
-    const isCustom = result.checker !== checker.name || undefined;
-    return { witness: [], details: null, ...result, checker: checker.name, isCustom };
+    const isCustom = given.checker !== name || undefined;
+    return { witness: [], details: null, ...given, checker: name, isCustom };
   })!;
+  return result.thrown ? { ...result, isCustom: true } : result;
+}
 
 /** The step budgets for checking a part of a history. Each takes about a second. */
 const PART_STEPS_MAX = { linearizable: 1e6, isolation: 1e8 };
@@ -469,7 +476,7 @@ function narrowOptions(options: JudgeOptions, expectedChecks: readonly CheckName
  * the history was still valid. It is found by checking beginnings of the history, which is possible
  * only if the run reads the data back after each trial.
  */
-function locateViolation(verdict: Result, history: History, options: JudgeOptions): Result {
+function locateViolation(verdict: CheckResult, history: History, options: JudgeOptions): CheckResult {
   const checkName = WORKLOAD_CHECKERS.find((name) => name === verdict.checker);
   const { trials = [], readsBack = false } = readRunRecord(history) ?? {};
   if (
@@ -494,8 +501,8 @@ function locateViolation(verdict: Result, history: History, options: JudgeOption
   return isNextInvalid ? { ...verdict, heldForTrials } : verdict;
 }
 
-const needsFinalReads = (checker: string): boolean =>
-  CHECKERS_OF_FINAL_STATE.some((name) => name === checker);
+const needsFinalReads = (checker: CheckerName): boolean =>
+  isAmong(checker, CHECKERS_OF_FINAL_STATE);
 
 /**
  * The violation that the events before `end` prove, whatever follows; null if they prove none.
@@ -503,9 +510,9 @@ const needsFinalReads = (checker: string): boolean =>
  */
 export function findProofBefore(
   end: number,
-  verdict: Result,
+  verdict: CheckResult,
   { history, options }: { readonly history: History; readonly options: JudgeOptions },
-): Result | null {
+): CheckResult | null {
   const { checker, status, witness } = verdict;
 
   // A failed recovery ends the run, so no fault can come after it.
@@ -520,7 +527,7 @@ export function findProofBefore(
   // Availability is a share of all operations, so a part of the history cannot refute it.
   if (checker === "available") return null;
 
-  const checkBefore = (event: number, budget: JudgeOptions): Result | null => {
+  const checkBefore = (event: number, budget: JudgeOptions): CheckResult | null => {
     const found = rememberVerdicts(cutHistory(history, event), budget)(checker);
     return found && { ...found, provenBefore: event };
   };
@@ -542,7 +549,7 @@ export function findProofBefore(
 }
 
 /** The ends of those trials after which the checker can judge the history so far. */
-function listTrialEnds(history: History, checker: string): readonly number[] {
+function listTrialEnds(history: History, checker: CheckerName): readonly number[] {
   const record = readRunRecord(history);
   if (record === null) return [];
 
@@ -560,14 +567,14 @@ export function findEarlyViolation(
   history: History,
   options: JudgeOptions,
   isSettled: boolean,
-): Result | null {
+): CheckResult | null {
   const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
   const expectedChecks = options.expectedChecks.filter(
     (checkName) => checkName !== "available" && (hasFinalReads || !needsFinalReads(checkName)),
   );
   const judged = judgeHistory(history, narrowOptions(options, expectedChecks));
 
-  const isFinding = ({ checker, status }: Result): boolean =>
+  const isFinding = ({ checker, status }: CheckResult): boolean =>
     status === "invalid" &&
     judged.expectedChecks.includes(checker) &&
     (checker === "logs" || expectedChecks.some((checkName) => checkName === checker));
@@ -600,7 +607,7 @@ const findDestruction = ({ faults }: History, { unpromised = [], expectedChecks 
   });
 
 /** A checker in JavaScript may return anything, and only "valid" may count as a pass. */
-function requireResult(result: CheckerResult): CheckerResult {
+function requireResult(result: CustomResult): CustomResult {
   if (result instanceof Promise) {
     throw new TypeError("it is async, but a checker must return its result");
   }
@@ -634,7 +641,7 @@ export const builtInChecks = new WeakSet<Checker["check"]>();
 function reportObservations({
   verdicts,
   lostWrites,
-}: Pick<RunVerdict, "verdicts" | "lostWrites">): Verdict<null> {
+}: Pick<RunVerdict, "verdicts" | "lostWrites">): CheckResult<null> {
   const summarized = verdicts.filter(
     ({ status, checker }) => status === "invalid" && checker in SUMMARIES,
   );
@@ -652,7 +659,7 @@ function reportObservations({
  * Joins the reasons of the deciding verdicts, the worst first. If all verdicts are valid, the text
  * says what they have confirmed.
  */
-function summarizeReasons(deciding: readonly Result[]): string {
+function summarizeReasons(deciding: readonly CheckResult[]): string {
   const status = worstValidity(deciding);
   if (status === "valid") {
     const held = deciding.filter(
@@ -682,7 +689,7 @@ const joinSentences = (texts: readonly string[]): string =>
 
 /** Short descriptions of verdicts. Checkers without an entry are described by their names. */
 const SUMMARIES: {
-  readonly [checker: string]: { readonly invalid: string; readonly unknown?: string };
+  readonly [checker in CheckerName]?: { readonly invalid: string; readonly unknown?: string };
 } = {
   linearizable: { invalid: "not linearizable", unknown: "undecided whether linearizable" },
   intact: { invalid: "changed data" },
@@ -693,19 +700,21 @@ const SUMMARIES: {
 };
 
 /** What a verdict is about. Expected models are more specific than "consistency" or "isolation". */
-export const listProperties = ({ checker, properties = [checker] }: Result): readonly string[] =>
+export const listProperties = ({ checker, properties = [checker] }: CheckResult): readonly string[] =>
   properties;
 
-export const nameProperty = (verdict: Result): string => listProperties(verdict).join(", ");
+export const nameProperty = (verdict: CheckResult): string => listProperties(verdict).join(", ");
 
-/** Like `nameProperty`, without the expected models that hold. */
-export const nameViolatedProperty = (verdict: Result): string =>
-  (findDetails([verdict], "isolation") ?? findDetails([verdict], "consistency"))?.broken?.join(
-    ", ",
-  ) || nameProperty(verdict);
+/** Like `listProperties`, without the expected models that hold. */
+export function listViolatedProperties(verdict: CheckResult): readonly string[] {
+  const details = findDetails([verdict], "isolation") ?? findDetails([verdict], "consistency");
+  return details?.broken?.length ? details.broken : listProperties(verdict);
+}
+
+export const nameViolatedProperty = (verdict: CheckResult): string => listViolatedProperties(verdict).join(", ");
 
 /** A few words, such as "not linearizable". */
-export function describeVerdict(verdict: Result): string {
+export function describeVerdict(verdict: CheckResult): string {
   const { checker, status, role } = verdict;
   if (checker === "recovered" && status === "invalid") return "did not recover";
   if (role === "evidence") return status === "invalid" ? "a node failed" : "inconclusive";
@@ -723,7 +732,7 @@ export function describeVerdict(verdict: Result): string {
  * A checker that throws has a bug. Its verdict is then unknown, never valid, and the other checkers
  * still run.
  */
-function runChecker(name: string, check: () => Result | null): Result | null {
+function runChecker(name: CheckerName, check: () => CheckResult | null): CheckResult | null {
   try {
     return check();
   } catch (error) {

@@ -54,6 +54,16 @@ export function keyPhrase(key: Json, rest = ""): Phrase {
   return { kind: "key", id, text: rest === "" ? `key ${name}` : markKey(name) + rest };
 }
 
+/** How the sentence of a counterexample begins if it is about one key. */
+export const openWithKey = (key: string | null): string => (key === null ? "" : `key ${key}: `);
+
+/** Finishes a text, and turns the key from `openWithKey` into a phrase of its own. */
+export function linkOpeningKey(text: string, key: string | null): Sentence {
+  const opening = openWithKey(key);
+  if (key === null || !text.startsWith(opening)) return finishSentence([text]);
+  return finishSentence([{ kind: "key", id: key, text: `Key ${key}` }, `: ${text.slice(opening.length)}`]);
+}
+
 /** Capitalizes the first word, unless it is a name such as n2, and adds the full stop. */
 export function finishSentence([first = "", ...rest]: Sentence): Sentence {
   const capitalize = (text: string): string => (/^[\w-]+\d/.test(text) ? text : capital(text));

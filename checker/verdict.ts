@@ -1,9 +1,9 @@
 /** The result of a checker: valid, unknown or invalid, with the events that prove it. */
 
 import type { ProofExtent } from "./history/proof-extent.js";
-import type { Json } from "./history/event.js";
 import { formatNumber } from "./base/text.js";
 import type { Row } from "./row.js";
+import type { CheckerName } from "./checks.js";
 
 /**
  * Combined verdicts take the highest severity: unknown never hides invalid and never counts as
@@ -13,23 +13,20 @@ export const SEVERITY = { valid: 0, unknown: 1, invalid: 2 } as const;
 /** valid, invalid (with a proof) or unknown. All are truthy, so compare with "valid". */
 export type Validity = keyof typeof SEVERITY;
 
-/** The result of one checker, with the details that only this checker has. */
-export interface Verdict<Details = Json> extends Result {
-  /** Its findings as JSON of bounded size: counts, counterexamples, samples. */
-  readonly details: Details;
-}
-
-/** What every checker returns. `findDetails` gives the details of a result with their type. */
-export interface Result {
+/** The result of one checker. `Details` are the findings that only this checker has. */
+export interface CheckResult<Details = unknown> {
+  /** Whether the property holds. */
   readonly status: Validity;
   /** Name of the checker, such as "linearizable" or "converges". */
-  readonly checker: string;
+  readonly checker: CheckerName;
   /** One sentence for people. `#12` refers to the event with index 12. */
   readonly because: string;
   /**
    * Indexes of the events that prove an invalid verdict, which always has some. Empty when valid.
    */
   readonly witness: readonly number[];
+  /** Its findings as JSON of bounded size: counts, counterexamples, samples. */
+  readonly details: Details;
   /** The invocations that `because` is about, if the witness has more. */
   readonly example?: readonly number[];
   /** Set if the proof is too long to be listed. */
@@ -69,6 +66,7 @@ export interface Result {
 
 export type { Row };
 
+/** The acknowledged writes that are missing at the end of a history. */
 export interface LostWrites {
   /** Acknowledged writes that are proven to be missing at the end. */
   readonly count: number;

@@ -5,7 +5,7 @@ import { clientOf, eventsOf, type History, type Operation } from "../history/ope
 import { shownOperation } from "../counterexample/counterexample.js";
 import { valueRead } from "../model/register.js";
 import { type StepBudget, describeOperation } from "./finding.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { hasNoOrder, findCycleReasons, shrinkOperations } from "./core.js";
 import type { SequentialDetails } from "./sequential-details.js";
 import { BY_SESSION } from "./cycle.js";
@@ -48,7 +48,7 @@ const STEPS_MAX = 1e9;
 export const checkSequential = (
   history: History,
   options: SequentialOptions = {},
-): Verdict<SequentialDetails> => {
+): CheckResult<SequentialDetails> => {
   const budget: StepBudget = { steps: 0, stepsMax: options.stepsMax ?? STEPS_MAX };
   const { programs, leftOut } = programsOf(history);
   const found = findVerdict(programs, budget);

@@ -3,7 +3,7 @@
 import { formatValue } from "../history/canonical.js";
 import { clientOf, eventsOf, type History, type Operation } from "../history/operation.js";
 import { valueRead } from "../model/register.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { checkCausal, checkCausalConvergence } from "./causal.js";
 import { completeProof } from "./complete-proof.js";
 import type { SessionDetails, SessionGuarantee } from "./session-details.js";
@@ -46,7 +46,7 @@ export const checkSession = (
   history: History,
   guarantee: SessionGuarantee,
   { stepsMax = STEPS_MAX }: SessionOptions = {},
-): Verdict<SessionDetails> => {
+): CheckResult<SessionDetails> => {
   const sessions = groupBySession(history);
   const budget: StepBudget = { steps: 0, stepsMax };
   const [thinAir] = sessions.unwritten;

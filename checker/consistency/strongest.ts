@@ -8,7 +8,7 @@
 
 import type { History } from "../history/operation.js";
 import { columnsOf, FAIL, OK } from "../history/operation-columns.js";
-import { type Verdict, toValidity, type Result } from "../verdict.js";
+import {  toValidity, type CheckResult } from "../verdict.js";
 import { checkConsistency } from "./check.js";
 import {
   CONSISTENCY_NAMES,
@@ -28,7 +28,7 @@ export interface StrongestOptions {
    */
   readonly isInformational?: boolean;
   /** The verdict on linearizability, if already known. */
-  readonly linearizable?: Result;
+  readonly linearizable?: CheckResult;
 }
 
 const STEPS_MAX = 2e8;
@@ -138,7 +138,7 @@ export interface StrongestVerdictOptions extends StrongestOptions {
 export const checkStrongest = (
   history: History,
   { expected = ["linearizable"], ...options }: StrongestVerdictOptions = {},
-): Verdict<StrongestDetails> => {
+): CheckResult<StrongestDetails> => {
   const found = strongestConsistency(history, options);
   const expectedModels = expected.map((name): ModelFinding => {
     const model = parseConsistencyName(name);

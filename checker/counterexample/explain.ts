@@ -24,6 +24,7 @@ import { exploreOrders, findBlockedOperation } from "./orders.js";
 import type { ShrinkResult } from "./shrink.js";
 import { Sources } from "../linearizability/sources.js";
 import { isErrorOf } from "../history/outcome.js";
+import { openWithKey } from "../sentence.js";
 
 /** Maximum number of operations named in a sentence; further ones are counted. */
 const NAMED_MAX = 6;
@@ -47,7 +48,7 @@ export function explainRegister(
   const reason = findReason({ history, positions, part, sources: new Sources(history), until });
   return {
     key: history.key,
-    because: `${history.key === null ? "" : `key ${history.key}: `}${reason.because}`,
+    because: openWithKey(history.key) + reason.because,
     operations: positions.map((i) => shownOperation(history.operations[i]!)),
     pattern: reason.pattern,
     ...(until === Number.POSITIVE_INFINITY ? {} : { until }),

@@ -14,7 +14,7 @@ import { prepareStrictCheck, STEPS_MAX } from "../check-isolation.js";
 import { isPut } from "../model/kv.js";
 import { parseMicroOperations } from "../model/multi-register.js";
 import { nameKey } from "../model/predicate.js";
-import type { Result } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import type { Json } from "./event.js";
 import { endOf, type History } from "./operation.js";
 import { canonical } from "./canonical.js";
@@ -305,7 +305,7 @@ function findEvident(candidates: readonly FirstValue[]): ReadonlyMap<string, Jso
  */
 function searchInitial(
   history: History,
-  judge: (reading: History) => readonly Result[],
+  judge: (reading: History) => readonly CheckResult[],
   isObserved: boolean,
 ): Reading | null {
   const transactions = findTransactions(history)!;
@@ -321,7 +321,7 @@ function searchInitial(
 
   // The counterexample of a multi-register leaves out transactions that only force an order, so the
   // isolation checker gives the proofs.
-  const prove = memoize((reading: History): readonly Result[] => {
+  const prove = memoize((reading: History): readonly CheckResult[] => {
     const isMultiRegister = !judge(history).some(({ checker }) => checker === "isolation");
     if (!isMultiRegister || transactions.problemCount > 0) return judge(reading);
     const values = Object.fromEntries([...evident, ...columnsOf(reading).initial]);

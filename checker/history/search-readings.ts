@@ -4,10 +4,10 @@
  */
 
 import type { IsolationDetails } from "../isolation/details.js";
-import type { Result } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import type { History } from "./operation.js";
 import { columnsOf } from "./operation-columns.js";
-import { findDetails } from "../details.js";
+import { findDetails } from "../checks.js";
 
 /** The history under an assumption, and the question that asks the user whether it holds. */
 export interface Reading {
@@ -25,7 +25,7 @@ export interface Reading {
  */
 export type FindReading = (
   history: History,
-  judge: (reading: History) => readonly Result[],
+  judge: (reading: History) => readonly CheckResult[],
 ) => Reading | null;
 
 /** Limit for all repeated checks together, in operations. */
@@ -37,7 +37,7 @@ interface Search<Assumption> {
   /** Builds the reading for a set of assumptions. */
   readonly read: (assumed: readonly Assumption[]) => History;
   /** Checks a reading. Only the verdict of the isolation checker is used. */
-  readonly judge: (reading: History) => readonly Result[];
+  readonly judge: (reading: History) => readonly CheckResult[];
   /** The further assumptions that might remove the anomaly with these events. */
   readonly listSuspects: (
     events: ReadonlySet<number | null>,

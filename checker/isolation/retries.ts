@@ -10,7 +10,7 @@
 
 import { addTo, countEach } from "../base/lists.js";
 import { eventOf, FAIL, OK, READ, type TxnHistory } from "../history/transaction-columns.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import type { IsolationDetails } from "./details.js";
 import { withCopiedElements } from "./repeats.js";
 
@@ -53,10 +53,10 @@ export function checkRetries(
     check,
     stepsMax,
   }: {
-    readonly check: (history: TxnHistory) => Verdict<IsolationDetails>;
+    readonly check: (history: TxnHistory) => CheckResult<IsolationDetails>;
     readonly stepsMax: number;
   },
-): Verdict<IsolationDetails> {
+): CheckResult<IsolationDetails> {
   const orders = guessOrders(history, retries);
   let stepsLeft = stepsMax;
 
@@ -66,7 +66,7 @@ export function checkRetries(
    */
   const search = (
     fixed: ReadonlySet<number>,
-  ): { verdict: Verdict<IsolationDetails>; reasons: readonly number[] } => {
+  ): { verdict: CheckResult<IsolationDetails>; reasons: readonly number[] } => {
     stepsLeft -= CHECK_STEPS + ITEM_STEPS * history.mopKind.length;
     const verdict = check(withDistinctElements(history, orders));
     if (verdict.status !== "invalid") return { verdict, reasons: [] };

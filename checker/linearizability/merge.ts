@@ -2,7 +2,7 @@
 
 import type { RemainingSteps } from "../base/minimize.js";
 import { formatCount } from "../base/text.js";
-import type { Verdict, Validity } from "../verdict.js";
+import type { CheckResult, Validity } from "../verdict.js";
 import type { Counterexample, LinearizabilityDetails } from "./details.js";
 import type { KeyCheck, KeyResult } from "./key-check.js";
 
@@ -45,7 +45,7 @@ export function mergeResults({
   results,
   stepsMax,
   problem,
-}: Found): Verdict<LinearizabilityDetails> {
+}: Found): CheckResult<LinearizabilityDetails> {
   const invalid = results.filter(({ answer }) => answer === "invalid");
   const unknown = results.filter(({ answer }) => answer === "unknown");
   const counterexamples = invalid

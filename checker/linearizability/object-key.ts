@@ -27,6 +27,7 @@ import { findLatestSources, shrinkText } from "../counterexample/text-shrink.js"
 import { checkText } from "./text-monitor.js";
 import { Portfolio } from "./portfolio.js";
 import { dropBeginning } from "./stretch.js";
+import { openWithKey } from "../sentence.js";
 
 /**
  * Another way to decide the same question. A call takes about as long as `steps` steps of the
@@ -192,7 +193,7 @@ export class ObjectKey extends KeyCheck {
 
   explain(budget: RemainingSteps, history: History): Counterexample {
     if (this.#secondProof !== null) return this.#secondProof;
-    const prefix = this.key === null ? "" : `key ${this.key}: `;
+    const prefix = openWithKey(this.key);
 
     if (this.#contradiction !== null) {
       const { operations, pattern, because } = this.#contradiction;

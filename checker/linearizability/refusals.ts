@@ -21,6 +21,7 @@ import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
 import { ObjectKey } from "./object-key.js";
 import type { RegisterHistory } from "./register-history.js";
+import { openWithKey } from "../sentence.js";
 
 /**
  * The refusals of each key, as successful operations with the result false. An error counts only in
@@ -108,7 +109,7 @@ export class RefusingKey extends ObjectKey {
     const refusals = example.operations.flatMap(({ invoked }) => this.#refusals.get(invoked) ?? []);
     if (refusals.length === 0) return example;
 
-    const prefix = this.key === null ? "" : `key ${this.key}: `;
+    const prefix = openWithKey(this.key);
     const operations = example.operations.map((shown) => {
       const refusal = this.#refusals.get(shown.invoked);
       return refusal === undefined ? shown : shownOperation({ ...refusal, type: "fail" });

@@ -1,7 +1,7 @@
 /** Checks that enough operations succeeded. */
 
 import type { History } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { markLoad } from "./run-record.js";
 
 export interface AvailabilityDetails {
@@ -15,7 +15,7 @@ export interface AvailabilityDetails {
 export const checkAvailability = (
   history: History,
   required: number,
-): Verdict<AvailabilityDetails> => {
+): CheckResult<AvailabilityDetails> => {
   const checker = "available";
   const operations = history.operations.filter((_, row) => markLoad(history)[row] === 1);
   const failed = operations.filter(({ type }) => type !== "ok");

@@ -10,7 +10,7 @@ import { formatCount, formatList } from "../base/text.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, OK } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { blameMachine } from "./machine.js";
 import {
   markLoad,
@@ -82,7 +82,7 @@ export interface CompletionDetails extends Coverage {
 export function checkCompletion(
   history: History,
   record: RunRecord | null,
-): Verdict<CompletionDetails> {
+): CheckResult<CompletionDetails> {
   const silent = record?.end === "complete" ? explainSilentNodes(record) : null;
   const { atEnd, before } =
     record?.end === "complete"
@@ -149,7 +149,7 @@ function explainMissedAim({ requires, failover }: RunRecord, reached: Reached | 
  * fault. It is `unknown` if the machine explains the failure, or if the history has no baseline to
  * compare with. Returns null if the database recovered.
  */
-export function checkRecovery(history: History, record: RunRecord): Verdict<null> | null {
+export function checkRecovery(history: History, record: RunRecord): CheckResult<null> | null {
   const { unrecovered, trials, baseline } = record;
   if (unrecovered === null) return null;
 
@@ -166,7 +166,7 @@ export function checkRecovery(history: History, record: RunRecord): Verdict<null
       ? "the database did not serve its clients"
       : formatList(lost.map(describeFailure));
   const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? "the last fault" : `the trial "${name}"`}, ${services}`;
-  const verdict = { checker: "recovered", role: "evidence" as const, witness: [], details: null };
+  const verdict = { checker: "recovered", role: "evidence", witness: [], details: null } as const;
 
   const doubt =
     baseline === null

@@ -10,7 +10,7 @@
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
-import { type Verdict, toValidity, type Result } from "../verdict.js";
+import {  toValidity, type CheckResult } from "../verdict.js";
 import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
 import { type Dump, type DumpRounds, collectDumpRounds } from "./rounds.js";
 import {
@@ -26,7 +26,7 @@ import { addTo } from "../base/lists.js";
 import { nameFaults } from "./fault-names.js";
 import { blameMachine } from "./machine.js";
 import { readRunRecord, type RecordedWait, type ReplicaWait } from "./run-record.js";
-import { findDetails } from "../details.js";
+import { findDetails } from "../checks.js";
 
 /** A history of kvtest records how the run waited for the replicas, so it needs only `isWeak`. */
 export interface ConvergenceOptions {
@@ -76,7 +76,7 @@ const LOST_LISTED_MAX = 100_000;
 export function checkConvergence(
   history: History,
   options: ConvergenceOptions = {},
-): Verdict<ConvergenceDetails> {
+): CheckResult<ConvergenceDetails> {
   const { waits = [], finalFrom = null } = readRunRecord(history) ?? {};
   // The last wait is the final one if it belongs to the final phase of the run.
   const lastWait = waits.at(-1);
@@ -84,7 +84,7 @@ export function checkConvergence(
     lastWait !== undefined && lastWait.index > (finalFrom ?? Infinity) ? lastWait : null;
 
   // Judges the history up to the end of a wait, restricted to the keys that the wait compared.
-  const compare = (wait: RecordedWait): Verdict<ConvergenceDetails> => {
+  const compare = (wait: RecordedWait): CheckResult<ConvergenceDetails> => {
     const keys = wait.keys && new Set(wait.keys);
     const isCompared = ({ key }: Operation): boolean => key === null || keys?.has(key) !== false;
     return compareStates(cutHistory(history, wait.index + 1, isCompared), wait, options, wait.from);
@@ -152,7 +152,7 @@ const compareStates = (
   wait: RecordedWait | null,
   options: ConvergenceOptions,
   from = -1,
-): Verdict<ConvergenceDetails> => {
+): CheckResult<ConvergenceDetails> => {
   const record = readRunRecord(history);
   const replicas = wait?.replicas ?? options.replicas;
   const dumpRounds = collectDumpRounds(history, wait);
@@ -244,13 +244,13 @@ const compareStates = (
  *
  * @param convergence the verdict of `checkConvergence`, which has looked for such writes
  */
-export function checkDurability(convergence: Result | null): Verdict<null> {
+export function checkDurability(convergence: CheckResult | null): CheckResult<null> {
   const {
     lost = [],
     lostCount = null,
     replicas = [],
   } = findDetails([convergence], "converges") ?? {};
-  const verdict = { checker: "durable", witness: [], details: null };
+  const verdict = { checker: "durable", witness: [], details: null } as const;
   const [first] = lost;
 
   if (lostCount === null) {

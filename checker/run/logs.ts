@@ -1,7 +1,7 @@
 /** Judges the failures that the nodes reported in their own logs. */
 
 import { formatCount } from "../base/text.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
@@ -11,7 +11,7 @@ import type { RunRecord } from "./run-record.js";
  */
 export function checkLogs(
   record: RunRecord,
-): Verdict<{ readonly lines: RunRecord["logged"] }> | null {
+): CheckResult<{ readonly lines: RunRecord["logged"] }> | null {
   const { logged } = record;
   const forbidden = logged.filter(
     (line) => line.isForbidden && blameMachine(record, { ...line, waitedMs: 0 }) === null,

@@ -1,7 +1,7 @@
 /** Determines the number of lost writes of a run, from whichever checker can measure it. */
 
 import { formatCount } from "../base/text.js";
-import type { LostWrites, Result, Row } from "../verdict.js";
+import type { LostWrites, CheckResult, Row } from "../verdict.js";
 
 /**
  * Takes the count from a single checker. The checker of the workload is preferred, because it knows
@@ -10,10 +10,10 @@ import type { LostWrites, Result, Row } from "../verdict.js";
  * null if neither has measured it.
  */
 export function countLostWrites(
-  verdicts: readonly Result[],
+  verdicts: readonly CheckResult[],
   hasFinalReads: boolean,
 ): LostWrites | null {
-  const isComparison = ({ checker }: Result): boolean => checker === "converges";
+  const isComparison = ({ checker }: CheckResult): boolean => checker === "converges";
   const ofWorkload = verdicts.find((one) => !isComparison(one) && one.lostWrites)?.lostWrites;
   const ofReplicas = verdicts.find(isComparison)?.lostWrites;
 
@@ -23,7 +23,7 @@ export function countLostWrites(
 }
 
 /** The row of the scorecard. An overwritten write cannot be read back, so it is not counted. */
-export function scoreLostWrites(lost: LostWrites | null): Row & Pick<Result, "status"> {
+export function scoreLostWrites(lost: LostWrites | null): Row & Pick<CheckResult, "status"> {
   if (lost === null) return { status: "unknown", detail: "the final state is not known" };
 
   const { count, possibly, total, invoked } = lost;

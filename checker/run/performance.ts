@@ -9,7 +9,7 @@ import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, OK, TYPES } from "../history/operation-columns.js";
 import { quantile, sortNumbers } from "../quantile.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { faultIntervals, mergeIntervals } from "./fault-times.js";
 import { findGaps, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
 import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
@@ -39,7 +39,7 @@ import { findWaits, joinWaits, splitAtQuiet, type Unavailable, type Wait } from 
 const WINDOWS = 60;
 
 /** The measurements as a verdict that is always valid, because they claim nothing. */
-export const checkPerformance = (history: History): Verdict<PerformanceDetails> => {
+export const checkPerformance = (history: History): CheckResult<PerformanceDetails> => {
   const details = measurePerformance(history);
   return {
     checker: "statistics",

@@ -1,10 +1,10 @@
 /** Checks that the nodes sent well-formed replies. */
 
 import { eventsOf, type History } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 
 /** Invalid if an operation failed with the error `malformed-reply`. */
-export const checkProtocol = (history: History): Verdict<{ readonly malformedReplies: number }> => {
+export const checkProtocol = (history: History): CheckResult<{ readonly malformedReplies: number }> => {
   const checker = "protocol";
   const malformed = history.operations.filter(
     ({ error }) => error?.startsWith("malformed-reply") === true,

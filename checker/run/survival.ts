@@ -2,7 +2,7 @@
 
 import { formatCount } from "../base/text.js";
 import type { History } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { faultIntervals } from "./fault-times.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
@@ -27,7 +27,7 @@ const LISTED_MAX = 20;
  * `invalid` if a node exited or failed to start, unless a fault or the definition of the database
  * allows that.
  */
-export function checkSurvival(history: History, record: RunRecord): Verdict<SurvivalDetails> {
+export function checkSurvival(history: History, record: RunRecord): CheckResult<SurvivalDetails> {
   const exits = record.exits.map((exit) => ({
     ...exit,
     allowed: exit.allowed ?? findExcuse(exit, history, record),
@@ -124,7 +124,7 @@ function findExcuse(
  * `invalid` if a key or value made a node exit, or made the database stop accepting writes. Returns
  * null if no key or value did.
  */
-export function checkRobustness({ harmful = [] }: RunRecord): Verdict<null> | null {
+export function checkRobustness({ harmful = [] }: RunRecord): CheckResult<null> | null {
   if (harmful.length === 0) return null;
   const because = `${harmful.map(({ what, why }) => `${what}: ${why}`).join("; ")}.`;
   return { checker: "robust", status: "invalid", because, witness: [], details: null };

@@ -18,7 +18,7 @@ import { declares, type Model } from "../model/model.js";
 import { isReadStep, type Signature, signatureOf, answerOf } from "../model/signatures.js";
 import { nameFaults } from "./fault-names.js";
 import { overlapsAny, faultIntervals, mergeIntervals, type Interval } from "./fault-times.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
 import { formatCount, formatList, formatNumber } from "../base/text.js";
 import { countEach, addTo } from "../base/lists.js";
@@ -58,7 +58,7 @@ export const checkTested = (
   history: History,
   options?: TestedOptions,
   model?: Model<unknown>,
-): Verdict<TestedDetails> => {
+): CheckResult<TestedDetails> => {
   const { plannedFaults = [], optional = [] } = options ?? {};
   const faults = summarizeFaults(history, plannedFaults);
   const counts = {

@@ -3,7 +3,7 @@
 import { formatValue } from "../history/canonical.js";
 import { clientOf, endOf, eventsOf, type History, type Operation } from "../history/operation.js";
 import { valueRead } from "../model/register.js";
-import { type Verdict, toValidity } from "../verdict.js";
+import { type CheckResult, toValidity } from "../verdict.js";
 import { computeBounds, FRESH, NOBODY, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
 import { countBelow } from "../base/lists.js";
@@ -40,7 +40,7 @@ const FIRST_MAX = 100;
 export const checkWeakRegister = (
   history: History,
   kind: WeakRegister,
-): Verdict<RegularDetails> => {
+): CheckResult<RegularDetails> => {
   const registers = registersOf(history);
   const violations: Violation[] = [];
   let reads = 0;

@@ -12,7 +12,7 @@ import {
 import { columnsOf } from "../history/operation-columns.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import { valueRead, valueWritten } from "../model/register.js";
-import { type Verdict, toValidity, type Row } from "../verdict.js";
+import { type CheckResult, toValidity, type Row } from "../verdict.js";
 import type { StaleRead, StalenessDetails } from "./details.js";
 import { computeReadBounds, FRESH, NOBODY, type ReadBounds, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
@@ -50,7 +50,7 @@ const WORST_MAX = 1000;
  *
  * The bounds are per-read lower bounds of k and Δ as defined by Golab, Li and Shah, PODC 2011.
  */
-export const checkStaleness = (history: History): Verdict<StalenessDetails> => {
+export const checkStaleness = (history: History): CheckResult<StalenessDetails> => {
   const registers = registersOf(history);
   const tally: Tally = {
     reads: 0,

@@ -5,7 +5,7 @@
 
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   type Finding,
   type FindingDetails,
@@ -42,7 +42,7 @@ export interface BankDetails extends FindingDetails {
  * state has these errors, whether or not transfers of unknown outcome took effect. Not complete: a
  * read of a state that never existed passes if its total is right.
  */
-export const checkBank = (history: History, options: BankOptions): Verdict<BankDetails> => {
+export const checkBank = (history: History, options: BankOptions): CheckResult<BankDetails> => {
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
   const errors = reads.flatMap((op) => findErrors(op, options));
   const details = { reads: reads.length, total: options.total, ...summarizeFindings(errors) };

@@ -5,7 +5,7 @@
 
 import { formatCount } from "../base/text.js";
 import { clientOf, endOf, type History } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import type { Finding, FindingDetails } from "./evidence.js";
 import { type GroupRead, judgeWriteOnce, type KeyWrite } from "./written-once.js";
 
@@ -16,7 +16,7 @@ import { type GroupRead, judgeWriteOnce, type KeyWrite } from "./written-once.js
  * on its own; stale reads are not errors here. Phantom values are `invalid` as well. Without any
  * read that saw a part of its keys the verdict is `unknown`.
  */
-export const checkCausalReverse = (history: History): Verdict<FindingDetails> =>
+export const checkCausalReverse = (history: History): CheckResult<FindingDetails> =>
   judgeWriteOnce(history, {
     checker: "causal-reverse",
     find: ({ reads, writes }) => reads.flatMap((read) => reversalOf(read, writes)),

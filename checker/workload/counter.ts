@@ -9,7 +9,7 @@
 import { RETRY_HINT } from "../sentence.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   countOutcomes,
   unsupportedHistory,
@@ -53,16 +53,16 @@ export interface CounterDetails {
  * grows must also return at least what an earlier read did. Not complete: every value between the
  * bounds is accepted.
  */
-export const checkCounter = (history: History): Verdict<CounterDetails> =>
+export const checkCounter = (history: History): CheckResult<CounterDetails> =>
   check(history, "counter");
 
 /** Like `checkCounter`, for additions that may be negative. */
-export const checkPnCounter = (history: History): Verdict<CounterDetails> =>
+export const checkPnCounter = (history: History): CheckResult<CounterDetails> =>
   check(history, "pn-counter");
 
 type Name = "counter" | "pn-counter";
 
-const check = (history: History, checker: Name): Verdict<CounterDetails> => {
+const check = (history: History, checker: Name): CheckResult<CounterDetails> => {
   const adds = history.operations.filter(({ f }) => f === "add");
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
   const bounds = computeExpectedRanges(adds, reads);

@@ -2,7 +2,7 @@
 
 import { canonical } from "../history/canonical.js";
 import type { History } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   collectWitness,
   type FindingDetails,
@@ -15,7 +15,7 @@ import { formatCount } from "../base/text.js";
  * The result of each ok `echo` must equal its value. Sound and complete; operations without a reply
  * are ignored.
  */
-export const checkEcho = (history: History): Verdict<FindingDetails> => {
+export const checkEcho = (history: History): CheckResult<FindingDetails> => {
   const checker = "echo";
   const answered = history.operations.filter(({ f, type }) => f === "echo" && type === "ok");
   const wrong = answered.filter(({ value, result }) => canonical(value) !== canonical(result));

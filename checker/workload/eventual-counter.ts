@@ -5,7 +5,7 @@
 
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
   countOutcomes,
@@ -40,7 +40,7 @@ export interface EventualCounterDetails {
  * - any read is above the sum of all positive additions invoked before its completion, or below
  *   that of the negative.
  */
-export const checkEventualCounter = (history: History): Verdict<EventualCounterDetails> => {
+export const checkEventualCounter = (history: History): CheckResult<EventualCounterDetails> => {
   const checker = "eventual-counter";
   const adds = history.operations.filter(({ f }) => f === "add");
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
@@ -63,7 +63,7 @@ export const checkEventualCounter = (history: History): Verdict<EventualCounterD
   const refute = (
     because: string,
     proof: readonly Operation[],
-  ): Verdict<EventualCounterDetails> => ({
+  ): CheckResult<EventualCounterDetails> => ({
     status: "invalid",
     checker,
     because,

@@ -8,7 +8,7 @@ import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { isCutShort } from "../run/run-record.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   collectWitness,
   formatSample,
@@ -34,7 +34,7 @@ export interface EventualSetDetails extends SetFullDetails {
  * of the history, so the nodes need enough time before these reads. It is undecided for a run of
  * kvtest that was cut short.
  */
-export const checkEventualSet = (history: History): Verdict<EventualSetDetails> => {
+export const checkEventualSet = (history: History): CheckResult<EventualSetDetails> => {
   const checker = "eventual-set";
   const setFull = checkSetFull(history, { linearizable: false });
   const adds = history.operations.filter(({ f }) => f === "add" || f === "broadcast");

@@ -4,7 +4,8 @@ import { countEach } from "../base/lists.js";
 import { formatNumber } from "../base/text.js";
 import { eventsOf, type Operation } from "../history/operation.js";
 import { locateProof, type ProofExtent } from "../history/proof-extent.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
+import type { CheckerName } from "../checks.js";
 
 /** Maximum number of samples per kind; the rest is only counted. */
 export const SAMPLES_MAX = 10;
@@ -56,10 +57,10 @@ export const formatCounts = ({ counts }: FindingDetails): string =>
  * the history proves first, which is the one whose last operation completes earliest.
  */
 export function reportFindings<Details>(
-  checker: string,
+  checker: CheckerName,
   findings: readonly Finding[],
   details: Details,
-): Verdict<Details & FindingDetails> {
+): CheckResult<Details & FindingDetails> {
   const sorted = findings
     .map((finding) => ({
       ...finding,
@@ -83,11 +84,11 @@ export function reportFindings<Details>(
 
 /** The verdict for a history that violates the checker's assumptions. */
 export const unsupportedHistory = <Details>(
-  checker: string,
+  checker: CheckerName,
   op: Operation,
   why: string,
   details: Details,
-): Verdict<Details> => ({
+): CheckResult<Details> => ({
   status: "unknown",
   checker,
   because: `not a history that can be judged: event ${op.invoked}: ${why}`,
@@ -96,10 +97,10 @@ export const unsupportedHistory = <Details>(
 });
 
 export const unknownVerdict = <Details>(
-  checker: string,
+  checker: CheckerName,
   because: string,
   details: Details,
-): Verdict<Details> => ({
+): CheckResult<Details> => ({
   status: "unknown",
   checker,
   because,

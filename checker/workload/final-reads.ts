@@ -14,7 +14,7 @@ import { findPredicateProblem } from "../model/predicate.js";
 import { casPair } from "../model/register.js";
 import { isScan, projectToKeys } from "../model/scan.js";
 import { answerOf, signatureOf } from "../model/signatures.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { findFinalReads } from "./eventual-set.js";
 import { collectWitness, unknownVerdict } from "./evidence.js";
 
@@ -29,7 +29,7 @@ import { collectWitness, unknownVerdict } from "./evidence.js";
  * - `valid`: every key that was written was read at two nodes or more, and no read that is marked
  *   as final failed.
  */
-export function checkFinalReads(history: History): Verdict<null> {
+export function checkFinalReads(history: History): CheckResult<null> {
   const checker = "converges";
   const { finalReads, names, initial } = columnsOf(history);
   const unreadable = history.operations.map(findScanProblem).find((found) => found !== null);

@@ -7,7 +7,7 @@ import { isArray, isObject, type Json } from "../base/json.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   type Finding,
   formatSample,
@@ -30,7 +30,7 @@ export const hasGrowingRows = ({ operations }: History): boolean =>
  * in that order, and the last read must have every row that was acknowledged before it began. Sound
  * if timestamps are a serial order.
  */
-export function checkGrowingRows({ operations }: History): Verdict<object | null> {
+export function checkGrowingRows({ operations }: History): CheckResult<object | null> {
   const checker = "monotonic";
   const succeeded = operations.filter(({ type }) => type === "ok");
   const rowsOf = ({ f, result }: Operation) =>

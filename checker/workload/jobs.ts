@@ -5,7 +5,7 @@ import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { withOperations } from "../history/operation-columns.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
 import { findSecondHolders, findLostLeases } from "./lock.js";
 import { checkTotalQueue, type TotalQueueDetails } from "./total-queue.js";
@@ -31,7 +31,7 @@ export const DRAIN_INTERVAL_MS = 100;
  * after all other activity, it has stayed empty for a lease plus `redeliveryMs`. Otherwise the
  * verdict is at best `unknown`.
  */
-export function checkJobs(history: History): Verdict<TotalQueueDetails | null> {
+export function checkJobs(history: History): CheckResult<TotalQueueDetails | null> {
   const { operations } = history;
   const takes = operations.filter(({ f }) => f === "take");
   const malformed = takes.find((op) =>

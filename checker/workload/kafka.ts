@@ -8,7 +8,7 @@ import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withChanges } from "../history/operation-columns.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
   countOutcomes,
@@ -68,7 +68,7 @@ export interface KafkaDetails extends FindingDetails {
  * Offsets may have gaps, and polls may return nothing. `lost` is therefore a claim about the end of
  * the history. All other errors are proofs.
  */
-export const checkKafka = (history: History): Verdict<KafkaDetails> => {
+export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const checker = "kafka";
   const sends = history.operations.filter(({ f }) => f === "send");
   const polls = history.operations.flatMap(parsePolls);

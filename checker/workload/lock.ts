@@ -14,7 +14,7 @@ import { canonical } from "../history/canonical.js";
 import { clientOf, type History, type Operation, endOf } from "../history/operation.js";
 import { isMismatchError, isRefusal } from "../history/outcome.js";
 import { faultIntervals, mergeIntervals, overlapsAny } from "../run/fault-times.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
   type Finding,
@@ -65,7 +65,7 @@ const IGNORED_RELEASES_MIN = 5;
  * With `renewal: "automatic"` a library renews the lease. The holder then has the lock until a
  * tenth of a lease before its last successful `check-lock`, so the signal may be that late.
  */
-export function checkLock(history: History): Verdict<object | null> {
+export function checkLock(history: History): CheckResult<object | null> {
   const acquires = history.operations.filter(({ f }) => f === "acquire");
   for (const op of acquires) {
     const { owner, leaseMs } = isObject(op.value) ? op.value : {};

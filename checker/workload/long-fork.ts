@@ -6,7 +6,7 @@
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { clientOf, type History } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import type { Finding, FindingDetails } from "./evidence.js";
 import { type GroupRead, judgeWriteOnce } from "./written-once.js";
 
@@ -18,7 +18,7 @@ import { type GroupRead, judgeWriteOnce } from "./written-once.js";
  * chain, not all pairs. Phantom values are `invalid` as well. If no read saw only a part of its
  * group, the verdict is `unknown`.
  */
-export const checkLongFork = (history: History): Verdict<FindingDetails> =>
+export const checkLongFork = (history: History): CheckResult<FindingDetails> =>
   judgeWriteOnce(history, {
     checker: "long-fork",
     find({ reads }) {

@@ -10,7 +10,7 @@ import { clientOf, type History, type Operation } from "../history/operation.js"
 import { EdgeList, topological } from "../graph/digraph.js";
 import { shortCycle } from "../graph/short-cycle.js";
 import { addGivenOrder } from "../isolation/given-order.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
   unsupportedHistory,
@@ -60,7 +60,7 @@ interface Observation {
 export const checkMonotonic = (
   history: History,
   { realTime = true }: MonotonicOptions = {},
-): Verdict<MonotonicDetails> => {
+): CheckResult<MonotonicDetails> => {
   const checker = "monotonic";
   const read = parseObservations(history);
   if (!read.ok) {

@@ -3,7 +3,7 @@
 import { checkLinearizable } from "../check-linearizable.js";
 import type { History } from "../history/operation.js";
 import type { LinearizabilityDetails } from "../linearizability/details.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 
 /**
  * Checks `enqueue` (value: the element) and `dequeue` (result: an element, or null for an empty
@@ -11,8 +11,8 @@ import type { Verdict } from "../verdict.js";
  * Vafeiadis, CONCUR 2013). `unknown` if no element was dequeued, or if there is a `drain`; use
  * `total-queue` for that.
  */
-export function checkFifoQueue(history: History): Verdict<LinearizabilityDetails> {
-  const verdict = { ...checkLinearizable(history, { model: "queue" }), checker: "queue" };
+export function checkFifoQueue(history: History): CheckResult<LinearizabilityDetails> {
+  const verdict = { ...checkLinearizable(history, { model: "queue" }), checker: "queue" as const };
   if (verdict.status === "invalid") {
     const wholeProof = verdict.details.counterexamples[0]?.wholeProof;
     return { ...verdict, wholeProof, because: `not a FIFO queue: ${verdict.because}` };

@@ -7,7 +7,7 @@ import { RETRY_HINT } from "../sentence.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { quantile, sortNumbers } from "../quantile.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   countAttemptsBefore,
   type Element,
@@ -90,7 +90,7 @@ export interface SetFullDetails {
 export const checkSetFull = (
   history: History,
   { linearizable = true }: SetFullOptions = {},
-): Verdict<SetFullDetails> => {
+): CheckResult<SetFullDetails> => {
   const checker = "set-full";
   const elements = collectElements(history, "add", "broadcast");
   const read = parseSetReads(history, elements.idOf);

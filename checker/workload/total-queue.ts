@@ -3,7 +3,7 @@
 import { RETRY_HINT } from "../sentence.js";
 import type { Json } from "../history/event.js";
 import { endOf, type History } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { countAttemptsBefore, describeElements, type Element, sampleElements } from "./elements.js";
 import {
   unsupportedHistory,
@@ -68,7 +68,7 @@ export const checkTotalQueue = (
   history: History,
   { delivery = "at-least-once" }: TotalQueueOptions = {},
   noun = "element",
-): Verdict<TotalQueueDetails> => {
+): CheckResult<TotalQueueDetails> => {
   const checker = "total-queue";
   const queue = parseQueueHistory(history);
   const found = classifyElements(queue);

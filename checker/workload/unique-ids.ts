@@ -2,7 +2,7 @@
 
 import { Interner } from "../history/canonical.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   type Finding,
   type FindingDetails,
@@ -18,7 +18,7 @@ import { formatCount } from "../base/text.js";
  * Checks the ok results of `generate` operations. Sound and complete: `invalid` if and only if two
  * clients got equal ids. An ok result of null counts as an id.
  */
-export const checkUniqueIds = (history: History): Verdict<FindingDetails> => {
+export const checkUniqueIds = (history: History): CheckResult<FindingDetails> => {
   const acknowledged = history.operations.filter(
     ({ f, type }) => f === "generate" && type === "ok",
   );

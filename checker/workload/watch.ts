@@ -13,7 +13,7 @@ import { formatCount, formatPercent } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
   type Finding,
@@ -49,7 +49,7 @@ const RECEIVED_SHARE_MIN = 0.5;
  * up at the end, the subscribers have received half of the changes, and not every attempt to resume
  * ended in a new subscription.
  */
-export function checkWatch({ operations }: History): Verdict<object | null> {
+export function checkWatch({ operations }: History): CheckResult<object | null> {
   const writes = new Map<string, Write>();
   for (const op of operations.filter(({ f }) => f === "write")) {
     const name = formatChange(op.key, op.value);
@@ -114,7 +114,7 @@ export function checkWatch({ operations }: History): Verdict<object | null> {
   if (found.length > 0) return reportFindings(CHECKER, found, details);
 
   // No violation was found. That counts only if the streams really delivered.
-  const undecided = (why: string): Verdict<object | null> => unknownVerdict(CHECKER, why, details);
+  const undecided = (why: string): CheckResult<object | null> => unknownVerdict(CHECKER, why, details);
   if (subscribers.size === 0) return undecided("nobody subscribed");
   for (const [subscriber, { last, subscription }] of subscribers) {
     const who = `${nameAt(subscriber, last)}${last.error === null ? "" : ` (${last.error})`}`;

@@ -6,7 +6,7 @@ import type { History, Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import { transactionsAs } from "../history/transactions.js";
-import { type Verdict, worstValidity, type Result } from "../verdict.js";
+import {  worstValidity, type CheckResult } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";
 import { checkCounter, checkPnCounter } from "./counter.js";
@@ -15,7 +15,7 @@ import { checkEventualCounter } from "./eventual-counter.js";
 import { checkEventualSet } from "./eventual-set.js";
 import { checkGrowingRows, hasGrowingRows } from "./growing-rows.js";
 import { checkJobs } from "./jobs.js";
-import { checkKafka } from "./kafka.js";
+import { checkKafka, type KafkaDetails } from "./kafka.js";
 import { checkLock } from "./lock.js";
 import { checkLongFork } from "./long-fork.js";
 import { checkMonotonic, type MonotonicOptions } from "./monotonic.js";
@@ -25,14 +25,15 @@ import { checkSetFull, type SetFullDetails } from "./set-full.js";
 import { checkTotalQueue } from "./total-queue.js";
 import { checkUniqueIds } from "./unique-ids.js";
 import { checkWatch } from "./watch.js";
+import type { DetailsByChecker } from "../checks.js";
 
 /**
  * Runs the checker of one object for each key, as Jepsen's independent tests do. The verdict is
  * that of the worst key.
  */
 const forEachKey =
-  <Options>(check: (history: History, options: Options) => Result) =>
-  (history: History, options: Options): Result | Verdict<null> => {
+  <Options, Details>(check: (history: History, options: Options) => CheckResult<Details>) =>
+  (history: History, options: Options): CheckResult<Details | null> => {
     if (columnsOf(history).keys.length < 2) return check(history, options);
 
     const parts = new Map<string | null, Operation[]>();
@@ -65,13 +66,13 @@ const forEachKey =
 
 /** Adds the number of lost writes to the verdict, unless it is unknown. */
 const countingLosses =
-  <Options>(
+  <Options, Details extends Pick<SetFullDetails, "lostCount" | "lostAt"> | null>(
     check: (
       history: History,
       options: Options,
-    ) => Verdict<Pick<SetFullDetails, "lostCount" | "lostAt"> | null>,
+    ) => CheckResult<Details>,
   ) =>
-  (history: History, options: Options): Result => {
+  (history: History, options: Options): CheckResult<Details> => {
     const verdict = check(history, options);
     if (verdict.status === "unknown" || verdict.details === null) return verdict;
     const { lostCount: count, lostAt: invoked } = verdict.details;
@@ -84,7 +85,7 @@ const countingLosses =
 const CHECKERS = {
   bank: forEachKey(checkBank),
   "long-fork": checkLongFork,
-  monotonic: (history: History, options: MonotonicOptions): Result =>
+  monotonic: (history: History, options: MonotonicOptions): CheckResult<object | null> =>
     (hasGrowingRows(history) ? forEachKey(checkGrowingRows) : checkMonotonic)(history, options),
   "causal-reverse": checkCausalReverse,
   "unique-ids": checkUniqueIds,
@@ -97,13 +98,18 @@ const CHECKERS = {
   watch: checkWatch,
   lock: checkLock,
   jobs: countingLosses(checkJobs),
-  log: (history: History): Result => ({ ...checkKafka(history), checker: "log" }),
+  log: (history: History): CheckResult<KafkaDetails> => ({ ...checkKafka(history), checker: "log" }),
   echo: checkEcho,
   kafka: checkKafka,
   "eventual-set": forEachKey(countingLosses(checkEventualSet)),
   "eventual-counter": forEachKey(checkEventualCounter),
 };
 type Checkers = typeof CHECKERS;
+
+/** The same table. Its type makes sure that each checker has the details that its name promises. */
+const CHECKED_DETAILS: {
+  readonly [Name in keyof Checkers]: (history: History, options: never) => CheckResult<DetailsByChecker[Name]>;
+} = CHECKERS;
 
 /** A client of a log also chooses where it continues to poll, or forgets that in a crash. */
 const OF_LOGS = ["send", "poll", "replay", "assign", "subscribe", "crash"];
@@ -195,7 +201,7 @@ export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChe
 export const checkWorkload = (
   history: History,
   workload: CheckableWorkload,
-): Result & { readonly details?: unknown } => {
+): CheckResult => {
   const { name } = workload;
   if (name === "register" || name === "unique-register") {
     throw new RangeError(`${name} has no checker of its own`);
@@ -209,6 +215,6 @@ export const checkWorkload = (
   }
 
   // The checker of this name takes the options of this workload.
-  const check = CHECKERS[name] as (history: History, options: CheckableWorkload) => Result;
+  const check = CHECKED_DETAILS[name] as (history: History, options: CheckableWorkload) => CheckResult;
   return check(history, workload);
 };

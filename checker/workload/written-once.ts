@@ -13,7 +13,7 @@ import {
   type History,
   type Operation,
 } from "../history/operation.js";
-import type { Verdict } from "../verdict.js";
+import type { CheckResult } from "../verdict.js";
 import { isArray } from "../base/json.js";
 import { formatCount } from "../base/text.js";
 import {
@@ -25,6 +25,7 @@ import {
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
+import type { CheckerName } from "../checks.js";
 
 /** The one write of a key. */
 export interface KeyWrite {
@@ -174,7 +175,7 @@ const readOf = (
 export function judgeWriteOnce(
   history: History,
   { checker, find, describe, confirm }: WriteOnceChecker,
-): Verdict<FindingDetails> {
+): CheckResult<FindingDetails> {
   const parsed = parseWriteOnceHistory(history);
   const { reads, phantoms, problem } = parsed;
   const found = find(parsed);
@@ -205,7 +206,7 @@ export function judgeWriteOnce(
 }
 
 interface WriteOnceChecker {
-  readonly checker: string;
+  readonly checker: CheckerName;
   /** Returns the contradictions between the reads. */
   readonly find: (parsed: WriteOnceHistory) => readonly Finding[];
   /** Names this many contradictions, as in "2 long forks". */

@@ -11,6 +11,7 @@ import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { hideSecrets } from "../core/secrets.js";
+import type { CheckerName } from "../../checker/checks.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
 export const EVALUATIONS = {
@@ -23,7 +24,7 @@ export const EVALUATIONS = {
   outcome: { checkers: [], evaluate: summarizeOutcome },
 } as const satisfies {
   readonly [name: string]: {
-    readonly checkers: readonly string[];
+    readonly checkers: readonly CheckerName[];
     readonly evaluate: (run: JudgedHistory) => unknown;
   };
 };

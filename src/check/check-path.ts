@@ -13,7 +13,7 @@ import type { History } from "../../checker/history/operation.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import { FORMATS, type ReadHistory, type ReadOptions } from "../../checker/history/reader.js";
 import { CHECK_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import type { Result } from "../../checker/verdict.js";
+import type { CheckResult } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
 import { readExpected } from "../core/expectation.js";
@@ -31,9 +31,9 @@ import {
   type CheckFlags,
 } from "./check-options.js";
 import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./check-subject.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, type CheckerName } from "../../checker/checks.js";
 
-export interface CheckResult {
+export interface CheckedPath {
   readonly config: RunConfig | null;
   readonly history: History;
   readonly verdict: RunVerdict;
@@ -45,7 +45,7 @@ export interface CheckResult {
  * time.
  * @throws UsageError with all problems of the input
  */
-export async function checkPath(path: string, given: CheckFlags, warn: Warn): Promise<CheckResult> {
+export async function checkPath(path: string, given: CheckFlags, warn: Warn): Promise<CheckedPath> {
   const flags =
     given.workload === undefined
       ? given
@@ -82,7 +82,7 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
 }
 
 /** Judges a run whose workload no built-in checker knows. */
-function checkOwnWorkload(read: ReadHistory, recorded: RunConfig, flags: CheckFlags): CheckResult {
+function checkOwnWorkload(read: ReadHistory, recorded: RunConfig, flags: CheckFlags): CheckedPath {
   const { history } = read;
   const config =
     flags.expect === undefined
@@ -115,7 +115,7 @@ async function checkRead(
   read: ReadHistory,
   options: CheckCommandOptions,
   flags: CheckFlags,
-): Promise<CheckResult> {
+): Promise<CheckedPath> {
   const { run, search } = options;
   const choosesModel = flags.model !== undefined || flags.workload !== undefined;
   if (run?.workload.check === null && !choosesModel) {
@@ -137,7 +137,7 @@ async function checkRead(
 
   const expectedChecks =
     expected ?? (run?.workload.check === null ? undefined : run?.expectedChecks);
-  const decided: { readonly [checker: string]: Result } =
+  const decided: { readonly [checker in CheckerName]?: CheckResult } =
     workload === null ? { linearizable: checkLinearizable(selected, search) } : {};
   const ofRun: CheckOptions =
     run === null
@@ -203,7 +203,7 @@ async function checkRead(
 const isBrief = ({ verbose, json, html }: CheckFlags): boolean =>
   verbose !== true && json !== true && html === undefined;
 /** The checkers whose results the summary shows. */
-const IN_SUMMARY = [...CHECK_NAMES.filter((name) => name !== "consistency"), "statistics"];
+const IN_SUMMARY: readonly CheckerName[] = [...CHECK_NAMES.filter((name) => name !== "consistency"), "statistics"];
 
 /** Describes the accounts according to their first read. */
 function describeBank({ accounts, total, negative }: BankOptions): string {

@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { readHistory } from "../../checker/history/reader.js";
 import { findEarlyViolation, type JudgeOptions } from "../../checker/judge.js";
-import type { Result } from "../../checker/verdict.js";
+import type { CheckResult } from "../../checker/verdict.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import type { History } from "../../checker/history/operation.js";
 
@@ -14,7 +14,7 @@ export interface EarlyCheckOptions {
   readonly history: HistoryWriter;
   readonly judging: JudgeOptions;
   /** Called at most once. */
-  readonly onViolation: (verdict: Result) => void;
+  readonly onViolation: (verdict: CheckResult) => void;
 }
 
 /**

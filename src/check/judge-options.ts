@@ -13,13 +13,14 @@ import { SEVERITY } from "../../checker/verdict.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
 import { hideAroundNames, hideAroundWords, hideSecrets, replaceTexts } from "../core/secrets.js";
+import type { CheckerName } from "../../checker/checks.js";
 
 export interface CheckOptions {
   readonly allowUntested: boolean;
   /** Budget of the linearizability search, in steps. */
   readonly stepsMax?: number;
   /** Checkers to run in addition to those that decide the expectations. Default: all that apply. */
-  readonly informational?: readonly string[];
+  readonly informational?: readonly CheckerName[];
   /** The code of the checkers that the test names. */
   readonly checkers?: readonly Checker[];
 }

@@ -12,7 +12,7 @@ import { listUnconfirmedServices } from "../../checker/run/slow-services.js";
 import { toValidity, type Validity, worstValidity } from "../../checker/verdict.js";
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
 import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails } from "../../checker/checks.js";
 import { nameKeys, STALLED } from "../../checker/run/performance-text.js";
 
 interface LimitResult {

@@ -3,7 +3,7 @@
 import { Command } from "commander";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
-import { checkPath, type CheckResult } from "../check/check-path.js";
+import { checkPath, type CheckedPath } from "../check/check-path.js";
 import { inputInWords } from "../check/check-input.js";
 import { type CheckFlags, MAP_OPTION } from "../check/check-options.js";
 import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../check/check-subject.js";
@@ -106,7 +106,7 @@ async function check(path: string, flags: CheckFlags): Promise<void> {
  * Writes the report. If that fails after a violation was found, the error is only printed, so that
  * the exit code still reports the violation.
  */
-async function writePage(file: string, path: string, result: CheckResult): Promise<void> {
+async function writePage(file: string, path: string, result: CheckedPath): Promise<void> {
   const { writeReport } = await import("./write-report.js");
   try {
     await writeReport(file, path, result);
@@ -122,8 +122,8 @@ async function writePage(file: string, path: string, result: CheckResult): Promi
  */
 async function explain(
   path: string,
-  checked: CheckResult,
-): Promise<Diagnosis & Pick<CheckResult, "verdict">> {
+  checked: CheckedPath,
+): Promise<Diagnosis & Pick<CheckedPath, "verdict">> {
   const { config, history, verdict } = checked;
   if (verdict.status !== "invalid" && history.run === undefined) {
     return { verdict, violations: [], table: null };

@@ -33,7 +33,7 @@ import { handleShutdown } from "./signals.js";
 import { formatSummary } from "./summary.js";
 import { addOptions } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails } from "../../checker/checks.js";
 
 interface Flags extends Given {
   readonly out: string;

@@ -28,7 +28,7 @@ import type { Scorecard } from "../diagnosis/scorecard.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
-import { findDetails, hasAllowedExits } from "../../checker/details.js";
+import { findDetails, hasAllowedExits } from "../../checker/checks.js";
 import type { Untested } from "../../checker/run/completion.js";
 
 /** With `isVerbose`, the summary has the table of trials and every check, whatever the verdict. */

@@ -7,11 +7,11 @@ import type { RunVerdict } from "../../checker/judge.js";
 import { drawCounterexample } from "../../checker/counterexample/picture.js";
 import type { Counterexample } from "../../checker/linearizability/details.js";
 import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js";
-import type { Validity, Result } from "../../checker/verdict.js";
+import type { Validity, CheckResult } from "../../checker/verdict.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { explainPattern } from "../diagnosis/patterns.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails } from "../../checker/checks.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;
 
@@ -46,7 +46,7 @@ export function paint(style: Style, status: Validity, text: string): string {
 
 /** One line per checker, the smallest counterexample, and the first anomaly. */
 export function formatChecks(verdict: RunVerdict, style: Style): string {
-  const isExpected = ({ checker }: Result): boolean => verdict.expectedChecks.includes(checker);
+  const isExpected = ({ checker }: CheckResult): boolean => verdict.expectedChecks.includes(checker);
   const lines = verdict.verdicts.filter(isExpected).map((check) => formatCheck(check, style));
   const informational = verdict.verdicts.filter((check) => !isExpected(check));
   if (informational.length > 0) {
@@ -60,7 +60,7 @@ export function formatChecks(verdict: RunVerdict, style: Style): string {
   return lines.join("\n");
 }
 
-function formatCheck(verdict: Result, style: Style): string {
+function formatCheck(verdict: CheckResult, style: Style): string {
   const { status, checker, because } = verdict;
   const head = `  ${paint(style, status, status.padEnd(8))} ${checker.padEnd(CHECKER_COLUMNS)}`;
   const indent = 2 + 8 + 1 + CHECKER_COLUMNS;

@@ -1,7 +1,7 @@
 /** Writes the report of a checked run or history as a page. */
 
 import { basename } from "node:path";
-import type { CheckResult } from "../check/check-path.js";
+import type { CheckedPath } from "../check/check-path.js";
 import { renderReport } from "../report/report.js";
 import { isDirectory } from "../directory/archive.js";
 import { writeOutput } from "../directory/create-run.js";
@@ -10,7 +10,7 @@ import { readMessages, readTraces } from "../directory/run-directory.js";
 import { showStatus } from "./status.js";
 
 /** Writes the report to `file`. `path` is the run directory or history, or - for standard input. */
-export async function writeReport(file: string, path: string, result: CheckResult): Promise<void> {
+export async function writeReport(file: string, path: string, result: CheckedPath): Promise<void> {
   showStatus(`writing ${file}`);
   const { config } = result;
   const isRun = path !== "-" && isDirectory(path);

@@ -2,6 +2,7 @@
 
 import type { ConsistencyName } from "../../checker/consistency/models.js";
 import { LEVELS, REPEATABLE_READ, type Rule } from "../../checker/isolation/levels.js";
+import type { CheckerName } from "../../checker/checks.js";
 
 export const MODEL_MEANINGS: { readonly [name in ConsistencyName]: string } = {
   linearizable: "the data behaves like a single copy",
@@ -57,5 +58,5 @@ const OTHERS = new Map([
  * Explains a property that `checker` decides. Returns null for limits, and for the checkers of
  * workloads and users.
  */
-export const explainProperty = (checker: string, name: string): string | null =>
+export const explainProperty = (checker: CheckerName, name: string): string | null =>
   (checker === "isolation" ? ISOLATION : OTHERS).get(name) ?? null;

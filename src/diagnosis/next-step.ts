@@ -1,8 +1,8 @@
 /** What to do about an unknown verdict. Every command and page gives the same advice. */
 
 import { isEvidence, type RunVerdict } from "../../checker/judge.js";
-import type { Result } from "../../checker/verdict.js";
-import { findDetails } from "../../checker/details.js";
+import type { CheckResult } from "../../checker/verdict.js";
+import { findDetails, type CheckerName } from "../../checker/checks.js";
 
 /** The advice, by the name of the section of src/docs/unknown.md that says more. */
 export const ADVICE = {
@@ -38,7 +38,7 @@ export const ADVICE = {
 export type NextStep = keyof typeof ADVICE;
 
 /** The advice if the checker with this name could not decide. */
-const OF_CHECKER = new Map<string, NextStep>([
+const OF_CHECKER = new Map<CheckerName, NextStep>([
   ["tested", "the-run-tested-too-little"],
   ["completed", "the-run-did-not-finish"],
   ["recovered", "the-machine-was-too-busy"],
@@ -65,7 +65,7 @@ export function findNextStep({ status, verdicts, expectedChecks }: RunVerdict): 
   return (first && chooseStep(first)) ?? "a-check-could-not-decide";
 }
 
-function chooseStep(verdict: Result): NextStep | undefined {
+function chooseStep(verdict: CheckResult): NextStep | undefined {
   if (verdict.role === "limit") return "a-limit-could-not-be-measured";
 
   // The evidence of a fault that could not be undone says what failed.

@@ -19,7 +19,7 @@ import { describeSubject, formatSubject } from "./describe.js";
 import { findNextStep, type NextStep } from "./next-step.js";
 import { type Scorecard, scoreVerdict } from "./scorecard.js";
 import type { Diagnosis } from "./violations.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, type CheckerName } from "../../checker/checks.js";
 
 /** A verdict with its diagnosis. `config` is null if kvtest did not record the history. */
 export interface Diagnosed extends Diagnosis {
@@ -47,7 +47,7 @@ export interface Outline {
 }
 
 /** The checks of unusual keys and values. */
-export const DATA_CHECKERS = ["intact", "robust"];
+export const DATA_CHECKERS: readonly CheckerName[] = ["intact", "robust"];
 
 /** Collects what the commands print about a verdict. */
 export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {

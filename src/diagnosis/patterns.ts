@@ -6,6 +6,7 @@
 import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
 import { RETRY_HINT } from "../../checker/sentence.js";
 import { MODEL_MEANINGS } from "./meanings.js";
+import type { CheckerName } from "../../checker/checks.js";
 
 type Words = readonly [title: string, definition: string];
 
@@ -243,14 +244,14 @@ const OF_CHECKER = new Map(
     lock: "broken mutual exclusion",
     jobs: "mishandled job",
     available: "too many failures",
-  }),
+  } satisfies { [checker in CheckerName]?: string }),
 );
 
 /**
  * The one kind of defect that a checker finds. The result is null for other checkers, such as those
  * of users.
  */
-export const findPattern = (checker: string): string | null => OF_CHECKER.get(checker) ?? null;
+export const findPattern = (checker: CheckerName): string | null => OF_CHECKER.get(checker) ?? null;
 
 /**
  * The title and the definition of a pattern. An unknown pattern is its own title, and has no

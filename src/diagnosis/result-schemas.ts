@@ -5,8 +5,12 @@
 
 import * as z from "zod";
 import { rowSchema } from "../../checker/row.js";
+import type { CheckerName } from "../../checker/checks.js";
 
 export const validity = z.enum(["valid", "unknown", "invalid"]);
+
+/** Any text, because users name their own checkers. */
+export const checkerName = z.string() as z.ZodType as z.ZodType<CheckerName>;
 
 export const subjectSchema = z.object({
   database: z.string(),
@@ -22,6 +26,8 @@ export const subjectSchema = z.object({
 export const scoreSchema = z.object({
   /** Such as `linearizable`, `stale reads`, `converges`, `serializable` or `p99 < 50ms`. */
   name: z.string(),
+  /** The checker that decides it. Absent in files of earlier versions. */
+  checker: checkerName.optional(),
   /** Valid is the good answer, whether that is `yes` or `none`. */
   status: validity,
   /** `yes`, `no`, `none`, a number such as `1,204`, or `?`. */

@@ -6,12 +6,12 @@
 import type * as z from "zod";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
-import { SEVERITY, type Result, type Row, formatAnswer } from "../../checker/verdict.js";
+import { SEVERITY, type CheckResult, type Row, formatAnswer } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { truncate } from "./format.js";
 import { explainProperty } from "./meanings.js";
 import { explainPattern } from "./patterns.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, type CheckerName, isAmong } from "../../checker/checks.js";
 import { scoreLostWrites } from "../../checker/run/lost-writes.js";
 import type { scoreSchema } from "./result-schemas.js";
 
@@ -24,7 +24,7 @@ export type Score = Readonly<z.output<typeof scoreSchema>>;
 export type Scorecard = readonly Score[];
 
 /** The checkers of the rows that every history of registers has, with the names of those rows. */
-const STANDARD = new Map([
+const STANDARD = new Map<CheckerName, string>([
   ["fresh", STALE],
   ["durable", LOST],
   ["converges", "converges"],
@@ -45,12 +45,12 @@ export function scoreVerdict({
   lostWrites,
 }: RunVerdict): Scorecard {
   const hasRegisters = Boolean(findDetails(verdicts, "fresh")?.reads);
-  const isMeasured = new Map([
+  const isMeasured = new Map<CheckerName, boolean>([
     ["durable", lostWrites !== null],
     ["converges", Boolean(findDetails(verdicts, "converges")?.rounds)],
   ]);
-  const isOwn = (checker: string): boolean =>
-    checker === "linearizable" || WORKLOAD_CHECKERS.some((name) => name === checker);
+  const isOwn = (checker: CheckerName): boolean =>
+    checker === "linearizable" || isAmong(checker, WORKLOAD_CHECKERS);
   const ran = verdicts.filter((check) => !isEvidence(check)).map(({ checker }) => checker);
   const shown = [
     ...ran.filter(isOwn),
@@ -71,6 +71,7 @@ export function scoreVerdict({
     }
     return {
       name: check?.properties?.join(", ") ?? STANDARD.get(checker) ?? checker,
+      checker,
       ...row,
       answer: formatAnswer(row),
       detail: truncate(row.detail.replace(/\.$/, ""), DETAIL_LENGTH_MAX),
@@ -87,7 +88,7 @@ export function isIdle({ status, verdicts }: Pick<RunVerdict, "status" | "verdic
   // A checker that met an unknown operation has no details, and reads and writes cannot be counted.
   const isUnread = verdicts.some(
     (one) =>
-      WORKLOAD_CHECKERS.some((name) => name === one.checker) &&
+      isAmong(one.checker, WORKLOAD_CHECKERS) &&
       one.status === "unknown" &&
       one.details === null,
   );
@@ -98,7 +99,7 @@ type Decided = Row & Pick<Score, "status">;
 
 const leaveOpen = (detail: string): Decided => ({ status: "unknown", detail });
 
-function scoreCheck(check: Result): Decided {
+function scoreCheck(check: CheckResult): Decided {
   const { checker, status, because, row } = check;
   if (status === "unknown") return leaveOpen(because);
 

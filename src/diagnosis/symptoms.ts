@@ -29,7 +29,7 @@ import type {
   ShownEdge,
   ShownTransaction,
 } from "../../checker/isolation/details.js";
-import { isEvidence, nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
+import { isEvidence, type RunVerdict, listViolatedProperties } from "../../checker/judge.js";
 import type {
   Counterexample,
   LongestOrder,
@@ -45,28 +45,21 @@ import {
 import { parseDump } from "../../checker/run/rounds.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
-import {
-  finishSentence,
-  joinSentences,
-  keyPhrase,
-  nodePhrase,
-  type Sentence,
-  sentenceText,
-} from "../../checker/sentence.js";
+import { finishSentence, joinSentences, keyPhrase, nodePhrase, type Sentence, linkOpeningKey } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
-import type { Result } from "../../checker/verdict.js";
+import type { CheckResult } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import type { Recording, Scene } from "./causes.js";
 import { toShownOperation, truncate } from "./format.js";
 import { endOfHistory, type RecordedFault } from "./spans.js";
 import { findPattern } from "./patterns.js";
-import { findDetails, hasComparedDumps } from "../../checker/details.js";
+import { findDetails, hasComparedDumps, type CheckerName, isAmong } from "../../checker/checks.js";
 import type { Disagreement, Phantom } from "../../checker/run/convergence-details.js";
 import { completionOf } from "../../checker/workload/evidence.js";
 
 /** One kind of violation, as often as it occurred. */
 export interface Symptom {
-  readonly checker: string;
+  readonly checker: CheckerName;
   readonly pattern: string;
   /** Whether the test requires the property that this symptom violates. */
   readonly isRequired: boolean;
@@ -148,9 +141,9 @@ export interface Evidence extends Recording {
 export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const { verdict } = evidence;
   const refuted = verdict.verdicts.filter(({ status }) => status === "invalid");
-  const isRefuted = (checker: string): boolean =>
+  const isRefuted = (checker: CheckerName): boolean =>
     refuted.some((check) => check.checker === checker);
-  const isRequired = (checker: string): boolean =>
+  const isRequired = (checker: CheckerName): boolean =>
     isRefuted(checker) && verdict.expectedChecks.includes(checker);
 
   // Find the reads that missed a write.
@@ -158,7 +151,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   const hasMisses =
     model === undefined ? isRefuted("fresh") : isRefuted("linearizable") && REGISTER.test(model);
   const misses = hasMisses ? findMisses(evidence.history) : [];
-  const readChecker = ["linearizable", "fresh"].find(isRequired);
+  const readChecker = (["linearizable", "fresh"] as const).find(isRequired);
   const groupMisses = (f: string, pattern: string, unit: string): Candidate => ({
     checker: readChecker ?? "fresh",
     pattern,
@@ -193,7 +186,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
   );
 
   // A refuted expectation that none of these explains is described in the words of its checker.
-  const isExplained = (checker: string): boolean =>
+  const isExplained = (checker: CheckerName): boolean =>
     symptoms.some(
       (symptom) =>
         symptom.isRequired &&
@@ -222,7 +215,7 @@ function separateUnproven(symptom: Symptom, { verdicts }: RunVerdict): readonly 
 type Candidate = Omit<Symptom, "isRequired">;
 
 function groupByPattern(
-  checker: string,
+  checker: CheckerName,
   located: readonly (readonly [pattern: string, occurrence: Occurrence])[],
 ): readonly Candidate[] {
   const groups = new Map<string, Occurrence[]>();
@@ -404,7 +397,7 @@ function listCounterexamples(
         ...locate(operations),
         key,
         show: () => ({
-          ...drawOperations(linkKey(finishSentence([because]), key), operations, longestOrder),
+          ...drawOperations(linkOpeningKey(because, key), operations, longestOrder),
           why: joinSentences(
             pattern === "wrong refusal" ? quoteRefusal(operations, history) : [],
             wholeProof === undefined ? [] : [describeExcerpt(wholeProof)],
@@ -414,14 +407,6 @@ function listCounterexamples(
       },
     ]),
   );
-}
-
-/** Turns the key with which the sentence of a counterexample begins into a phrase of its own. */
-function linkKey(sentence: Sentence, key: string | null): Sentence {
-  const text = sentenceText(sentence);
-  const opening = `Key ${key}`;
-  if (key === null || !text.startsWith(`${opening}:`)) return sentence;
-  return [{ kind: "key", id: key, text: opening }, text.slice(opening.length)];
 }
 
 /**
@@ -725,8 +710,8 @@ function describeValues(replicas: Replicas, hasDumps: boolean): Sentence {
 /* Everything else: the checker's own sentence, and the operations that it is about */
 
 /** The operations of other checkers only illustrate a figure or a state, and point to no fault. */
-const hasProof = (checker: string): boolean =>
-  checker === "consistency" || WORKLOAD_CHECKERS.some((name) => name === checker);
+const hasProof = (checker: CheckerName): boolean =>
+  checker === "consistency" || isAmong(checker, WORKLOAD_CHECKERS);
 
 /** At most this many operations illustrate a verdict. A proof is always drawn whole. */
 const SHOWN_MAX = 8;
@@ -752,7 +737,7 @@ function showExitInRecovery(history: Evidence["history"]): Pick<Example, "why" |
 }
 
 /** The symptom of a refuted expectation, in the words of its checker. */
-function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
+function describeVerdict(verdict: CheckResult, { history }: Evidence): Symptom {
   const { checker, witness, example = witness, wholeProof } = verdict;
 
   // Any failed operation is a witness that there was no service, so it explains nothing.
@@ -790,7 +775,7 @@ function describeVerdict(verdict: Result, { history }: Evidence): Symptom {
 }
 
 /** Says that only a part of a proof is shown, and where the rest is, as far as that is known. */
-function describeExcerpt(whole: Result["wholeProof"]): string {
+function describeExcerpt(whole: CheckResult["wholeProof"]): string {
   const rest =
     whole === undefined
       ? "The operations that connect its parts are in the history; picking them out took too long."
@@ -799,18 +784,18 @@ function describeExcerpt(whole: Result["wholeProof"]): string {
 }
 
 /** Names the kind of defect that a refuted expectation stands for. */
-function choosePattern(verdict: Result): string {
+function choosePattern(verdict: CheckResult): string {
   const { checker } = verdict;
   const known = verdict.pattern ?? findPattern(checker);
   if (known !== null) return known;
-  if (checker === "consistency") return `not ${nameViolatedProperty(verdict).split(", ")[0]}`;
+  if (checker === "consistency") return `not ${listViolatedProperties(verdict)[0]}`;
   if (verdict.role === "limit") return `the limit "${checker}" was missed`;
   return `the check "${checker}" failed`;
 }
 
 /** The scene of a refuted expectation: that of its proof, or else the trial in which it broke. */
 function locateVerdict(
-  { checker, heldForTrials }: Result,
+  { checker, heldForTrials }: CheckResult,
   shown: readonly Operation[],
   history: History,
 ): ReturnType<typeof locate> {

@@ -15,14 +15,14 @@ import { summarizeFaults } from "../../checker/run/tested.js";
 import {
   type Validity,
   worstValidity,
-  type Result,
+  type CheckResult,
   formatAnswer,
   toValidity,
   type LostWrites,
 } from "../../checker/verdict.js";
 import { LOST, STALE, isIdle } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, isAmong, type CheckerName } from "../../checker/checks.js";
 import { READS_AGREE } from "../../checker/run/convergence.js";
 import type { tableSchema } from "./result-schemas.js";
 
@@ -31,7 +31,7 @@ export type TrialTable = Readonly<z.output<typeof tableSchema>>;
 /** The column is not named `converges`, which also says that the replicas have lost nothing. */
 const AGREEMENT = "replicas agree";
 
-const COLUMN_OF_CHECKER: { readonly [checker: string]: string } = {
+const COLUMN_OF_CHECKER: { readonly [checker in CheckerName]?: string } = {
   fresh: STALE,
   durable: LOST,
   converges: AGREEMENT,
@@ -49,7 +49,7 @@ const COLUMN_OF_PATTERN: { readonly [pattern: string]: string } = {
 interface Column {
   readonly name: string;
   /** The checker that decides the property for the whole run, if there is such a checker. */
-  readonly verdict?: Result;
+  readonly verdict?: CheckResult;
   /** The answer for the whole run. The cells of lost writes do not need it. */
   readonly status?: Validity;
   readonly isRequired: boolean;
@@ -221,7 +221,7 @@ function describeCast({ cast }: RecordedTrial): readonly string[] {
   return [role === undefined ? node : `${role} ${node}`];
 }
 
-function nameColumn(checker: string, { verdict: { verdicts } }: Evidence): string {
+function nameColumn(checker: CheckerName, { verdict: { verdicts } }: Evidence): string {
   return (
     COLUMN_OF_CHECKER[checker] ?? nameProperty(verdicts.find((check) => check.checker === checker)!)
   );
@@ -243,7 +243,7 @@ function listColumns(located: readonly PlacedSymptom[], evidence: Evidence): rea
   for (const verdict of verdicts) {
     const { checker, status, role } = verdict;
     const isRequired = expectedChecks.includes(checker) || (checker === "fresh" && isLinear);
-    const isShown = ["fresh", "converges"].includes(checker) && status !== "unknown";
+    const isShown = isAmong(checker, ["fresh", "converges"]) && status !== "unknown";
     const isOwn = isRequired && role === undefined && checker !== "intact" && checker !== "robust";
 
     // The column of stale reads stands for linearizability, unless that is undecided.

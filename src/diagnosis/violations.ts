@@ -49,10 +49,11 @@ import {
 } from "./symptoms.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
 import { listOutages, findTakeover } from "../../checker/run/outages.js";
-import { findDetails, hasComparedDumps } from "../../checker/details.js";
+import { findDetails, hasComparedDumps, isAmong } from "../../checker/checks.js";
 import { listSplits } from "../../checker/run/situations.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
 import { sameJson } from "../../checker/base/json.js";
+import { checkerName } from "./result-schemas.js";
 
 export type { Picture };
 
@@ -67,7 +68,7 @@ interface Access {
 
 /** The fields of a violation that the JSON Schema of `verdict.json` promises. */
 export const violationSchema = z.object({
-  checker: z.string(),
+  checker: checkerName,
   /** Its name in the field: `stale read`, `lost write`, `write skew`. */
   pattern: z.string(),
   /** In everyday words: `reads returned old values`. */
@@ -201,12 +202,12 @@ interface Defect {
 /** For each pattern, whether another symptom can follow from it. */
 const FOLLOWS: { readonly [pattern: string]: (other: Symptom) => boolean } = {
   "lost write": ({ checker }) =>
-    ["linearizable", "fresh", "converges", "isolation", "consistency"].includes(checker),
+    isAmong(checker, ["linearizable", "fresh", "converges", "isolation", "consistency"]),
   "diverged replicas": ({ checker }) =>
-    ["linearizable", "fresh", "isolation", "consistency"].includes(checker),
-  "stale cas": ({ checker }) => ["linearizable", "fresh", "consistency"].includes(checker),
+    isAmong(checker, ["linearizable", "fresh", "isolation", "consistency"]),
+  "stale cas": ({ checker }) => isAmong(checker, ["linearizable", "fresh", "consistency"]),
   "lost update": ({ pattern }) => pattern === "stale cas" || pattern === "no order",
-  "stale read": ({ checker }) => ["linearizable", "consistency"].includes(checker),
+  "stale read": ({ checker }) => isAmong(checker, ["linearizable", "consistency"]),
   "new-old inversion": ({ checker }) => checker === "linearizable",
 };
 
@@ -306,7 +307,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   // Where both sides of a partition took writes, the example is from that partition.
   const isLinear =
     verdict.expectedChecks.includes("linearizable") &&
-    ["linearizable", "converges"].includes(symptom.checker);
+    isAmong(symptom.checker, ["linearizable", "converges"]);
   const splits = isLinear ? listSplits(history) : [];
   const ofSplits = symptom.occurrences.filter(({ causes }) =>
     causes.some(({ id }) => splits.includes(id)),
@@ -425,7 +426,7 @@ function rateExample({ delivery, causes, miss }: Candidate): number {
 function describeViolatedLevel({ symptom, effects }: Defect, { verdicts }: RunVerdict): string {
   const checkers = [symptom, ...effects].map(({ checker }) => checker);
   const level = verdicts.find(
-    ({ checker }) => ["linearizable", "isolation"].includes(checker) && checkers.includes(checker),
+    ({ checker }) => isAmong(checker, ["linearizable", "isolation"]) && checkers.includes(checker),
   );
   return level === undefined ? "" : ` (not ${levelName(nameViolatedProperty(level))})`;
 }
@@ -434,7 +435,7 @@ function describeViolatedLevel({ symptom, effects }: Defect, { verdicts }: RunVe
 function describeEffects({ symptom, effects }: Defect): string {
   const titles = effects
     .filter(({ pattern }) => pattern !== symptom.pattern)
-    .filter(({ checker }) => ["converges", "isolation"].includes(checker))
+    .filter(({ checker }) => isAmong(checker, ["converges", "isolation"]))
     .map(({ pattern }) => explainPattern(pattern).title);
   return titles.length === 0 ? "" : `Along with it, ${formatList([...new Set(titles)])}.`;
 }

@@ -14,7 +14,7 @@ import { messageSchema, type RecordedMessage } from "../core/message.js";
 import type { RunConfig, ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import type { Subject } from "../diagnosis/describe.js";
-import { validity } from "../diagnosis/result-schemas.js";
+import { validity, checkerName } from "../diagnosis/result-schemas.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { type Trace, traceSchema } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
@@ -203,13 +203,14 @@ export const storedVerdict = z.object({
   format: z.literal(1),
   status: validity,
   because: z.string(),
-  expectedChecks: z.array(z.string()),
+  expectedChecks: z.array(checkerName),
   verdicts: z.array(
     z.object({
       status: validity,
-      checker: z.string(),
+      checker: checkerName,
       because: z.string(),
       witness: z.array(z.int().nonnegative()),
+      details: z.unknown().default(null),
       role: z.enum(["evidence", "limit"]).exactOptional(),
     }),
   ),

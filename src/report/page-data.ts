@@ -9,7 +9,7 @@ import type { PerformanceDetails } from "../../checker/run/performance-details.j
 import { measurePerformance } from "../../checker/run/performance.js";
 import { groupSituations } from "../../checker/run/situations.js";
 import { finishSentence, joinSentences, type Sentence } from "../../checker/sentence.js";
-import { toValidity, type Result } from "../../checker/verdict.js";
+import { toValidity, type CheckResult } from "../../checker/verdict.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -44,7 +44,7 @@ import type { TrialTable } from "../diagnosis/trial-table.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
 import { findReached, outlineVerdict } from "../diagnosis/outline.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails, type CheckerName } from "../../checker/checks.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
 
@@ -110,7 +110,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
  * The checkers of what clients may read, in contrast to the state of the replicas. The page lists
  * the weak settings of a database only for a violation that one of these checkers found.
  */
-const ORDER_CHECKERS: ReadonlySet<string> = new Set([
+const ORDER_CHECKERS: ReadonlySet<CheckerName> = new Set([
   "linearizable",
   "consistency",
   "fresh",
@@ -284,7 +284,7 @@ const describeFaultOnPage = (fault: RecordedFault, context: FaultContext): Fault
 
 /* Checks */
 
-const CHECK_NAMES: { readonly [checker: string]: string } = {
+const CHECK_NAMES: { readonly [checker in CheckerName]?: string } = {
   bank: "Total of all accounts",
   queue: "Order of the queue",
   "total-queue": "Elements of the queue",
@@ -319,8 +319,8 @@ const CHECK_NAMES: { readonly [checker: string]: string } = {
 };
 
 const describeCheck = (
-  { checker, status, because, properties: [model] = [] }: Result,
-  expectedChecks: readonly string[],
+  { checker, status, because, properties: [model] = [] }: CheckResult,
+  expectedChecks: readonly CheckerName[],
   faults: readonly FaultOnPage[],
 ): Check => {
   const name =

@@ -4,6 +4,7 @@ import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { createLimitChecker, judgeWithoutLimits } from "../../src/check/limits.js";
 import { call, fault, type Line, note, toHistory } from "../checker/run/complete-run.js";
+import type { CheckerName } from "../../checker/checks.js";
 
 const MS = 1e6;
 
@@ -118,7 +119,7 @@ const NOTHING_FOUND = { verdicts: [], lostWrites: null };
 const decide = (text: string, found: Partial<RunVerdict>) =>
   createLimitChecker(text).check(history, { ...NOTHING_FOUND, ...found }).status;
 
-const withDetails = (checker: string, details: object): Partial<RunVerdict> => ({
+const withDetails = (checker: CheckerName, details: object): Partial<RunVerdict> => ({
   verdicts: [{ checker, status: "valid", because: "", witness: [], details }],
 });
 

@@ -18,7 +18,7 @@ test("a model that is expected gets a longer search than one that is only shown"
   });
   const history = toHistory(serial.flat().sort((a, b) => a.process - b.process));
 
-  const options = { consistency: ["sequential"], informational: ["consistency"] };
+  const options = { consistency: ["sequential"], informational: ["consistency"] as const };
   expect(judgeHistory(history, { ...options, expectedChecks: ["consistency"] }).status).toBe(
     "valid",
   );

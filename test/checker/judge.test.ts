@@ -4,7 +4,7 @@ import { judgeHistory, listModelMistakes, nameViolatedProperty } from "../../che
 import { pairEvents } from "../../checker/history/pair.js";
 import { defineModel } from "../../checker/model/user.js";
 import { inTurn } from "./history/in-turn.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails } from "../../checker/checks.js";
 
 test("a checker that throws makes the verdict unknown and keeps its stack trace", () => {
   const broken = defineModel<number>({

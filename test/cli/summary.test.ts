@@ -63,7 +63,7 @@ test("a stale read does not hide that the replicas have diverged", () => {
   } as const;
   const verdict = {
     ...stale,
-    expectedChecks: ["linearizable", "converges"],
+    expectedChecks: ["linearizable", "converges"] as const,
     verdicts: [...stale.verdicts.filter(({ checker }) => checker !== "converges"), diverged],
   };
   expect(summarize({ history, verdict })).toContain(

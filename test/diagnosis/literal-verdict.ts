@@ -2,14 +2,16 @@
 
 import type { RunVerdict } from "../../checker/judge.js";
 import type { Validity } from "../../checker/verdict.js";
+import type { CheckerName } from "../../checker/checks.js";
 
 export type Check = RunVerdict["verdicts"][number];
 
-export const check = (checker: string, status: Validity, more: Partial<Check> = {}): Check => ({
+export const check = (checker: CheckerName, status: Validity, more: Partial<Check> = {}): Check => ({
   checker,
   status,
   because: "It took 1.5 s.",
   witness: [],
+  details: undefined,
   ...more,
 });
 

@@ -8,7 +8,7 @@ import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
 import { call, COMPLETE, exit, note, toHistory } from "../checker/run/complete-run.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails } from "../../checker/checks.js";
 
 /** Operations in turn, separated by semicolons. One that begins with a client is a single event. */
 function listViolations(picture: string, options = {}) {

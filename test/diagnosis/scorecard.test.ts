@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { Row, Validity } from "../../checker/verdict.js";
 import { joinScorecards, joinScores, scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { type Check, check, toVerdict } from "./literal-verdict.js";
+import { toCheckerName } from "../../checker/checks.js";
 
 const score = (...verdict: Parameters<typeof toVerdict>) => scoreVerdict(toVerdict(...verdict));
 const answer = (...verdict: Parameters<typeof toVerdict>) =>
@@ -176,5 +177,5 @@ test("nothing is called good if the checker of the workload could not read the h
   expect(answerWith("set", "unknown", { details: null })).toBe("lost writes: ?");
   expect(answerWith("set", "unknown", { details: {} })).toBe("lost writes: none");
   expect(answerWith("set", "valid", { details: null })).toBe("lost writes: none");
-  expect(answerWith("mine", "unknown", { details: null })).toBe("lost writes: none");
+  expect(answerWith(toCheckerName("mine"), "unknown", { details: null })).toBe("lost writes: none");
 });

@@ -13,6 +13,7 @@ import {
 } from "../../src/diagnosis/trial-table.js";
 import { call, inject, type Line, note, toHistory } from "../checker/run/complete-run.js";
 import { type Check, check, toVerdict } from "./literal-verdict.js";
+import { type CheckerName, toCheckerName } from "../../checker/checks.js";
 
 interface Run extends Partial<RunVerdict> {
   /** One letter for each trial. Their writes are the events 2, 5, 8 and so on. Default: "ab". */
@@ -97,7 +98,7 @@ const NONE_LOST = { count: 0, possibly: 0, total: 9 };
 
 test("stale reads and lost writes stand for linearizability, unless that is undecided", () => {
   const others = [fresh("valid", [0, 9], [0, 9]), compared("valid")];
-  const run = { expectedChecks: ["linearizable"], lostWrites: NONE_LOST };
+  const run: Run = { expectedChecks: ["linearizable"], lostWrites: NONE_LOST };
   const columns = ["stale reads: none none", "lost writes: none none", "replicas agree*: ? ?"];
 
   expect(read([check("linearizable", "valid"), ...others], run)).toEqual(columns);
@@ -143,7 +144,7 @@ test("without a last comparison, only a trial whose own comparison looked for lo
     { at: 3, lost: 0 },
     { at: 5, lost: null },
   ]);
-  const run = { expectedChecks: ["durable"], lostWrites: { count: 0, possibly: 0 } };
+  const run: Run = { expectedChecks: ["durable"], lostWrites: { count: 0, possibly: 0 } };
 
   expect(read([converges], run)).toEqual(["lost writes: none ?"]);
 });
@@ -178,19 +179,19 @@ test("a violated property holds in another trial only if all of its violations a
 
 test("a property holds in the trials whose turns all came before it broke", () => {
   const set = check("set", "invalid", { heldForTrials: 2 });
-  const run = { expectedChecks: ["set"], trials: "abcbd", symptoms: [symptom("set", ["d"])] };
+  const run: Run = { expectedChecks: ["set"], trials: "abcbd", symptoms: [symptom("set", ["d"])] };
 
   expect(read([set], run)).toEqual(["set: yes ? ? no"]);
 });
 
 test("limits, evidence and checks of unusual data have no column of their own", () => {
   const checks = [
-    check("p99", "valid", { role: "limit" }),
+    check(toCheckerName("p99"), "valid", { role: "limit" }),
     check("survived", "valid", { role: "evidence" }),
     check("intact", "invalid"),
     check("robust", "valid"),
   ];
-  const expectedChecks = checks.map(({ checker }) => checker);
+  const expectedChecks: CheckerName[] = checks.map(({ checker }) => checker);
 
   expect(read(checks, { expectedChecks, symptoms: [symptom("intact", ["a"])] })).toEqual([]);
 });
@@ -245,7 +246,7 @@ test("in a joined table, a column that a run lacks is open for its trials", () =
 });
 
 test("in a joined table, a trial with stale reads is not linearizable", () => {
-  const expectedChecks = ["linearizable"];
+  const expectedChecks: CheckerName[] = ["linearizable"];
   const first = tabulate([check("linearizable", "valid")], { trials: "a", expectedChecks });
   const second = tabulate([fresh("invalid", [2, 9], [0, 9])], { trials: "bc" });
 

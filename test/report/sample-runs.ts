@@ -9,12 +9,13 @@ import type { LinearizabilityDetails } from "../../checker/linearizability/detai
 import type { ConvergenceDetails } from "../../checker/run/convergence-details.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
-import type { Verdict } from "../../checker/verdict.js";
+import type { CheckResult } from "../../checker/verdict.js";
 import type { RunConfig } from "../../src/core/test-spec.js";
 import { describeReferenceStore } from "../../src/reference/reference.js";
 import { configureStore } from "../../src/reference/settings.js";
 import type { ReportInput, RunVerdict } from "../../src/report/report.js";
 import { workloads } from "../../src/workload/presets.js";
+import { type CheckerName, toCheckerName } from "../../checker/checks.js";
 
 /** Creates a random number generator: mulberry32. */
 const createRandom = (seed: number): (() => number) => {
@@ -383,12 +384,12 @@ const agreement = (nodes: readonly string[], keys: readonly string[]): Convergen
 });
 
 export const verdict = (
-  status: Verdict["status"],
-  checker: string,
+  status: CheckResult["status"],
+  checker: CheckerName,
   because: string,
   details: unknown = null,
   witness: readonly number[] = [],
-): Verdict => ({
+): CheckResult => ({
   status,
   checker,
   because,
@@ -398,10 +399,10 @@ export const verdict = (
 });
 
 export const runVerdict = (
-  status: Verdict["status"],
+  status: CheckResult["status"],
   because: string,
-  verdicts: readonly Verdict[],
-  expectedChecks: readonly string[] = ["linearizable"],
+  verdicts: readonly CheckResult[],
+  expectedChecks: readonly CheckerName[] = ["linearizable"],
 ): RunVerdict => ({ format: 1, status, because, expectedChecks, verdicts, lostWrites: null });
 
 /** A run of 30 s with 15,000 operations, five faults and a stale read. */
@@ -581,9 +582,9 @@ export const hostileRun = (): ReportInput => {
         verdict("invalid", "fresh", HOSTILE, stalenessOf(history), [1]),
         verdict("invalid", "converges", HOSTILE, divergence(nodes, keys, createHostileValue), [1]),
         verdict("valid", "statistics", HOSTILE, measurePerformance(history)),
-        verdict("valid", HOSTILE, HOSTILE),
+        verdict("valid", toCheckerName(HOSTILE), HOSTILE),
       ],
-      ["linearizable", HOSTILE],
+      ["linearizable", toCheckerName(HOSTILE)],
     ),
   };
 };

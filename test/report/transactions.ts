@@ -8,7 +8,7 @@ import type { OpEvent } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { checkPerformance } from "../../checker/run/performance.js";
-import type { Verdict } from "../../checker/verdict.js";
+import type { CheckResult } from "../../checker/verdict.js";
 import type { ReportInput } from "../../src/report/report.js";
 import { events } from "../checker/isolation/txns.js";
 import { HOSTILE, runVerdict, verdict } from "./sample-runs.js";
@@ -35,11 +35,11 @@ const checkTransactions = (
   options: Partial<IsolationOptions> & { readonly workload: TransactionWorkload } = {
     workload: "list-append",
   },
-): Verdict<IsolationDetails> =>
+): CheckResult<IsolationDetails> =>
   checkIsolation(fromOperations(history.operations, options.workload), options);
 
 /** Returns the input that `kvtest check` would pass to the report. */
-const toReportInput = (history: History, isolation: Verdict<unknown>): ReportInput => ({
+const toReportInput = (history: History, isolation: CheckResult<unknown>): ReportInput => ({
   config: null,
   history,
   title: "transactions.jsonl",

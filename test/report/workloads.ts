@@ -4,7 +4,7 @@ import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { checkPerformance } from "../../checker/run/performance.js";
-import type { Verdict } from "../../checker/verdict.js";
+import type { CheckResult } from "../../checker/verdict.js";
 import { checkBank } from "../../checker/workload/bank.js";
 import { checkCounter } from "../../checker/workload/counter.js";
 import { checkLongFork } from "../../checker/workload/long-fork.js";
@@ -28,7 +28,7 @@ const createHistory = (all: readonly Call[]): History =>
     }),
   );
 
-const toReportInput = (history: History, result: Verdict<unknown>): ReportInput => ({
+const toReportInput = (history: History, result: CheckResult<unknown>): ReportInput => ({
   config: null,
   history,
   title: `${result.checker}.jsonl`,

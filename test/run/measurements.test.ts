@@ -7,7 +7,7 @@ import type { RunVerdict } from "../../checker/judge.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { storeOf } from "../reference/simulate.js";
-import { findDetails } from "../../checker/details.js";
+import { findDetails } from "../../checker/checks.js";
 import { longTest, oneIn } from "../long-tests.js";
 
 const dir = freshDir();

@@ -8,6 +8,7 @@ import * as z from "zod";
 import { openResults, readResults } from "../results-file.js";
 import { programStateSchema } from "./program-state.js";
 import { exercised, violation } from "./run-outcome.js";
+import { checkerName } from "../../diagnosis/result-schemas.js";
 
 export const PARTS_MAX = 100_000;
 
@@ -125,7 +126,7 @@ export type RepeatedFailure = Readonly<z.output<typeof repeatSchema>>;
 /** A failure of an earlier campaign, as in `failures.jsonl`. */
 export const knownFailureSchema = z.object({
   test: z.string(),
-  checker: z.string(),
+  checker: checkerName,
   seed: countSchema,
   commit: z.string().nullable(),
 });

@@ -15,6 +15,7 @@ import type {
   RepeatedFailure,
   PartFile,
 } from "./campaign-file.js";
+import type { CheckerName } from "../../../checker/checks.js";
 
 export interface CampaignReport {
   readonly header: CampaignHeader;
@@ -76,7 +77,7 @@ export interface TestReport extends RunCounts {
 /** All violations of one test of the same kind. */
 export interface ViolationReport {
   readonly title: string;
-  readonly checker: string;
+  readonly checker: CheckerName;
   readonly violated: number;
   /** Mean cost until a run shows it. */
   readonly findMs: number;
@@ -250,7 +251,7 @@ function reportTest(
   const countRuns = (title: string, among: readonly CampaignBlock[]): number =>
     among.reduce((sum, { refuted }) => sum + (refuted[title] ?? 0), 0);
   const failures = blocks.flatMap((block) => block.failures);
-  const reportViolation = (title: string, checker: string): ViolationReport => {
+  const reportViolation = (title: string, checker: CheckerName): ViolationReport => {
     const violated = countRuns(title, blocks);
     const affectedCommits = commits.filter((_, i) => countRuns(title, byCampaign[i]!) > 0);
     const same = failures.filter((failure) => failure.title === title);

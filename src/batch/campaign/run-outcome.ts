@@ -24,11 +24,12 @@ import { explainPattern } from "../../diagnosis/patterns.js";
 import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
-import { findDetails } from "../../../checker/details.js";
+import { findDetails, type CheckerName } from "../../../checker/checks.js";
+import { checkerName } from "../../diagnosis/result-schemas.js";
 
 export const violation = z.object({
   /** The checker that found it. */
-  checker: z.string(),
+  checker: checkerName,
   /** The kind of the violation, such as "not serializable: write skew". */
   title: z.string(),
   /** Its kind, such as "lost write", and then those that followed from it in this history. */
@@ -104,7 +105,7 @@ export function sumExercised(all: readonly Exercised[]): Exercised {
 export const NO_RECOVERY = "completed";
 
 /** Whether a finding refutes an expectation. */
-export const isViolation = ({ checker }: { readonly checker: string }): boolean =>
+export const isViolation = ({ checker }: { readonly checker: CheckerName }): boolean =>
   checker !== NO_RECOVERY;
 
 export interface RunOutcome {

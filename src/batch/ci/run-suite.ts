@@ -3,7 +3,7 @@
 import { mkdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
-import { findDetails } from "../../../checker/details.js";
+import { findDetails } from "../../../checker/checks.js";
 import { readRunRecord, ifKnown } from "../../../checker/run/run-record.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";

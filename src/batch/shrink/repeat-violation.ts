@@ -35,6 +35,7 @@ import { measureSeries } from "./fewer-trials.js";
 import { readWalk } from "../../plan/walk.js";
 import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 import { arrangeCircumstances } from "./circumstances.js";
+import type { CheckerName } from "../../../checker/checks.js";
 
 export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
   /** The folder of the invalid run. The measured rate is saved there. */
@@ -237,7 +238,7 @@ async function readFailedRun(dir: string, { loaded }: PlannedTest): Promise<Judg
 }
 
 /** The expectations that are decided by reading every node. */
-const REPLICA_CHECKS: readonly string[] = ["converges", "durable"];
+const REPLICA_CHECKS: readonly CheckerName[] = ["converges", "durable"];
 
 /**
  * Drops the expectations about replicas that can no longer be read. A common fix for stale reads is

@@ -2,13 +2,15 @@
 
 import { expect, test } from "vitest";
 import { countLostWrites, scoreLostWrites } from "../../../checker/run/lost-writes.js";
-import { formatAnswer, type LostWrites, type Result } from "../../../checker/verdict.js";
+import { formatAnswer, type LostWrites, type CheckResult } from "../../../checker/verdict.js";
+import type { CheckerName } from "../../../checker/checks.js";
 
-const found = (checker: string, count?: number): Result => ({
+const found = (checker: CheckerName, count?: number): CheckResult => ({
   checker,
   status: "valid",
   because: "",
   witness: [],
+  details: null,
   lostWrites: count === undefined ? undefined : { count, possibly: 0 },
 });
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
 import {
-  type CheckerResult,
+  type CustomResult,
   judgeHistory,
   type JudgeOptions,
   linearizable,
@@ -23,7 +23,7 @@ import {
   STALE,
   toHistory,
 } from "./complete-run.js";
-import { findDetails } from "../../../checker/details.js";
+import { findDetails } from "../../../checker/checks.js";
 import { expectStatus } from "../../wording.js";
 
 type Changes = Partial<typeof COMPLETE>;
@@ -114,7 +114,7 @@ test.each<[string, unknown]>([
   ["no reason", { status: "valid" }],
   ["nothing", undefined],
 ])("a checker that returns %s does not pass", (_, result) => {
-  expect(decide({}, { checkers: [{ name: "mine", check: () => result as CheckerResult }] })).toBe(
+  expect(decide({}, { checkers: [{ name: "mine", check: () => result as CustomResult }] })).toBe(
     "unknown",
   );
 });

@@ -10,7 +10,7 @@ import {
   type History,
   type HistoryEvent,
   pairEvents,
-  type Verdict,
+  type CheckResult,
 } from "../../../../checker/index.js";
 import { addOptions, readTestFlags } from "../../../../src/cli/test-options.js";
 import { type GivenOptions, mergeOptions, TEST_OPTIONS } from "../../../../src/config/options.js";
@@ -28,7 +28,7 @@ const STEPS_MAX = 1e6;
 
 /** Properties that a planted bug can break, with their checkers. */
 const PROPERTY_CHECKS: {
-  readonly [property in HuntedProperty]: (history: History, replicas?: number) => Verdict<unknown>;
+  readonly [property in HuntedProperty]: (history: History, replicas?: number) => CheckResult<unknown>;
 } = {
   linearizable: (history) => checkLinearizable(history, { stepsMax: STEPS_MAX }),
   regular: (history) => checkWeakRegister(history, "regular"),
@@ -69,7 +69,7 @@ export interface BugHunt {
 
 export interface HuntedSeed {
   readonly seed: number;
-  readonly verdict: Verdict<unknown>;
+  readonly verdict: CheckResult<unknown>;
   readonly events: readonly HistoryEvent[];
 }
 

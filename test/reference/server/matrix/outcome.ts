@@ -9,14 +9,14 @@ import {
   type ConvergenceDetails,
   type History,
   type RunVerdict,
-  type Verdict,
+  type CheckResult,
 } from "../../../../checker/index.js";
 import { worstValidity } from "../../../../checker/verdict.js";
 import type { SweepTask } from "../../../../src/batch/sweep/sweep-plan.js";
 import { type MatrixProperty, PROPERTIES } from "../../../../src/reference/modes/promises.js";
 import type { JudgedHistory } from "../../../../src/run/result.js";
 
-type PropertyFinding = Pick<Verdict, "status" | "because">;
+type PropertyFinding = Pick<CheckResult, "status" | "because">;
 type PropertyFindings = { readonly [property in MatrixProperty]: PropertyFinding };
 
 interface RunProperties {
