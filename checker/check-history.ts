@@ -230,7 +230,13 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     isDetected && options.expectedChecks === undefined ? allowLag(judged, read) : judged;
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
   const assumed = hasInit ? ["the first operation, init, gives the initial rows"] : [];
-  return { history, workload, verdict, ...nameResults(verdict.verdicts), notes: [...read.notes, ...assumed, ...notes] };
+  return {
+    history,
+    workload,
+    verdict,
+    ...nameResults(verdict.verdicts),
+    notes: [...read.notes, ...assumed, ...notes],
+  };
 }
 
 /** @throws HistoryError if the workload, or else the model, does not know some kind of operation */

@@ -5,7 +5,7 @@ import type { ConvergenceDetails } from "./run/convergence-details.js";
 import type { PerformanceDetails } from "./run/performance-details.js";
 import type { TestedDetails } from "./run/tested.js";
 import type { StalenessDetails } from "./staleness/details.js";
-import type {  CheckResult } from "./verdict.js";
+import type { CheckResult } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { EventualSetDetails } from "./workload/eventual-set.js";
 import type { IsolationDetails } from "./isolation/details.js";
@@ -23,7 +23,17 @@ import type { EventualCounterDetails } from "./workload/eventual-counter.js";
 import type { ConsistencyName } from "./consistency/models.js";
 
 /** The checkers whose results always have details, unless they could not begin or have thrown. */
-const DETAILED = ["linearizable", "consistency", "isolation", "fresh", "intact", "survived", "completed", "tested", "statistics"] as const;
+const DETAILED = [
+  "linearizable",
+  "consistency",
+  "isolation",
+  "fresh",
+  "intact",
+  "survived",
+  "completed",
+  "tested",
+  "statistics",
+] as const;
 
 /** What each built-in checker reports besides its status. */
 export interface DetailsByChecker {
@@ -120,7 +130,8 @@ export interface NamedResults {
 export function nameResults(results: readonly CheckResult[]): NamedResults {
   const toEntry = (result: CheckResult) => [result.checker, result] as const;
   const builtIn = results.filter(
-    ({ checker, details, isCustom }) => !isCustom && (details !== null || !isAmong(checker, DETAILED)),
+    ({ checker, details, isCustom }) =>
+      !isCustom && (details !== null || !isAmong(checker, DETAILED)),
   );
   return {
     checks: Object.fromEntries(builtIn.map(toEntry)),

@@ -31,7 +31,6 @@ import {
   type LostWrites,
   SEVERITY,
   type Validity,
-  
   worstValidity,
   type CheckResult,
   formatAnswer,
@@ -51,7 +50,15 @@ import { nameFaults } from "./run/fault-names.js";
 import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
 import { fieldsOf, isReadAtRest, readRunRecord, textOf } from "./run/run-record.js";
 import { checkRobustness, checkSurvival } from "./run/survival.js";
-import { findDetails, hasAllowedExits, hasComparedDumps, type DetailsByChecker, toCheckerName, isAmong, type CheckerName } from "./checks.js";
+import {
+  findDetails,
+  hasAllowedExits,
+  hasComparedDumps,
+  type DetailsByChecker,
+  toCheckerName,
+  isAmong,
+  type CheckerName,
+} from "./checks.js";
 
 export { checkerForWorkload };
 
@@ -152,7 +159,7 @@ export interface RunVerdict {
   readonly because: string;
   /** Names of the checkers whose verdict counts. */
   readonly expectedChecks: readonly CheckerName[];
-  readonly verdicts: readonly (CheckResult)[];
+  readonly verdicts: readonly CheckResult[];
   /** The acknowledged writes that are missing at the end, or null if they were not counted. */
   readonly lostWrites: LostWrites | null;
 }
@@ -164,10 +171,16 @@ export const isEvidence = ({ role }: Pick<CheckResult, "role">): boolean => role
 type GetVerdict = (checker: CheckerName) => CheckResult | null;
 
 /** A built-in checker. It may use the verdicts of others, and returns null if it does not apply. */
-type Check<Details = unknown> = (history: History, options: JudgeOptions, verdictOf: GetVerdict) => CheckResult<Details> | null;
+type Check<Details = unknown> = (
+  history: History,
+  options: JudgeOptions,
+  verdictOf: GetVerdict,
+) => CheckResult<Details> | null;
 
 type CheckTable = {
-  readonly [Name in CheckerName]?: Check<Name extends keyof DetailsByChecker ? DetailsByChecker[Name] : never>;
+  readonly [Name in CheckerName]?: Check<
+    Name extends keyof DetailsByChecker ? DetailsByChecker[Name] : never
+  >;
 };
 
 /**
@@ -306,7 +319,8 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   const isWanted = (name: CheckerName): boolean =>
     informational === undefined || informational.includes(name) || needed.includes(name);
   const destruction = findDestruction(history, options);
-  const answered = Object.keys(checkersFor(options.workload)).map(toCheckerName)
+  const answered = Object.keys(checkersFor(options.workload))
+    .map(toCheckerName)
     .filter((name) => isWanted(name) && !replaced.includes(name))
     .flatMap((name) => verdictOf(name) ?? [])
     .map((verdict) => {
@@ -385,9 +399,9 @@ function listRequired(
   const addsConvergence =
     convergesIfReadable &&
     readRunRecord(history)?.waits.some(({ expectsConvergence }) => expectsConvergence) === true;
-  const general = (["intact", "robust", "survived", "logs", "recovered", "completed"] as const).filter(
-    (name) => verdictOf(name) !== null,
-  );
+  const general = (
+    ["intact", "robust", "survived", "logs", "recovered", "completed"] as const
+  ).filter((name) => verdictOf(name) !== null);
 
   // A run that ended early cannot pass anyway, so its lack of operations is not reported as well.
   const completion = findDetails([verdictOf("completed")], "completed");
@@ -476,7 +490,11 @@ function narrowOptions(options: JudgeOptions, expectedChecks: readonly CheckName
  * the history was still valid. It is found by checking beginnings of the history, which is possible
  * only if the run reads the data back after each trial.
  */
-function locateViolation(verdict: CheckResult, history: History, options: JudgeOptions): CheckResult {
+function locateViolation(
+  verdict: CheckResult,
+  history: History,
+  options: JudgeOptions,
+): CheckResult {
   const checkName = WORKLOAD_CHECKERS.find((name) => name === verdict.checker);
   const { trials = [], readsBack = false } = readRunRecord(history) ?? {};
   if (
@@ -700,8 +718,10 @@ const SUMMARIES: {
 };
 
 /** What a verdict is about. Expected models are more specific than "consistency" or "isolation". */
-export const listProperties = ({ checker, properties = [checker] }: CheckResult): readonly string[] =>
-  properties;
+export const listProperties = ({
+  checker,
+  properties = [checker],
+}: CheckResult): readonly string[] => properties;
 
 export const nameProperty = (verdict: CheckResult): string => listProperties(verdict).join(", ");
 
@@ -711,7 +731,8 @@ export function listViolatedProperties(verdict: CheckResult): readonly string[] 
   return details?.broken?.length ? details.broken : listProperties(verdict);
 }
 
-export const nameViolatedProperty = (verdict: CheckResult): string => listViolatedProperties(verdict).join(", ");
+export const nameViolatedProperty = (verdict: CheckResult): string =>
+  listViolatedProperties(verdict).join(", ");
 
 /** A few words, such as "not linearizable". */
 export function describeVerdict(verdict: CheckResult): string {

@@ -61,7 +61,10 @@ export const openWithKey = (key: string | null): string => (key === null ? "" : 
 export function linkOpeningKey(text: string, key: string | null): Sentence {
   const opening = openWithKey(key);
   if (key === null || !text.startsWith(opening)) return finishSentence([text]);
-  return finishSentence([{ kind: "key", id: key, text: `Key ${key}` }, `: ${text.slice(opening.length)}`]);
+  return finishSentence([
+    { kind: "key", id: key, text: `Key ${key}` },
+    `: ${text.slice(opening.length)}`,
+  ]);
 }
 
 /** Capitalizes the first word, unless it is a name such as n2, and adds the full stop. */

@@ -30,6 +30,12 @@ export type Values<Shape extends Options> = {
 /** Values that have not been validated, by name. */
 export type Given = { readonly [name: string]: unknown };
 
+/**
+ * The options of a test by their names in camel case, with pairs as objects. Their values have not been
+ * validated.
+ */
+export type GivenOptions = Given & { readonly set?: Given; readonly nodeCommand?: Given };
+
 export interface OptionMeta {
   /** Stands for the value in help, such as `<n>`. It is empty for a flag without a value. */
   readonly placeholder?: string;

@@ -13,9 +13,9 @@ import type { LinearizabilityDetails } from "../checker/linearizability/details.
 import { runCommand } from "../src/cli/run-command.js";
 import { readTestFlags } from "../src/cli/test-options.js";
 import { requireDatabase } from "../src/config/load.js";
-import { withOptions } from "../src/config/loaded-test.js";
 import { requirePlan } from "../src/config/resolve-test.js";
 import { repoRoot, kvtestHere } from "./cli/kvtest.js";
+import { withOptions } from "../src/config/options.js";
 
 const gallery = join(repoRoot, "runs/gallery");
 const names = readdirSync(gallery, { withFileTypes: true })

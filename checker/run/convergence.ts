@@ -10,7 +10,7 @@
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
-import {  toValidity, type CheckResult } from "../verdict.js";
+import { toValidity, type CheckResult } from "../verdict.js";
 import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
 import { type Dump, type DumpRounds, collectDumpRounds } from "./rounds.js";
 import {

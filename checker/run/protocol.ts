@@ -4,7 +4,9 @@ import { eventsOf, type History } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
 
 /** Invalid if an operation failed with the error `malformed-reply`. */
-export const checkProtocol = (history: History): CheckResult<{ readonly malformedReplies: number }> => {
+export const checkProtocol = (
+  history: History,
+): CheckResult<{ readonly malformedReplies: number }> => {
   const checker = "protocol";
   const malformed = history.operations.filter(
     ({ error }) => error?.startsWith("malformed-reply") === true,

@@ -114,7 +114,8 @@ export function checkWatch({ operations }: History): CheckResult<object | null> 
   if (found.length > 0) return reportFindings(CHECKER, found, details);
 
   // No violation was found. That counts only if the streams really delivered.
-  const undecided = (why: string): CheckResult<object | null> => unknownVerdict(CHECKER, why, details);
+  const undecided = (why: string): CheckResult<object | null> =>
+    unknownVerdict(CHECKER, why, details);
   if (subscribers.size === 0) return undecided("nobody subscribed");
   for (const [subscriber, { last, subscription }] of subscribers) {
     const who = `${nameAt(subscriber, last)}${last.error === null ? "" : ` (${last.error})`}`;

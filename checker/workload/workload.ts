@@ -6,7 +6,7 @@ import type { History, Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import { transactionsAs } from "../history/transactions.js";
-import {  worstValidity, type CheckResult } from "../verdict.js";
+import { worstValidity, type CheckResult } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";
 import { checkCounter, checkPnCounter } from "./counter.js";
@@ -67,10 +67,7 @@ const forEachKey =
 /** Adds the number of lost writes to the verdict, unless it is unknown. */
 const countingLosses =
   <Options, Details extends Pick<SetFullDetails, "lostCount" | "lostAt"> | null>(
-    check: (
-      history: History,
-      options: Options,
-    ) => CheckResult<Details>,
+    check: (history: History, options: Options) => CheckResult<Details>,
   ) =>
   (history: History, options: Options): CheckResult<Details> => {
     const verdict = check(history, options);
@@ -98,7 +95,10 @@ const CHECKERS = {
   watch: checkWatch,
   lock: checkLock,
   jobs: countingLosses(checkJobs),
-  log: (history: History): CheckResult<KafkaDetails> => ({ ...checkKafka(history), checker: "log" }),
+  log: (history: History): CheckResult<KafkaDetails> => ({
+    ...checkKafka(history),
+    checker: "log",
+  }),
   echo: checkEcho,
   kafka: checkKafka,
   "eventual-set": forEachKey(countingLosses(checkEventualSet)),
@@ -108,7 +108,10 @@ type Checkers = typeof CHECKERS;
 
 /** The same table. Its type makes sure that each checker has the details that its name promises. */
 const CHECKED_DETAILS: {
-  readonly [Name in keyof Checkers]: (history: History, options: never) => CheckResult<DetailsByChecker[Name]>;
+  readonly [Name in keyof Checkers]: (
+    history: History,
+    options: never,
+  ) => CheckResult<DetailsByChecker[Name]>;
 } = CHECKERS;
 
 /** A client of a log also chooses where it continues to poll, or forgets that in a crash. */
@@ -198,10 +201,7 @@ export const checkerForWorkload = (name: CheckableWorkload["name"]): WorkloadChe
  * @param workload its name and the options of its checker, such as `{ name: "set" }`
  * @throws RangeError for registers: use `checkLinearizable`
  */
-export const checkWorkload = (
-  history: History,
-  workload: CheckableWorkload,
-): CheckResult => {
+export const checkWorkload = (history: History, workload: CheckableWorkload): CheckResult => {
   const { name } = workload;
   if (name === "register" || name === "unique-register") {
     throw new RangeError(`${name} has no checker of its own`);
@@ -215,6 +215,9 @@ export const checkWorkload = (
   }
 
   // The checker of this name takes the options of this workload.
-  const check = CHECKED_DETAILS[name] as (history: History, options: CheckableWorkload) => CheckResult;
+  const check = CHECKED_DETAILS[name] as (
+    history: History,
+    options: CheckableWorkload,
+  ) => CheckResult;
   return check(history, workload);
 };

@@ -1,7 +1,6 @@
 /** What sweeps and campaigns keep of a run, computed from its history and verdict. */
 
 import { rmSync } from "node:fs";
-import type { PlannedTest } from "../config/loaded-test.js";
 import type { RunTestOptions } from "../harness/run-test-options.js";
 import { runTest } from "../harness/run-test.js";
 import { readHistoryFile } from "../directory/history-file.js";
@@ -12,6 +11,7 @@ import { measureRun } from "./sweep/figures.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { CheckerName } from "../../checker/checks.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
 export const EVALUATIONS = {

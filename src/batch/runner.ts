@@ -10,7 +10,6 @@ import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
 import { keepProof } from "../harness/keep-proof.js";
-import type { PlannedTest } from "../config/loaded-test.js";
 import { hasOwnCode } from "../config/resolve-test.js";
 import { chooseNetwork, requireResources } from "../harness/requirements.js";
 import type { RunTestOptions } from "../harness/run-test-options.js";
@@ -33,6 +32,7 @@ import {
   readRun,
   shortenError,
 } from "./evaluations.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 export interface RunRequest {
   readonly test: PlannedTest;

@@ -203,7 +203,10 @@ async function checkRead(
 const isBrief = ({ verbose, json, html }: CheckFlags): boolean =>
   verbose !== true && json !== true && html === undefined;
 /** The checkers whose results the summary shows. */
-const IN_SUMMARY: readonly CheckerName[] = [...CHECK_NAMES.filter((name) => name !== "consistency"), "statistics"];
+const IN_SUMMARY: readonly CheckerName[] = [
+  ...CHECK_NAMES.filter((name) => name !== "consistency"),
+  "statistics",
+];
 
 /** Describes the accounts according to their first read. */
 function describeBank({ accounts, total, negative }: BankOptions): string {

@@ -11,7 +11,6 @@ import { dirname, join } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
 import { countCores } from "../batch/scheduler.js";
-import { withOptions, type LoadedTest } from "../config/loaded-test.js";
 import { requirePlan } from "../config/resolve-test.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
@@ -62,6 +61,8 @@ import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
 import { hideInOptions } from "../core/secrets.js";
 import { showStatus } from "./status.js";
+import { withOptions } from "../config/options.js";
+import type { LoadedTest } from "../core/resolved-test.js";
 
 interface Flags extends Given {
   readonly for?: string;

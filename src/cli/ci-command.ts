@@ -7,33 +7,15 @@
  */
 
 import { appendFileSync, mkdirSync } from "node:fs";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import { Command } from "commander";
 import { SUITE_FILES } from "../config/read-file.js";
-import { createPlan } from "../config/choose-plan.js";
-import { requirePlan } from "../config/resolve-test.js";
-import { requireResourcesOfAll } from "../harness/requirements.js";
-import { loadSuite, formatSuiteCommand, type SuiteTest, type Suite } from "../config/suite.js";
-import { type Trial, dropRepeated } from "../core/trial.js";
-import { duration, integer, parseValue } from "../option.js";
-import { createDirectory, formatRunId, writeOutput } from "../directory/create-run.js";
-import { CLUSTERS_DIR } from "../directory/files.js";
-import type { Part } from "../batch/campaign/campaign-file.js";
-import { readPart } from "../batch/campaign/campaign-part.js";
-import { divideScripts } from "../batch/ci/divide-scripts.js";
-import { judgeSuite } from "../batch/ci/policy.js";
+import { writeOutput } from "../directory/create-run.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
-import {
-  canShareTrials,
-  describeFailure,
-  runSuite,
-  type SelectedTest,
-  type TestResult,
-} from "../batch/ci/run-suite.js";
-import { writeSuitePage } from "../batch/ci/suite-page.js";
+import { describeFailure, type TestResult } from "../batch/ci/run-tests.js";
 import { formatShrunk, formatSuiteNotes, formatTestResult } from "./ci-text.js";
-import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
+import { EXIT, exitCodeOf, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeReruns, describeTrials } from "./progress-text.js";
@@ -42,21 +24,22 @@ import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
 import { readTerminalStyle } from "./verdict-text.js";
 import { describeRunError } from "../harness/worker.js";
+import {
+  selectSuite,
+  listWantedTrials,
+  type SelectionOptions,
+  WALKING_TIME,
+} from "../batch/ci/select-tests.js";
+import { runSelectedSuite, type EndedSuite } from "../batch/ci/run-suite.js";
 
-interface Flags {
+interface Flags extends SelectionOptions {
   readonly out: string;
-  readonly only?: string;
-  readonly runs: string;
-  readonly for: string;
-  readonly jobs?: string;
-  readonly shard?: string;
   readonly failFast?: boolean;
   readonly list?: boolean;
   readonly junit?: string;
   readonly json?: boolean;
   readonly quiet?: boolean;
   readonly verbose?: boolean;
-  readonly seed?: string;
 }
 
 export function ciCommand(): Command {
@@ -69,7 +52,7 @@ export function ciCommand(): Command {
       "--only <text>",
       "run only the test or trial with this name, or all whose names contain this text",
     )
-    .option("--for <time>", "how long each test tries further walks", "1m")
+    .option("--for <time>", "how long each test tries further walks", WALKING_TIME)
     .option("--runs <n>", "run every test n times", "1")
     .option(
       "--jobs <n>",
@@ -116,34 +99,15 @@ Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
     });
 }
 
-const INTERRUPTED = "kvtest was interrupted before this test ended";
-
 /**
  * Runs the suite and returns the exit code. Each result is appended to `ended` at once, so that the
  * caller has the results so far even if this function throws.
  */
 async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
-  const startedAt = new Date();
-  const seed = parseSeed(flags.seed);
-  const suite = await loadSuite(path, seed);
+  const selection = await selectSuite(path, flags);
   requireNoInput(flags.junit);
+  const { suite, tests } = selection;
   const { file } = suite;
-  const { repeat, part, jobs, forMs } = parseSelection(flags);
-
-  const allTests = suite.tests.map((test, index) => ({ index, test }));
-  const named = withFlags(selectTests(allTests, flags.only), flags);
-  if (named.length === 0) {
-    const names = suite.tests.flatMap((test) => [test.name, ...listTrials(test)]).join(", ");
-    throw new UsageError("no test selected:", [
-      `no test contains --only "${flags.only}" (expected part of: ${names})`,
-    ]);
-  }
-  const tests = selectPart(named, part);
-  if (tests.length === 0) {
-    throw new UsageError("no test selected:", [
-      `--shard ${flags.shard}: no test or trial is left for this part (use fewer parts)`,
-    ]);
-  }
 
   if (flags.list === true) {
     for (const selected of tests) {
@@ -163,62 +127,19 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
   });
   const style = readTerminalStyle();
   const progressLine = new ProgressLine(quiet, flags.verbose);
-  const command = (test: SuiteTest, testSeed = test.planned.test.seed): string =>
-    `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed}`;
-
-  const runs = tests.flatMap((test) =>
-    Array.from({ length: repeat * test.test.runs }, (_, repetition) =>
-      withSeedOfRepetition(test, repetition),
-    ),
-  );
-
-  // The runs end in their order, so those after the last result are unfinished.
-  const listUnfinished = (): readonly SuiteTest[] =>
-    runs.slice(ended.length).map(({ test }) => test);
-  // The trials that have not ended, by the place of their test in `runs`.
-  const remaining = runs.map(listWantedTrials);
-  const listRemainingTrials = (): readonly string[] =>
-    runs.flatMap(({ test }, i) => remaining[i]!.map((trial) => `${test.name}: ${trial}`));
-  const listAsInterrupted = (): readonly TestResult[] => [
-    ...ended,
-    ...listUnfinished().map((test) => describeFailure(INTERRUPTED, test.name, command(test))),
-  ];
-  // A test asks for several runs so that its defect shows once. More would only repeat its story.
-  const dropFurtherRuns = ({ index }: TestResult): void => {
-    const count = runs.slice(ended.length).filter((run) => run.index === index).length;
-    runs.splice(ended.length, count);
-    remaining.splice(ended.length, count);
-  };
-  // If kvtest is killed, the JUnit file must not still show an earlier pass.
-  const writeUnfinishedJunit = (): void =>
-    writeJunit(listAsInterrupted(), file, flags, listRemainingTrials());
 
   try {
-    await requireResourcesOfAll(
-      tests.map(({ test }) => test.planned),
-      (text) => progressLine.note(text),
-    );
-    const dir = join(flags.out, createDirectory(flags.out, formatRunId(startedAt, ["suite"])));
-    const results = await runSuite({
-      tests: runs,
+    const outcome = await runSelectedSuite(selection, {
       failFast: flags.failFast === true,
-      file,
       out: flags.out,
       signal: shutdown.signal,
-      jobs,
-      forMs,
-      clustersDir: join(dir, CLUSTERS_DIR),
-      onProgress: (progress) => {
-        progressLine.summarize(describeTrials(progress));
-        // A trial that was cut short has ended too, but has not tested what it should.
-        if (shutdown.signal.aborted) return;
-        remaining[ended.length] = progress.remaining;
-        writeUnfinishedJunit();
-      },
+      warn,
+      // If kvtest is killed, the JUnit file must not still show an earlier pass.
+      onChange: ({ results, remainingTrials }) => writeJunit(results, file, flags, remainingTrials),
+      onProgress: (progress) => progressLine.summarize(describeTrials(progress)),
       runObserver: progressLine.observe(shutdown),
       observer: {
         begin: (test, index, attempt) => {
-          writeUnfinishedJunit();
           progressLine.summarize(null);
           if (!quiet) {
             const retry = attempt > 1 ? `, attempt ${attempt}` : "";
@@ -232,166 +153,24 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
           if (flags.json !== true) process.stdout.write(`${formatShrunk(shrunk)}\n`);
         },
         end: (result) => {
-          if (!shutdown.signal.aborted) remaining[ended.length] = [];
           ended.push(result);
-          if (result.outcome === "fail" && repeat === 1) dropFurtherRuns(result);
-          writeUnfinishedJunit();
           if (flags.json !== true) {
             process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
           }
         },
       },
-      command,
     });
 
-    const skippedCount = selectPart(allTests, part).filter(
-      ({ index }) => !results.some((result) => result.index === index),
-    ).length;
-    const interrupted = shutdown.signal.aborted;
-    const unfinished = listUnfinished().map(({ name }) => name);
     // A CI server shows skipped tests as green, which is right only if another test has failed.
-    if (interrupted) writeFiles(listAsInterrupted(), file, flags, listRemainingTrials());
+    const { state, results, unfinished } = outcome;
+    if (outcome.interrupted) writeFiles(state.results, file, flags, state.remainingTrials);
     else writeFiles(results, file, flags, unfinished);
 
-    const page = writeSuitePage(
-      dir,
-      { file, startedAt, seed, tests, results, interrupted },
-      { warning: warn },
-    );
-    report(results, { flags, suite, interrupted, seed, skipped: skippedCount, page });
-    return exitCodeOf(judgeSuite(results, interrupted));
+    report(outcome, flags);
+    return exitCodeOf(outcome.status);
   } finally {
     shutdown.release();
   }
-}
-
-/** A test with its position in the suite. */
-type Indexed = Omit<SelectedTest, "isWanted">;
-
-/**
- * Selects the tests and trials of this part. Every part has walks of its own, and scripts of about
- * the same length. Tests that cannot be divided go to the parts in turn.
- *
- * Scripts are divided by family, such as all trials that kill one node. Their names would not do: a
- * trial is named after a node or after a role, depending on whether the cluster turns out to have a
- * leader.
- */
-function selectPart(tests: readonly Indexed[], part: Part): readonly SelectedTest[] {
-  return tests.flatMap(({ index, test }) => {
-    const parts = Array.from({ length: part.count }, (_, i) => (index + i) % part.count);
-    const arrange = canShareTrials(test.planned) ? createPlan(test.planned).arrange : undefined;
-    const { partOf, hasWork } = divideScripts(arrange, parts);
-    if (!hasWork(part.index)) return [];
-
-    // The seed draws the walks.
-    const seed = (test.planned.test.seed + part.index * SEEDS_PER_PART) % 2 ** 32;
-    const isWanted = (trial: Trial): boolean => trial.isWalk ?? partOf(trial) === part.index;
-    return { index, test: arrange ? withSeed(test, seed) : test, isWanted };
-  });
-}
-
-/** Selects the tests that --only names. If --only matches no test, selects the matching trials. */
-function selectTests(tests: readonly Indexed[], only: string | undefined): readonly Indexed[] {
-  const exact = tests.filter(({ test }) => test.name === only);
-  const named =
-    exact.length > 0
-      ? exact
-      : tests.filter(({ test }) => only === undefined || test.name.includes(only));
-  if (named.length > 0 || only === undefined) return named;
-
-  return tests.flatMap(({ index, test }) => {
-    // Some trials are planned only after the baseline has found a leader. If no known trial
-    // matches, --only may name such a trial, so the trials are planned for an assumed leader.
-    const known = listTrials(test);
-    const mayNeedLeader = known.length > 0 && !known.some((name) => name.includes(only));
-    const names = mayNeedLeader
-      ? createPlan(test.planned).arrange!({ leader: "leader" }).trials.map(({ name }) => name)
-      : known;
-    const trials = names.includes(only) ? [only] : names.filter((name) => name.includes(only));
-    if (trials.length === 0) return [];
-
-    const { loaded, test: spec } = test.planned;
-    const planned = requirePlan({ ...loaded, options: { ...loaded.options, trials } }, spec.seed);
-    return { index, test: { ...test, name: only, planned } };
-  });
-}
-
-/** Lists the names of the trials of a test. A test without `trials` has none to list. */
-const listTrials = (
-  { planned }: SuiteTest,
-  select = (trials: readonly Trial[]) => trials,
-): readonly string[] =>
-  planned.test.nemesis.trials === undefined
-    ? []
-    : [...new Set(select(createPlan(planned).known).map(({ name }) => name))].sort();
-
-const listWantedTrials = ({ test, isWanted }: SelectedTest): readonly string[] =>
-  listTrials(test, (trials) => dropRepeated(trials).filter(isWanted));
-
-/**
- * If --only selects one test, --seed replaces the seed of that test. With the whole name of the test
- * this is the printed command that repeats a run, so there are no retries with other seeds.
- */
-function withFlags(tests: readonly Indexed[], { seed, only }: Flags): readonly Indexed[] {
-  if (seed === undefined || only === undefined || tests.length !== 1) return tests;
-
-  const { index, test } = tests[0]!;
-  const retries = only === test.name ? 0 : test.retries;
-  return [{ index, test: { ...withSeed(test, parseSeed(seed)), retries } }];
-}
-
-/** Repetitions use other seeds, unless the suite sets the seed. */
-const withSeedOfRepetition = (indexed: SelectedTest, repetition: number): SelectedTest => {
-  const { test } = indexed;
-  if (repetition === 0 || test.isSeeded) return indexed;
-  const seed = (test.planned.test.seed + repetition * SEEDS_PER_REPETITION) % 2 ** 32;
-  return { ...indexed, test: withSeed(test, seed) };
-};
-
-/** Replaces only the seed. The faults are drawn again when the test runs. */
-const withSeed = (test: SuiteTest, seed: number): SuiteTest => ({
-  ...test,
-  planned: { ...test.planned, test: { ...test.planned.test, seed } },
-});
-
-/**
- * The distance between the seeds of two repetitions. It exceeds the retries of any test, so that no
- * retry has the seed of the next repetition.
- */
-const SEEDS_PER_REPETITION = 101;
-/** Likewise, this exceeds the seeds of all repetitions. */
-const SEEDS_PER_PART = 1_000_003;
-
-function parseSelection(flags: Flags) {
-  const problems: string[] = [];
-  const selection = {
-    repeat: parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? 1,
-    // The part is not read from the environment, because a CI server that numbers its jobs may use
-    // them for other things than this suite.
-    part: readPart(flags.shard, {}, problems),
-    forMs: parseValue("--for", flags.for, duration({ min: 0, max: 86_400 }, "s"), problems) ?? 0,
-    jobs: parseValue("--jobs", flags.jobs, integer({ min: 1, max: 64 }), problems) ?? null,
-  };
-  if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  return selection;
-}
-
-function parseSeed(text: string | undefined): number {
-  const seed = text === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(text);
-  if (Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32 && text !== "") return seed;
-  throw new UsageError("cannot run this suite:", [
-    `--seed ${text}: expected an integer from 0 to ${2 ** 32 - 1}`,
-  ]);
-}
-
-interface Reporting {
-  readonly flags: Flags;
-  readonly suite: Suite;
-  readonly interrupted: boolean;
-  readonly seed: number;
-  readonly skipped: number;
-  /** The path of the page, or null if it could not be written. */
-  readonly page: string | null;
 }
 
 function writeJunit(
@@ -421,8 +200,8 @@ function writeFiles(
 
 /** Prints the totals of the suite, and in GitHub Actions the annotations. */
 function report(
-  results: readonly TestResult[],
-  { flags, suite, interrupted, seed, skipped, page }: Reporting,
+  { results, suite, interrupted, seed, skipped, page }: EndedSuite,
+  flags: Flags,
 ): void {
   const countOutcome = (outcome: TestResult["outcome"]): number =>
     results.filter((result) => result.outcome === outcome).length;

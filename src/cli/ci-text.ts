@@ -11,7 +11,7 @@ import {
   listUnreached,
 } from "../../checker/run/situations.js";
 import { type Attempt, listLogged } from "../batch/ci/policy.js";
-import type { TestResult } from "../batch/ci/run-suite.js";
+import type { TestResult } from "../batch/ci/run-tests.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { wrap } from "../diagnosis/diagnosis-text.js";
 import type { Outline } from "../diagnosis/outline.js";

@@ -5,7 +5,6 @@
 
 import { Command } from "commander";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
-import { withOptions } from "../config/loaded-test.js";
 import { choosePrograms } from "../database/choose-programs.js";
 import { DefinitionError } from "../database/smoke-test/mistake.js";
 import {
@@ -14,7 +13,7 @@ import {
   isBuiltIn,
   requireDatabase,
 } from "../config/load.js";
-import { HOST_OPTIONS, TEST_OPTIONS } from "../config/options.js";
+import { HOST_OPTIONS, TEST_OPTIONS, withOptions } from "../config/options.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import { ProgramError } from "../cluster/installed-program.js";
 import { checkEnvironment, type EnvironmentCheck } from "../setup/doctor/check-environment.js";

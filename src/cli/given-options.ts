@@ -5,9 +5,9 @@
 
 import { type Command, Help, type Option } from "commander";
 import { formatList, toKebabCase } from "../../checker/base/text.js";
-import type { LoadedTest } from "../config/loaded-test.js";
 import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
+import type { LoadedTest } from "../core/resolved-test.js";
 
 /** Parses a flag that may be given several times, by collecting its values in an array. */
 export const collectValues = (

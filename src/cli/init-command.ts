@@ -7,7 +7,6 @@ import { existsSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { Command } from "commander";
 import { invalidValue, formatDuration } from "../../checker/base/text.js";
-import { withOptions } from "../config/loaded-test.js";
 import { planTest, requirePlan } from "../config/resolve-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { describeRunError } from "../harness/worker.js";
@@ -54,6 +53,7 @@ import { handleShutdown } from "./signals.js";
 import { tryOut } from "./try-out.js";
 import { hideStatus, showStatus } from "./status.js";
 import { ProgressLine } from "./progress-line.js";
+import { withOptions } from "../config/options.js";
 
 const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {peers}";
 

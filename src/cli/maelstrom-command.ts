@@ -7,7 +7,6 @@ import { join, relative } from "node:path";
 import { Command, Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
 import { NodeStartError } from "../cluster/node.js";
-import type { PlannedTest, LoadedTest } from "../config/loaded-test.js";
 import { planTest, requirePlan } from "../config/resolve-test.js";
 import { runTest } from "../harness/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
@@ -34,6 +33,7 @@ import { formatSummary } from "./summary.js";
 import { addOptions } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 import { findDetails } from "../../checker/checks.js";
+import type { LoadedTest, PlannedTest } from "../core/resolved-test.js";
 
 interface Flags extends Given {
   readonly out: string;

@@ -13,7 +13,6 @@ import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/reruns.js
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
 import { type Rerun, findHit } from "../batch/shrink/repeat-test.js";
 import { type Repetition, repeatViolation } from "../batch/shrink/repeat-violation.js";
-import type { PlannedTest } from "../config/loaded-test.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { formatLikeCommand } from "../harness/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
@@ -29,6 +28,7 @@ import { readWalk } from "../plan/walk.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 export interface RepeatFlags {
   readonly like: string;

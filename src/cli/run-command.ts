@@ -4,8 +4,7 @@ import { join, relative } from "node:path";
 import { Command, Option } from "commander";
 import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
-import { type PlannedTest, withOptions } from "../config/loaded-test.js";
-import { DB_OPTION, TEST_OPTIONS, type GivenOptions } from "../config/options.js";
+import { DB_OPTION, TEST_OPTIONS, withOptions } from "../config/options.js";
 import { requirePlan } from "../config/resolve-test.js";
 import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { formatLikeCommand, runTest } from "../harness/run-test.js";
@@ -32,6 +31,8 @@ import {
   readTestFlags,
 } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
+import type { GivenOptions } from "../option.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 interface Flags {
   readonly db?: string;

@@ -73,7 +73,6 @@ import { renderSvgFile } from "../report/chart/svg-chart.js";
 import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { WORKLOADS } from "../workload/presets.js";
-import type { PlannedTest } from "../config/loaded-test.js";
 import { requireLinux } from "../harness/requirements.js";
 import { EXIT, exitCodeOf, UsageError, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
@@ -84,6 +83,7 @@ import { wrap } from "../diagnosis/diagnosis-text.js";
 import { readTerminalStyle } from "./verdict-text.js";
 import { showStatus } from "./status.js";
 import { ProgressLine } from "./progress-line.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 interface Flags {
   readonly runs?: string;

@@ -10,13 +10,12 @@ import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { FAULT_SETTINGS } from "../config/faults.js";
 import {
   NEMESIS_OPTIONS,
-  type GivenOptions,
   TEST_OPTIONS,
   normalizeOptions,
   WORKLOAD_PREFIX,
 } from "../config/options.js";
 import { findKinds } from "../plan/drawn-faults.js";
-import { type Options, readMeta } from "../option.js";
+import { type Options, readMeta, type GivenOptions } from "../option.js";
 import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { findModes, SHARED_SETTINGS } from "../reference/settings.js";
 import { type PlantedBug, PLANTED_BUGS } from "../reference/server/protocol/planted-bugs.js";

@@ -4,7 +4,6 @@
  */
 
 import { constants } from "node:os";
-import type { LoadedTest } from "../config/loaded-test.js";
 import type { ChosenDatabase } from "../database/configure.js";
 import type { DefinedDatabase } from "../database/create-database.js";
 import { HAS_PRIVATE_NETWORK, startInPrivateNetwork } from "../cluster/private-network.js";
@@ -16,6 +15,7 @@ import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 import { hideStatus } from "./status.js";
 import { ProgressLine } from "./progress-line.js";
+import type { LoadedTest } from "../core/resolved-test.js";
 
 /**
  * Starts the cluster of a definition and calls `work` with it. The command may start again in

@@ -46,7 +46,8 @@ export function paint(style: Style, status: Validity, text: string): string {
 
 /** One line per checker, the smallest counterexample, and the first anomaly. */
 export function formatChecks(verdict: RunVerdict, style: Style): string {
-  const isExpected = ({ checker }: CheckResult): boolean => verdict.expectedChecks.includes(checker);
+  const isExpected = ({ checker }: CheckResult): boolean =>
+    verdict.expectedChecks.includes(checker);
   const lines = verdict.verdicts.filter(isExpected).map((check) => formatCheck(check, style));
   const informational = verdict.verdicts.filter((check) => !isExpected(check));
   if (informational.length > 0) {

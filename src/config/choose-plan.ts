@@ -10,22 +10,24 @@ import { DRAWN_KINDS, drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { NODES_MIN, type PartitionPattern } from "../../nemesis/schedule/grudge.js";
 import { numberOfClient } from "../../nemesis/system.js";
-import type { NemesisConfig, ScheduledTest, TestSpec } from "../core/test-spec.js";
+import type { NemesisConfig, TestSpec } from "../core/test-spec.js";
 import { listFaults, type Plan, type Trial } from "../core/trial.js";
-import { formatValue, parseValue, readOptions, readSettings, someOf } from "../option.js";
+import {
+  formatValue,
+  parseValue,
+  readOptions,
+  readSettings,
+  someOf,
+  type GivenOptions,
+} from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
 import { FAULT_SETTINGS } from "./faults.js";
-import {
-  formatOptions,
-  type GivenOptions,
-  NEMESIS_OPTIONS,
-  PLAN_OPTIONS,
-  splitSettings,
-} from "./options.js";
+import { formatOptions, NEMESIS_OPTIONS, PLAN_OPTIONS, splitSettings } from "./options.js";
 import { describeDraws, listUsualPatterns, findKinds } from "../plan/drawn-faults.js";
 import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
 import { listTurns } from "../plan/walk.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /**
  * Reads the options about faults, and adds what is wrong with them to `problems`. `actions` are
@@ -116,7 +118,10 @@ const LINK_KINDS = DRAWN_KINDS.filter(
 /**
  * Creates the plan that the options ask for. `findPlanProblems` tells whether that plan can run.
  */
-export function createPlan(input: PlanInput & ScheduledTest, problems: string[] = []): Plan {
+export function createPlan(
+  input: PlanInput & Pick<PlannedTest, "test" | "written">,
+  problems: string[] = [],
+): Plan {
   const { nemesis, timeLimitMs } = input.test;
   if (input.written !== null) {
     return createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
@@ -129,7 +134,9 @@ export function createPlan(input: PlanInput & ScheduledTest, problems: string[] 
 }
 
 /** Why the plan of this test cannot run on its database and with its clients. */
-export function findPlanProblems(input: PlanInput & ScheduledTest): readonly string[] {
+export function findPlanProblems(
+  input: PlanInput & Pick<PlannedTest, "test" | "written">,
+): readonly string[] {
   const { nemesis, concurrency } = input.test;
   const problems = input.written === null ? findUnsupportedKinds(input) : [];
   if (problems.length > 0) return problems;
@@ -152,7 +159,7 @@ export function findPlanProblems(input: PlanInput & ScheduledTest): readonly str
  * Why the database does not support the kinds of faults of the test. Each kind is drawn once with
  * all settings, and once for each single word that a setting allows.
  */
-function findUnsupportedKinds(input: PlanInput): string[] {
+export function findUnsupportedKinds(input: PlanInput): string[] {
   const { faults: kinds, params = {} } = input.test.nemesis;
   const draws = { ...describeDraws(input), forMs: 1, turn: 0, clients: undefined };
   if (kinds.includes("partition") && draws.patterns.length === 0) {

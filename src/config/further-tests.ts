@@ -5,11 +5,13 @@
 
 import { WALK } from "../../checker/run/run-record.js";
 import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
-import { isPromised } from "./expected-checks.js";
-import { type PlannedTest, withOptions } from "./loaded-test.js";
-import type { GivenOptions } from "./options.js";
-import { listWorkloads, planTest } from "./resolve-test.js";
-import { expectsSomething } from "./possible-faults.js";
+import { isPromised, chooseExpectedChecks } from "./expected-checks.js";
+import { listWorkloads } from "./resolve-test.js";
+import type { PlannedTest } from "../core/resolved-test.js";
+import { listWalkKinds } from "../plan/walk.js";
+import type { ConfiguredDatabase } from "../core/database.js";
+import { WORKLOADS } from "../workload/presets.js";
+import type { GivenOptions } from "../option.js";
 
 /** The workloads of a group use the same methods of a client. A gate has the first that it supports. */
 const WORKLOAD_GROUPS = [
@@ -21,28 +23,34 @@ const WORKLOAD_GROUPS = [
   ["log"],
 ];
 
-/** Plans the further tests of a test, each with its name. Most tests have none. */
-export function planFurtherTests({
+/**
+ * Lists the further tests of a test, each with its name and the options in which it differs. Most
+ * tests have none.
+ */
+export function listFurtherTests({
   loaded,
   test,
   database,
-}: PlannedTest): readonly { readonly name: string; readonly planned: PlannedTest }[] {
+}: PlannedTest): readonly { readonly name: string; readonly options: GivenOptions }[] {
   const { support } = database;
-  const { trials = [], faults, omitted } = test.nemesis;
+  const { trials = [], faults, omitted, selectedFrom = faults } = test.nemesis;
   const hasAllTrials = omitted !== undefined && trials.includes("all");
   if (!hasAllTrials || support.offered === undefined) return [];
 
-  const plan = (name: string, options: GivenOptions) => {
-    const planned = planTest(withOptions(loaded, options), test.seed);
-    return planned.ok ? [{ name, planned: planned.value }] : [];
-  };
-
   // Some clusters cannot have walks.
-  const upgrades = (
-    support.faults.kinds.includes("upgrade") ? [[ROLLING_UPGRADE, WALK], [ROLLING_UPGRADE]] : []
-  )
-    .flatMap((wanted) => plan("upgrade", { trials: wanted }))
-    .slice(0, 1);
+  const walks =
+    listWalkKinds({
+      test: { ...test, nemesis: { ...test.nemesis, faults: selectedFrom } },
+      database,
+    }).length > 0
+      ? [WALK]
+      : [];
+  const canUpgrade =
+    support.faults.kinds.includes("upgrade") &&
+    !database.tolerance.withoutFaults?.includes("upgrade");
+  const upgrades = canUpgrade
+    ? [{ name: "upgrade", options: { trials: [ROLLING_UPGRADE, ...walks] } }]
+    : [];
 
   // What a test says about its workload and its checks would not fit another workload.
   const { workload = loaded.workload, expect } = loaded.options;
@@ -52,11 +60,19 @@ export function planFurtherTests({
   );
   const workloads = WORKLOAD_GROUPS.filter((group) => !group.includes(test.workload.name))
     .flatMap((group) => group.find((name) => supported.includes(name)) ?? [])
-    .flatMap((name) => plan(name, { workload: name, nemesis: kinds.join() || "none" }))
     // A database need not promise anything for a workload that its client supports.
-    .filter(
-      ({ planned }) =>
-        expectsSomething(planned.test) && isPromised(planned.workload, database.promises),
-    );
+    .filter((name) => isExpectedToPass(name, database, kinds))
+    .map((name) => ({ name, options: { workload: name, nemesis: kinds.join() || "none" } }));
   return [...upgrades, ...workloads];
+}
+
+function isExpectedToPass(
+  name: string,
+  database: ConfiguredDatabase,
+  faults: readonly string[],
+): boolean {
+  const preset = WORKLOADS.get(name)!;
+  const workload = preset(preset.fitTo?.(database.support.operations));
+  const { expectedChecks } = chooseExpectedChecks({ database, workload, faults }, undefined, []);
+  return expectedChecks.length > 0 && isPromised(workload, database.promises);
 }

@@ -15,10 +15,17 @@ import type { DatabasePreset } from "../database/definition.js";
 import { findNodeProgram, createMaelstromDatabase } from "../maelstrom/create-database.js";
 import { type Given, findPresetCall } from "../option.js";
 import { REFERENCE, reference } from "../reference/reference.js";
-import { withOptions, type LoadedTest } from "./loaded-test.js";
-import { HOST_OPTIONS, NEMESIS_OPTIONS, normalizeOptions, omit, splitSettings } from "./options.js";
+import {
+  HOST_OPTIONS,
+  NEMESIS_OPTIONS,
+  normalizeOptions,
+  omit,
+  splitSettings,
+  withOptions,
+} from "./options.js";
 import { readConfigFile, locateIn, findSuiteFile } from "./read-file.js";
-import { type TestParts, type Test, splitTest, isTest } from "./test.js";
+import { type Test, splitTest, isTest } from "./test.js";
+import type { LoadedTest } from "../core/resolved-test.js";
 
 type Locate = DefinitionSource["locate"];
 
@@ -64,12 +71,12 @@ export async function loadTest(
   };
 }
 
-const hasCode = ({ workload, checkers }: TestParts): boolean =>
+const hasCode = ({ workload, checkers }: ReturnType<typeof splitTest>): boolean =>
   workload !== undefined || checkers.length > 0;
 
 export const addParts = (
   base: LoadedTest,
-  { workload = base.workload, checkers, options }: TestParts,
+  { workload = base.workload, checkers, options }: ReturnType<typeof splitTest>,
 ): LoadedTest => ({
   ...withOptions(base, options),
   workload,

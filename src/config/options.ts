@@ -22,9 +22,11 @@ import {
   type Given,
   findOption,
   formatValue,
+  type GivenOptions,
 } from "../option.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
 import { isFaultSetting } from "./faults.js";
+import type { LoadedTest } from "../core/resolved-test.js";
 
 type Limit = `${string}${"<" | ">" | "="}${string}` | `converges within ${string}`;
 /** A check, a consistency model, an isolation level, or a limit such as "p99 < 50ms". */
@@ -195,12 +197,6 @@ export const DB_OPTION = {
 export type TestOptions = Inputs<typeof TEST_OPTIONS>;
 
 /**
- * Options by their names in camel case, with pairs as objects. Their values have not been
- * validated.
- */
-export type GivenOptions = Given & { readonly set?: Given; readonly nodeCommand?: Given };
-
-/**
  * Gives options their names in camel case; kebab case is accepted too. Reports the names that are
  * unknown or given twice.
  */
@@ -293,6 +289,11 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
     set,
   };
 }
+
+export const withOptions = (loaded: LoadedTest, options: GivenOptions): LoadedTest => ({
+  ...loaded,
+  options: mergeOptions(loaded.options, options),
+});
 
 export const WORKLOAD_PREFIX = "workload.";
 

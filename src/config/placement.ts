@@ -6,16 +6,10 @@ import { UsageError } from "../core/usage-error.js";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import type { Placement, Database } from "../core/database.js";
 import { nameNodes } from "../core/test-spec.js";
-import { type Values, readOptions, type Given, formatValue } from "../option.js";
+import { type Values, readOptions, type Given, formatValue, type GivenOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
-import {
-  HOST_OPTIONS,
-  type GivenOptions,
-  CLUSTER_OPTIONS,
-  PLACEMENT_OPTIONS,
-  splitSettings,
-} from "./options.js";
+import { HOST_OPTIONS, CLUSTER_OPTIONS, PLACEMENT_OPTIONS, splitSettings } from "./options.js";
 
 const HOST_NAME = /^[\w][\w.:@%-]*$/;
 

@@ -9,17 +9,14 @@ import type { FaultKind } from "../../nemesis/index.js";
 import { explainMissingKind, listSupportedParams } from "../../nemesis/inject/capabilities.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { type Hazard, HAZARDS } from "../core/database.js";
-import type { ParseResult, TestSpec } from "../core/test-spec.js";
-import type { PlannedTest } from "./loaded-test.js";
-import {
-  NEMESIS_OPTIONS,
-  type GivenOptions,
-  omit,
-  splitSettings,
-  mergeOptions,
-} from "./options.js";
-import { PLANNED_KINDS } from "../plan/scripts.js";
-import { RANDOM_TRIALS } from "../plan/standard-plan.js";
+import type { TestSpec } from "../core/test-spec.js";
+import { NEMESIS_OPTIONS, omit, splitSettings, mergeOptions } from "./options.js";
+import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
+import { formatValue, type GivenOptions } from "../option.js";
+import { readNemesis, findUnsupportedKinds } from "./choose-plan.js";
+import { chooseExpectedChecks } from "./expected-checks.js";
+import type { PlanInput } from "../plan/cast.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /**
  * The faults of each hazard. A hazard is something that a correct database need not survive. It
@@ -66,11 +63,22 @@ export const expectsSomething = ({
   checkers !== undefined ||
   workload.check === null;
 
-/** Plans a test with other options on the same cluster. */
-type Replan = (planned: PlannedTest, options: GivenOptions) => ParseResult<PlannedTest>;
+/** What decides which faults are possible. It is known before a test has any. */
+interface FaultTarget extends Pick<PlannedTest, "database" | "workload" | "loaded"> {
+  readonly test: Omit<PlanInput["test"], "nemesis">;
+}
+
+/** The faults that kvtest has chosen for a test. */
+export interface FaultChoice {
+  /** The options of the user, with the kinds of faults and their settings. */
+  readonly options: GivenOptions;
+  /** Replaces the time limit of the test. */
+  readonly timeLimitMs?: number;
+  readonly omitted?: readonly Remark[];
+}
 
 /** Whether the database promises to survive a hazard. Loss of data needs more than two nodes. */
-const isTolerated = ({ test, database }: PlannedTest, hazard: Hazard): boolean =>
+const isTolerated = ({ test, database }: FaultTarget, hazard: Hazard): boolean =>
   database.tolerance.survives?.includes(hazard) === true &&
   (test.nodes.length > 2 || !["wipe", "file-damage"].includes(hazard));
 
@@ -89,12 +97,12 @@ export const listUnpromised = (planned: PlannedTest): readonly Hazard[] =>
     return script === undefined && isDrawn === true && !isTolerated(planned, hazard) && !isReplaced;
   });
 
-/** Lists the faults that can be added to `planned`, a test without faults. */
-export function listPossibleFaults(planned: PlannedTest, replan: Replan): readonly PossibleFault[] {
-  const { database, loaded } = planned;
+/** Lists the faults that a test can have. */
+export function listPossibleFaults(target: FaultTarget): readonly PossibleFault[] {
+  const { database } = target;
   const { withoutFaults: excluded = [] } = database.tolerance;
   const avoided = HAZARDS.flatMap((hazard) =>
-    isTolerated(planned, hazard) ? [] : HAZARDOUS[hazard],
+    isTolerated(target, hazard) ? [] : HAZARDOUS[hazard],
   );
 
   const support = database.support.faults;
@@ -129,60 +137,74 @@ export function listPossibleFaults(planned: PlannedTest, replan: Replan): readon
     const usable = Object.fromEntries(params);
     if (params.some(([, words]) => words.length === 0)) return [];
 
-    // Planning a test with this kind alone shows whether it can run, and what it still expects.
-    const alone = { nemesis: kind, trials: RANDOM_TRIALS, set: usable, timeLimit: 1, seed: 0 };
-    const tried = replan(planned, mergeOptions(loaded.options, alone));
-    return tried.ok
-      ? { kind, params: usable, keepsExpectations: expectsSomething(tried.value.test) }
+    return canInject(target, { nemesis: kind, set: usable })
+      ? { kind, params: usable, keepsExpectations: expectsSomethingUnder(target, kind) }
       : [];
   });
 }
 
-/** With `--nemesis all`, the default time limit has at least this many seconds for each kind. */
-const TURN_S = 3;
+/** Whether the cluster has the nodes and the means for the faults that these options name. */
+function canInject({ test, database, workload }: FaultTarget, options: GivenOptions): boolean {
+  const problems: string[] = [];
+  const { actions } = database.support.faults;
+  const nemesis = readNemesis(options, { ...test, actions, leaseMs: workload.leaseMs }, problems);
+  return (
+    problems.length === 0 &&
+    findUnsupportedKinds({ test: { ...test, nemesis, seed: 0 }, database }).length === 0
+  );
+}
 
-/** Replaces `--nemesis all` by the kinds. */
-export function expandAllFaults(
-  calm: PlannedTest,
-  options: GivenOptions,
-  replan: Replan,
-): ParseResult<GivenOptions> {
-  const possible = listPossibleFaults(calm, replan);
+/** What the user expects holds under any fault. The promises of a database may not. */
+function expectsSomethingUnder({ database, workload, loaded }: FaultTarget, kind: string): boolean {
+  const isStated = (loaded.options["expect"] ?? database.defaults["expect"]) !== undefined;
+  if (isStated || loaded.checkers.length > 0 || workload.check === undefined) return true;
+
+  const promised = chooseExpectedChecks({ database, workload, faults: [kind] }, undefined, []);
+  return promised.expectedChecks.length > 0;
+}
+
+/** With `--nemesis all`, the default time limit has at least this long for each kind. */
+const TURN_MS = 3000;
+
+/** Replaces `--nemesis all` by the kinds. If there are none, that is added to `problems`. */
+export function chooseAllFaults(target: FaultTarget, problems: string[]): FaultChoice {
+  const possible = listPossibleFaults(target);
   const promised = possible.filter(({ keepsExpectations }) => keepsExpectations);
   const faults = promised.length > 0 ? promised : possible;
-  if (faults.length === 0) {
-    return { ok: false, problems: ["--nemesis all: this cluster supports no faults"] };
-  }
+  if (faults.length === 0) problems.push("--nemesis all: this cluster supports no faults");
 
-  const isDrawn = calm.database.writeSchedule !== undefined;
-  const defaults = {
-    timeLimit: Math.max(calm.test.timeLimitMs / 1000, TURN_S * faults.length),
-    set: mergeParams(faults.filter(({ kind }) => isDrawn || !PLANNED_KINDS.includes(kind))),
-  };
+  const { options } = target.loaded;
+  const isDrawn = target.database.writeSchedule !== undefined;
+  const set = mergeParams(faults.filter(({ kind }) => isDrawn || !PLANNED_KINDS.includes(kind)));
+  const neededMs = options["timeLimit"] === undefined ? TURN_MS * faults.length : 0;
   return {
-    ok: true,
-    value: mergeOptions(defaults, { ...options, nemesis: faults.map(({ kind }) => kind) }),
+    options: mergeOptions({ set }, { ...options, nemesis: joinKinds(faults) }),
+    timeLimitMs: Math.max(target.test.timeLimitMs, neededMs),
   };
 }
+
+const joinKinds = (faults: readonly PossibleFault[]): string =>
+  faults.map(({ kind }) => kind).join() || "none";
 
 const mergeParams = (faults: readonly PossibleFault[]): PossibleFault["params"] =>
   Object.assign({}, ...faults.map(({ params }) => params));
 
 /**
  * The kinds of the whole plan: those that every database must survive, the hazards that this one
- * promises to survive, and what its definition offers. `calm` is the test without faults.
+ * promises to survive, and what its definition offers.
  */
-export function chooseFaultsOfPlan(
-  calm: PlannedTest,
-  replan: Replan,
-  { hasUpgrades }: { readonly hasUpgrades: boolean },
-) {
-  const { survives = [], withoutFaults: excluded = [] } = calm.database.tolerance;
-  const { kinds: supported, reasons, optionReasons } = calm.database.support.faults;
-  const possible = listPossibleFaults(calm, replan);
+export function chooseFaultsOfPlan(target: FaultTarget): FaultChoice {
+  const { database, loaded } = target;
+  const { survives = [], withoutFaults: excluded = [] } = database.tolerance;
+  const { kinds: supported, reasons, optionReasons } = database.support.faults;
+  const possible = listPossibleFaults(target);
   const hazardous: readonly string[] = survives.map((hazard) => HAZARDOUS[hazard].kind);
-  const wanted = [...PLANNED_KINDS, ...hazardous, ...(calm.database.support.offered ?? [])];
-  if (hasUpgrades) wanted.push("upgrade");
+  const wanted = [...PLANNED_KINDS, ...hazardous, ...(database.support.offered ?? [])];
+
+  // With upgrades, clusters begin with the previous version, which other trials are not about.
+  const trials = formatValue(loaded.options["trials"]).split(/\s*,\s*/);
+  if (trials.some((name) => name.startsWith(ROLLING_UPGRADE))) wanted.push("upgrade");
+
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
   // A database that promises nothing under faults still gets the faults, so that it does not pass
   // without having had any.
@@ -222,9 +244,9 @@ export function chooseFaultsOfPlan(
     })),
   ].filter((remark): remark is Remark => remark.why !== null);
 
+  const set = mergeParams(chosen.filter(({ kind }) => hazardous.includes(kind)));
   return {
-    kinds: chosen.map(({ kind }) => kind),
-    set: mergeParams(chosen.filter(({ kind }) => hazardous.includes(kind))),
-    untested,
+    options: mergeOptions({ set }, { ...loaded.options, nemesis: joinKinds(chosen) }),
+    omitted: untested,
   };
 }

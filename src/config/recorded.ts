@@ -7,28 +7,23 @@ import { resolve } from "node:path";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN } from "../core/secrets.js";
-import type {
-  ParseResult,
-  ScheduledTest,
-  RunConfig,
-  TestSpec,
-  SuiteTestReference,
-} from "../core/test-spec.js";
-import { formatValue } from "../option.js";
+import type { ParseResult, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";
+import { formatValue, type GivenOptions } from "../option.js";
 import { readConfig, readTrials } from "../directory/run-directory.js";
 import { isBuiltIn, loadDatabase, refuse } from "./load.js";
-import { type PlannedTest, withOptions, type LoadedTest } from "./loaded-test.js";
-import type { GivenOptions } from "./options.js";
 import { hasOwnCode, restoreTest } from "./resolve-test.js";
 import { loadSuite } from "./suite.js";
+import type { LoadedTest, PlannedTest } from "../core/resolved-test.js";
+import { withOptions } from "./options.js";
+
+/** What a run directory says about its test. */
+type Recording = Pick<PlannedTest, "test" | "written"> & Pick<RunConfig, "suite">;
 
 /**
  * The test and the trials of the run in `dir`, with its seed. A run that began no trial is planned
  * again.
  */
-export function readRecordedTest(
-  dir: string,
-): ParseResult<ScheduledTest & Pick<RunConfig, "suite">> {
+export function readRecordedTest(dir: string): ParseResult<Recording> {
   const config = readConfig(dir);
   if (!config.ok) return config;
   const trials = readTrials(dir, config.value);
@@ -59,7 +54,7 @@ export const needsUserCode = (test: TestSpec): boolean =>
  * not built in. `options` are further options of the user, such as where the programs are.
  */
 export async function loadRecordedTest(
-  recorded: ScheduledTest & Pick<RunConfig, "suite">,
+  recorded: Recording,
   db: string | undefined,
   options: GivenOptions,
 ): Promise<ParseResult<PlannedTest>> {
@@ -122,10 +117,7 @@ async function loadFromSuite(
 }
 
 /** Plans the recorded test, with its settings, on the code of `loaded`. */
-export function restoreRecorded(
-  loaded: LoadedTest,
-  recorded: ScheduledTest,
-): ParseResult<PlannedTest> {
+export function restoreRecorded(loaded: LoadedTest, recorded: Recording): ParseResult<PlannedTest> {
   // Secrets were not recorded. Other values may end up in a command, so they must be plain words or
   // numbers, unless the user gave the same value.
   const settings = Object.entries(recorded.test.database.settings).filter(

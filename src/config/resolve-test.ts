@@ -1,5 +1,5 @@
 /**
- * Validates a test, fills in its defaults and draws its faults. Starts nothing, and returns all
+ * Validates a test, fills in its defaults and chooses its faults. Starts nothing, and returns all
  * problems at once.
  */
 
@@ -7,45 +7,32 @@ import { randomInt } from "node:crypto";
 import { invalidValue, formatList } from "../../checker/base/text.js";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import type { ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
-import {
-  isRegister,
-  type ParseResult,
-  type TestSpec,
-  type ScheduledTest,
-} from "../core/test-spec.js";
+import { isRegister, type ParseResult, type TestSpec } from "../core/test-spec.js";
 import { type Trial, estimateDuration } from "../core/trial.js";
 import { requireValue } from "../core/usage-error.js";
-import {
-  formatValue,
-  readOptions,
-  readSettings,
-  type Given,
-  parseValue,
-  choice,
-} from "../option.js";
+import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { type Workload, listMethods } from "../workload/workload.js";
 import { chooseExpectedChecks } from "./expected-checks.js";
 import { readWrittenTrials } from "./faults-file.js";
-import type { PlannedTest, LoadedTest } from "./loaded-test.js";
 import {
-  type GivenOptions,
   mergeOptions,
   normalizeOptions,
   CLUSTER_OPTIONS,
   LOAD_OPTIONS,
   splitSettings,
   WORKLOAD_PREFIX,
+  withOptions,
 } from "./options.js";
 import { readPlacement, readDatabaseSettings } from "./placement.js";
-import { withoutFaults, expandAllFaults, chooseFaultsOfPlan } from "./possible-faults.js";
+import { chooseFaultsOfPlan, type FaultChoice, chooseAllFaults } from "./possible-faults.js";
 import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js";
-import { ROLLING_UPGRADE } from "../plan/scripts.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import type { PlanInput } from "../plan/cast.js";
 import { limitTime } from "../plan/written-plan.js";
+import type { PlannedTest, LoadedTest } from "../core/resolved-test.js";
 
-/** Validates a test and plans it. `freshSeed` is used if the test has no seed of its own. */
+/** Resolves a test. `freshSeed` is used if the test has no seed of its own. */
 export function planTest(
   loaded: LoadedTest,
   freshSeed = randomInt(2 ** 32),
@@ -53,53 +40,7 @@ export function planTest(
   const problems: string[] = [];
   const cluster = configureCluster(loaded, freshSeed, problems);
   if (cluster === null) return { ok: false, problems };
-
-  const plan = (options: GivenOptions, earlier: readonly string[] = []) =>
-    planOnCluster({ ...loaded, options }, cluster, [...earlier]);
-  const { nemesis, faults, trials } = loaded.options;
-  const isWholePlan = nemesis === undefined && faults === undefined && trials !== undefined;
-  if (nemesis?.toString() !== "all" && !isWholePlan) return plan(loaded.options, problems);
-
-  // The whole plan writes unique values by default, because weaker models than linearizability
-  // often stay undecided if values repeat.
-  const hasWorkload = [
-    loaded.workload,
-    cluster.database.workloads,
-    cluster.database.defaults["workload"],
-  ].some(Boolean);
-  const options = {
-    ...(isWholePlan && !hasWorkload && { workload: "unique-register" }),
-    ...loaded.options,
-  };
-
-  // The test gets every fault that the cluster supports. Planning it without faults first shows
-  // which faults those are.
-  const calm = plan(withoutFaults(options), problems);
-  if (!calm.ok) return calm;
-  if (!isWholePlan) {
-    const expanded = expandAllFaults(calm.value, options, replanTest);
-    return expanded.ok ? plan(expanded.value) : expanded;
-  }
-
-  // With upgrades, clusters begin with the previous version, which other trials are not about.
-  const hasUpgrades = formatValue(trials)
-    .split(/\s*,\s*/)
-    .some((name) => name.startsWith(ROLLING_UPGRADE));
-  const { kinds, set, untested } = chooseFaultsOfPlan(calm.value, replanTest, {
-    hasUpgrades,
-  });
-  const whole = plan(mergeOptions({ set }, { ...options, nemesis: kinds.join() || "none" }));
-  if (!whole.ok) return whole;
-
-  const { test } = whole.value;
-  return {
-    ok: true,
-    value: {
-      ...whole.value,
-      loaded,
-      test: { ...test, nemesis: { ...test.nemesis, omitted: untested } },
-    },
-  };
+  return planOnCluster(loaded, cluster, problems);
 }
 
 /** @throws UsageError with all problems */
@@ -107,17 +48,17 @@ export function requirePlan(loaded: LoadedTest, freshSeed?: number): PlannedTest
   return requireValue(planTest(loaded, freshSeed), "invalid options:");
 }
 
-/**
- * The same cluster with other options for its workload and faults. This is cheaper than `planTest`,
- * which configures the database.
- */
-export const replanTest = (
-  { loaded, database, test }: PlannedTest,
-  options: GivenOptions,
-): ParseResult<PlannedTest> =>
-  planOnCluster({ ...loaded, options }, { database, placement: test, freshSeed: test.seed });
+/** The test with another seed, which may give it other faults. What it leaves out stays the same. */
+export function withSeed(planned: PlannedTest, seed: number): PlannedTest {
+  if (seed === planned.test.seed) return planned;
 
-/** Configures the database, which is the first half of planning. Returns null if that fails. */
+  const other = requirePlan(withOptions(planned.loaded, { seed }));
+  const { omitted } = planned.test.nemesis;
+  const nemesis = { ...other.test.nemesis, ...(omitted && { omitted }) };
+  return { ...other, test: { ...other.test, nemesis } };
+}
+
+/** Configures the database, which is the first half of `planTest`. Returns null if that fails. */
 export function configureCluster(
   loaded: LoadedTest,
   freshSeed: number,
@@ -141,7 +82,7 @@ export interface PlanContext {
 /** The `deleteRate` of a register workload, unless the test sets one or cannot have deletes. */
 const DELETE_RATE = 0.15;
 
-/** The second half of planning: chooses the workload, the faults and the expectations. */
+/** The second half of `planTest`: chooses the workload, the faults and the expectations. */
 export function planOnCluster(
   loaded: LoadedTest,
   { database, placement, freshSeed }: PlanContext,
@@ -154,12 +95,21 @@ export function planOnCluster(
   );
   const options = mergeOptions(defaults, loaded.options);
 
+  // A test that names trials but no faults gets the faults of the whole plan.
+  const given = loaded.options;
+  const isWholePlan =
+    (given["nemesis"] ?? given["faults"]) === undefined && given["trials"] !== undefined;
+  // That plan writes unique values, because weaker models than linearizability often stay undecided
+  // if values repeat.
+  const usualWorkload =
+    isWholePlan && database.workloads === undefined ? "unique-register" : "register";
+
   const {
     seed = freshSeed,
     timeLimit: timeLimitMs,
     ...load
   } = readOptions({ seed: CLUSTER_OPTIONS.seed, ...LOAD_OPTIONS }, options, problems);
-  const chosen = chooseWorkload(loaded, database, load.workload ?? "register", problems);
+  const chosen = chooseWorkload(loaded, database, load.workload ?? usualWorkload, problems);
   const cluster = {
     seed,
     nodes,
@@ -172,8 +122,21 @@ export function planOnCluster(
       options["concurrency"] === undefined ? nodes.length : 0,
     ),
   };
+
+  let faults: FaultChoice = { options: given };
+  if (isWholePlan || given["nemesis"]?.toString() === "all") {
+    if (chosen === null) return { ok: false, problems };
+    const choose = isWholePlan ? chooseFaultsOfPlan : chooseAllFaults;
+    faults = choose({ test: cluster, database, workload: chosen, loaded }, problems);
+    cluster.timeLimitMs = faults.timeLimitMs ?? timeLimitMs;
+  }
+
   const { actions } = support.faults;
-  const drawn = readNemesis(options, { ...cluster, actions, leaseMs: chosen?.leaseMs }, problems);
+  const drawn = readNemesis(
+    mergeOptions(defaults, faults.options),
+    { ...cluster, actions, leaseMs: chosen?.leaseMs },
+    problems,
+  );
 
   // A built-in workload of registers has a further trial, whose faults must be known here.
   const builtIn = loaded.workload === undefined ? { isBuiltIn: true, check: chosen?.check } : {};
@@ -238,7 +201,7 @@ export function planOnCluster(
     timeoutMs:
       options["timeout"] === undefined ? (workload.timeoutMs ?? load.timeout) : load.timeout,
     recoveryTimeoutMs: load.recoveryTimeout,
-    nemesis,
+    nemesis: { ...nemesis, ...(faults.omitted && { omitted: faults.omitted }) },
     ...expected,
     ...(loaded.checkers.length > 0 && { checkers: loaded.checkers.map((checker) => checker.name) }),
   };
@@ -394,7 +357,7 @@ export const hasOwnCode = ({ workload, checkers }: TestSpec): boolean =>
  */
 export function restoreTest(
   loaded: LoadedTest,
-  { test, written }: ScheduledTest,
+  { test, written }: Pick<PlannedTest, "test" | "written">,
 ): ParseResult<PlannedTest> {
   const problems: string[] = [];
   const { nodes, network, simulated } = test;

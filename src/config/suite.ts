@@ -11,13 +11,13 @@ import type { SuiteTestReference } from "../core/test-spec.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { planFurtherTests } from "./further-tests.js";
 import { loadDatabase, addParts, isSingleTest } from "./load.js";
-import type { PlannedTest, Origin, LoadedTest } from "./loaded-test.js";
-import { type Expect, mergeOptions, omit, PLAN_OPTIONS } from "./options.js";
+import { type Expect, mergeOptions, omit, PLAN_OPTIONS, withOptions } from "./options.js";
 import { planTest } from "./resolve-test.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
-import { type Test, type TestParts, splitTest } from "./test.js";
+import { type Test, splitTest } from "./test.js";
+import type { Origin, PlannedTest, LoadedTest } from "../core/resolved-test.js";
+import { listFurtherTests } from "./further-tests.js";
 
 const UNKNOWN_POLICIES = ["fail", "retry", "pass"] as const;
 type UnknownPolicy = (typeof UNKNOWN_POLICIES)[number];
@@ -165,17 +165,25 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
   return { file, tests: planned.flatMap(addFurtherTests) };
 }
 
-function addFurtherTests(test: SuiteTest): readonly SuiteTest[] {
-  const further = test.expected === "valid" ? planFurtherTests(test.planned) : [];
-  return [
-    test,
-    ...further.map(({ name, planned }) => ({
-      ...test,
-      name: `${test.name}: ${name}`,
-      planned,
-      expect: planned.test.expectedChecks,
-    })),
-  ];
+/** A further test that does not fit the options of the first one is listed there as not tested. */
+function addFurtherTests(first: SuiteTest): readonly SuiteTest[] {
+  const { loaded, test } = first.planned;
+  const further: SuiteTest[] = [];
+  let { nemesis } = test;
+
+  for (const { name, options } of first.expected === "valid"
+    ? listFurtherTests(first.planned)
+    : []) {
+    const other = planTest(withOptions(loaded, options), test.seed);
+    if (other.ok) {
+      const expect = other.value.test.expectedChecks;
+      further.push({ ...first, name: `${first.name}: ${name}`, planned: other.value, expect });
+    } else {
+      const remark = { what: name, why: other.problems.join("; ") };
+      nemesis = { ...nemesis, omitted: [...(nemesis.omitted ?? []), remark] };
+    }
+  }
+  return [{ ...first, planned: { ...first.planned, test: { ...test, nemesis } } }, ...further];
 }
 
 /**
@@ -351,7 +359,7 @@ const MISPLACED: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Reads the options under `run`, and reports each problem at the option that it names. */
-function readRun(run: Given = {}, path: Path, report: Report): TestParts {
+function readRun(run: Given = {}, path: Path, report: Report) {
   for (const [name, place] of MISPLACED) if (name in run) report([...path, name], place);
 
   const problems: string[] = [];

@@ -16,13 +16,8 @@ import { findPresetCall, formatValue } from "../option.js";
 import { workloads } from "../workload/presets.js";
 import type { Workload } from "../workload/workload.js";
 import type { FaultSource } from "./faults.js";
-import {
-  type TestOptions,
-  type GivenOptions,
-  WORKLOAD_PREFIX,
-  normalizeOptions,
-  mergeOptions,
-} from "./options.js";
+import { type TestOptions, WORKLOAD_PREFIX, normalizeOptions, mergeOptions } from "./options.js";
+import type { LoadedTest } from "../core/resolved-test.js";
 
 type Kebab<Name> = Name extends `${infer First}${infer Rest}`
   ? `${First extends Lowercase<First> ? First : `-${Lowercase<First>}`}${Kebab<Rest>}`
@@ -136,19 +131,14 @@ const ownParts = z.object({
   checkers,
 });
 
-/** What a test has besides its database: its code, and its options as plain data. */
-export interface TestParts {
-  /** The user's own workload. Without one, the options name one of kvtest or of the database. */
-  readonly workload?: Workload;
-  readonly checkers: readonly Checker[];
-  readonly options: GivenOptions;
-}
-
 /**
  * Validates a test, which may come from JavaScript. The results of presets such as `faults.kill()`
  * become names and settings. What is wrong is added to `problems`.
  */
-export function splitTest(test: Omit<Test, "database">, problems: string[]): TestParts {
+export function splitTest(
+  test: Omit<Test, "database">,
+  problems: string[],
+): Pick<LoadedTest, "workload" | "checkers" | "options"> {
   const { workload, nemesis, faults: given, checkers: added, ...rest } = test;
   for (const preset of [workload, nemesis, given].flat()) {
     if (typeof preset === "function") {

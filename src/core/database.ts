@@ -5,7 +5,7 @@
 
 import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import * as z from "zod";
-import type { Checker, CheckName } from "../../checker/judge.js";
+import type { CheckName } from "../../checker/judge.js";
 import type { DataCoverage, NodeExit, Failover } from "../../checker/run/run-record.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 import type { FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
@@ -18,7 +18,7 @@ import type { NetworkKind } from "./network.js";
 import type { Log } from "./log.js";
 import type { Learned, RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
-import type { DatabaseInfo, ScheduledTest, TestSpec } from "./test-spec.js";
+import type { DatabaseInfo, TestSpec } from "./test-spec.js";
 import type { FaultNeeds, Trial } from "./trial.js";
 
 /**
@@ -248,16 +248,6 @@ export interface Tolerance extends Parsed<typeof toleranceFields> {
  * frequent. The test matrix runs with the first of each list.
  */
 export type Choices = { readonly [name: string]: readonly (string | null)[] };
-
-/**
- * A test with its code: what a run executes. `config.json` has only names, because a run directory
- * never loads code.
- */
-export interface RunnableTest extends ScheduledTest {
-  readonly database: ConfiguredDatabase;
-  readonly workload: Workload;
-  readonly checkers: readonly Checker[];
-}
 
 interface ConnectedHost {
   readonly name: string;

@@ -18,7 +18,7 @@ import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 import { CLIENTS, nameClient, NODE_NAME } from "../../nemesis/system.js";
 import { parseExpectation } from "./expectation.js";
 import { NETWORKS } from "./network.js";
-import { DAY_MS, type Trial } from "./trial.js";
+import { DAY_MS } from "./trial.js";
 
 export type ParseResult<T> =
   | { readonly ok: true; readonly value: T }
@@ -281,6 +281,7 @@ const testFields = {
   checkers: z.array(text).readonly().exactOptional(),
 };
 
+/** A test as plain data, with every default filled in. Times are in ms. */
 export interface TestSpec extends Values<typeof testFields> {}
 
 const suiteTest = z.strictObject({
@@ -347,10 +348,3 @@ export const hasStandardTrials = ({ trials, faults, script, random }: NemesisCon
  * lease, and the second asks for it.
  */
 export const AIMED_CLIENTS = [nameClient(0), nameClient(1)] as const;
-
-/** Everything that decides what a run does, besides code. */
-export interface ScheduledTest {
-  readonly test: TestSpec;
-  /** The trials of `--faults` or of an earlier run. Null: they follow from `test.nemesis`. */
-  readonly written: readonly Trial[] | null;
-}

@@ -88,9 +88,7 @@ export function isIdle({ status, verdicts }: Pick<RunVerdict, "status" | "verdic
   // A checker that met an unknown operation has no details, and reads and writes cannot be counted.
   const isUnread = verdicts.some(
     (one) =>
-      isAmong(one.checker, WORKLOAD_CHECKERS) &&
-      one.status === "unknown" &&
-      one.details === null,
+      isAmong(one.checker, WORKLOAD_CHECKERS) && one.status === "unknown" && one.details === null,
   );
   return status !== "valid" && (isUnread || load?.okReads === 0 || load?.okWrites === 0);
 }

@@ -45,7 +45,14 @@ import {
 import { parseDump } from "../../checker/run/rounds.js";
 import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
-import { finishSentence, joinSentences, keyPhrase, nodePhrase, type Sentence, linkOpeningKey } from "../../checker/sentence.js";
+import {
+  finishSentence,
+  joinSentences,
+  keyPhrase,
+  nodePhrase,
+  type Sentence,
+  linkOpeningKey,
+} from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { CheckResult } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";

@@ -3,9 +3,9 @@
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
 import type { RunResult } from "../run/result.js";
-import type { PlannedTest } from "../config/loaded-test.js";
 import type { RunTestOptions } from "./run-test-options.js";
 import { describeRunError } from "./worker.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /**
  * Resolves like `run`. If `run` rejects, for example because the process of the run was killed, the

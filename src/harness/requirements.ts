@@ -14,8 +14,8 @@ import { UsageError } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import type { PlannedTest } from "../config/loaded-test.js";
 import { HOST_OPTIONS } from "../config/options.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /** The open files of kvtest itself, including the connections that slow clients open in addition. */
 const OWN_FILES = 250;

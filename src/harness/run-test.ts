@@ -12,8 +12,7 @@ import type { CheckOptions } from "../check/judge-options.js";
 import type { RunResult, JudgedHistory } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
 import { loadTest } from "../config/load.js";
-import { type PlannedTest, withOptions } from "../config/loaded-test.js";
-import { HOST_OPTIONS, formatOptions } from "../config/options.js";
+import { HOST_OPTIONS, formatOptions, withOptions } from "../config/options.js";
 import { planTest } from "../config/resolve-test.js";
 import { needsUserCode } from "../config/recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
@@ -21,6 +20,7 @@ import { createPlan } from "../config/choose-plan.js";
 import type { RunTestOptions } from "./run-test-options.js";
 import type { Test } from "../config/test.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /** For a simulated test, of which only the verdict is wanted. */
 export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {

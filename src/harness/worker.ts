@@ -11,21 +11,19 @@ import { NodeStartError } from "../cluster/node.js";
 import { startInPrivateNetwork } from "../cluster/private-network.js";
 import type { PreparedPrograms } from "../core/database.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
-import type { ScheduledTest } from "../core/test-spec.js";
 import type { Measured, Trial } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
-import type { PlannedTest, Origin } from "../config/loaded-test.js";
-import type { GivenOptions } from "../config/options.js";
 import { restoreTest } from "../config/resolve-test.js";
 import type { RunTestOptions } from "./run-test-options.js";
 import { loadOrigin } from "../config/suite.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
 export type Controls = Pick<RunTestOptions, "signal" | "observer" | "pickTrial" | "giveWay">;
 
 export interface WorkerJob {
-  readonly test: PortableTest;
+  readonly test: ReturnType<typeof packTest>;
   /** The options of the run, or null if it is simulated in memory. */
   readonly options: Omit<RunTestOptions, keyof Controls> | null;
   /** What is computed from the run and returned. Default: the result of `runTest`. */
@@ -192,19 +190,10 @@ export class TestWorker {
   }
 }
 
-/** A planned test for another process. */
-interface PortableTest extends ScheduledTest {
-  readonly origin: Origin;
-  readonly options: GivenOptions;
-}
-
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";
 
-export function packTest({
-  test,
-  written,
-  loaded: { origin, options },
-}: PlannedTest): PortableTest {
+/** Leaves out the code of a test, which another process loads again from its origin. */
+export function packTest({ test, written, loaded: { origin, options } }: PlannedTest) {
   if (origin === null) throw new Error(HAS_FUNCTIONS);
   return { test, written, origin, options };
 }
@@ -217,7 +206,7 @@ export async function unpackTest({
   origin,
   options,
   ...scheduled
-}: PortableTest): Promise<PlannedTest> {
+}: WorkerJob["test"]): Promise<PlannedTest> {
   const restored = restoreTest({ ...(await loadOrigin(origin)), options }, scheduled);
   return requireValue(restored, "invalid test:");
 }

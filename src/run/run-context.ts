@@ -10,11 +10,7 @@ import { effectsOf } from "../../checker/run/tested.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import { nameClient } from "../../nemesis/system.js";
 import { NodeStartError } from "../cluster/node.js";
-import {
-  type RunnableTest,
-  type StartedDatabase,
-  WRITES_UNTIL_SNAPSHOT,
-} from "../core/database.js";
+import { type StartedDatabase, WRITES_UNTIL_SNAPSHOT } from "../core/database.js";
 import { homeOfThread } from "../core/client.js";
 import type { Log } from "../core/log.js";
 import type { Learned, RunObserver } from "../core/observer.js";
@@ -29,9 +25,10 @@ import { Prober, type ProbeKind } from "./prober.js";
 import { RunTracker } from "./run-tracker.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { History } from "../../checker/history/operation.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
 /** What the caller of `runTrials` provides. */
-export interface RunInput extends RunnableTest, StartedDatabase {
+export interface RunInput extends Omit<PlannedTest, "loaded">, StartedDatabase {
   readonly plan: Plan;
   /** Present if several clusters share the trials of the plan. */
   readonly pickTrial?: PickTrial;

@@ -13,7 +13,7 @@ import type { UndoJournal } from "../../nemesis/index.js";
 import { watchCommands } from "../cluster/commands.js";
 import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
-import type { StartedDatabase, RunnableTest } from "../core/database.js";
+import type { StartedDatabase } from "../core/database.js";
 import type { Log } from "../core/log.js";
 import type { RecordedMessage } from "../core/message.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
@@ -40,8 +40,9 @@ import { runTrials } from "./run-trials.js";
 import { checkDisk } from "./watches.js";
 import { ActivityRecorder, type RecordedActivity } from "../directory/activity.js";
 import { updateIndex } from "../directory/update-index.js";
+import type { PlannedTest } from "../core/resolved-test.js";
 
-type Runnable = RunnableTest & Pick<RunInput, "plan" | "pickTrial">;
+type Runnable = PlannedTest & Pick<RunInput, "plan" | "pickTrial">;
 
 /**
  * Runs a test in a new run directory. Only `runTest` calls this, which provides network and hosts.

@@ -243,7 +243,15 @@ test.each([
     const title = "no recovery after the faults";
     const run = { seed: 1, command: "kvtest run --seed 1", costMs: 1, foundAfterMs: 1, dir: null };
     const failures = [
-      { checker: "completed" as const, title, symptoms: [], cause: "", picture: [], trial: 0, ...run },
+      {
+        checker: "completed" as const,
+        title,
+        symptoms: [],
+        cause: "",
+        picture: [],
+        trial: 0,
+        ...run,
+      },
     ];
     const counts = { valid: 10 - stalls, inconclusive: stalls, refuted: { [title]: stalls } };
     const text = formatCampaign(

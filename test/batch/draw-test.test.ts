@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { type PlannedTest, withOptions, type LoadedTest } from "../../src/config/loaded-test.js";
-import { omit } from "../../src/config/options.js";
+import { omit, withOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
 import { listUnpromised } from "../../src/config/possible-faults.js";
 import { runTest } from "../../src/harness/run-test.js";
@@ -10,6 +9,7 @@ import { drawTest } from "../../src/batch/campaign/draw-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { listKnownFaults } from "../config/plan-test.js";
+import type { PlannedTest, LoadedTest } from "../../src/core/resolved-test.js";
 
 type DrawnTest = PlannedTest & { readonly setting: Setting };
 

@@ -1,6 +1,5 @@
 import { expect, test } from "vitest";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { withOptions, type LoadedTest } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
@@ -11,6 +10,8 @@ import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
 import { formatSweepTable, tabulateSweep } from "../../src/batch/sweep/sweep-text.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
 import { linesWith } from "../wording.js";
+import type { LoadedTest } from "../../src/core/resolved-test.js";
+import { withOptions } from "../../src/config/options.js";
 
 interface Row {
   readonly setting: Setting;

@@ -2,8 +2,7 @@
 
 import type { Failover } from "../../checker/run/run-record.js";
 import type { TimedFault } from "../../nemesis/fault.js";
-import type { PlannedTest } from "../../src/config/loaded-test.js";
-import { type GivenOptions, normalizeOptions } from "../../src/config/options.js";
+import { normalizeOptions } from "../../src/config/options.js";
 import { planTest } from "../../src/config/resolve-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { wrapSchedule } from "../../src/plan/written-plan.js";
@@ -19,6 +18,8 @@ import {
 import type { ParseResult } from "../../src/core/test-spec.js";
 import { REFERENCE, reference } from "../../src/reference/reference.js";
 import { findStatedFailover } from "../../src/core/database.js";
+import type { GivenOptions } from "../../src/option.js";
+import type { PlannedTest } from "../../src/core/resolved-test.js";
 
 function plan(given: object, seed: number): ParseResult<PlannedTest> {
   const problems: string[] = [];

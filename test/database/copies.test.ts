@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { loadDatabase } from "../../src/config/load.js";
-import { withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
@@ -18,6 +17,7 @@ import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { serveInMemory } from "./http-store.js";
 import { oneIn } from "../long-tests.js";
+import { withOptions } from "../../src/config/options.js";
 
 /**
  * After how many milliseconds a node has a write. `place` is the node's distance from the owner of

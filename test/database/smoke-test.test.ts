@@ -5,7 +5,6 @@ import { stringify } from "yaml";
 import type { Json } from "../../checker/base/json.js";
 import type { DataCoverage } from "../../checker/run/run-record.js";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
-import { withOptions } from "../../src/config/loaded-test.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import {
@@ -15,7 +14,7 @@ import {
 } from "../../src/database/definition.js";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { createPlan } from "../../src/config/choose-plan.js";
-import type { GivenOptions } from "../../src/config/options.js";
+import { withOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
@@ -25,6 +24,7 @@ import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { type Reply, type Request, serve, serveInMemory } from "./http-store.js";
 import { longTest, oneIn } from "../long-tests.js";
+import type { GivenOptions } from "../../src/option.js";
 
 type Data = Map<string, string>;
 

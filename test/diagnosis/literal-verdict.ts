@@ -6,7 +6,11 @@ import type { CheckerName } from "../../checker/checks.js";
 
 export type Check = RunVerdict["verdicts"][number];
 
-export const check = (checker: CheckerName, status: Validity, more: Partial<Check> = {}): Check => ({
+export const check = (
+  checker: CheckerName,
+  status: Validity,
+  more: Partial<Check> = {},
+): Check => ({
   checker,
   status,
   because: "It took 1.5 s.",

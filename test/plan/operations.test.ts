@@ -7,6 +7,7 @@ import { listFaults, type Trial } from "../../src/core/trial.js";
 import { buildWalk, readWalk } from "../../src/plan/walk.js";
 import { project } from "../cli/suite-project.js";
 import { hideFolders } from "../wording.js";
+import { withSeed } from "../../src/config/resolve-test.js";
 
 const ACTIONS = { compact: "true", replace: { do: "true", undo: "true", wipe: true } };
 
@@ -133,4 +134,14 @@ test("mistakes in actions and versions are refused", async () => {
       line 1: database.previous: expected start or image",
     ]
   `);
+});
+
+test("a further test that does not fit the options of the gate is listed as not tested", async () => {
+  const client = { command: "node", operations: ["read", "write", "watch"] };
+  const [first, ...further] = await load({ client }, { set: { "workload.cas": "off" } });
+  const remark = { what: "watch", why: expect.stringContaining("workload.cas=off") };
+
+  expect(further).toEqual([]);
+  expect(first!.planned.test.nemesis.omitted).toContainEqual(remark);
+  expect(withSeed(first!.planned, 99).test.nemesis.omitted).toContainEqual(remark);
 });

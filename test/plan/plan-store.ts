@@ -1,6 +1,7 @@
 import { loadDatabase } from "../../src/config/load.js";
-import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
+import { withOptions } from "../../src/config/options.js";
+import type { PlannedTest } from "../../src/core/resolved-test.js";
 
 /** Plans a test of an HTTP store whose definition has these further fields. */
 export async function planStore(

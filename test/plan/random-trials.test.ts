@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { play } from "../batch/play-reruns.js";
 import { loadDatabase } from "../../src/config/load.js";
-import { type PlannedTest, withOptions } from "../../src/config/loaded-test.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
 import { runTest } from "../../src/harness/run-test.js";
 import type { Trial } from "../../src/core/trial.js";
@@ -13,6 +12,8 @@ import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { listWaits, toFailover, planReference, unfoldPlan } from "../config/plan-test.js";
 import { wait } from "../../src/plan/cast.js";
 import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
+import { withOptions } from "../../src/config/options.js";
+import type { PlannedTest } from "../../src/core/resolved-test.js";
 
 const RAFT = {
   mode: "raft",

@@ -1,7 +1,6 @@
 /** Which trials a test gets. */
 
 import { expect, test } from "vitest";
-import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { planStore } from "./plan-store.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
@@ -16,6 +15,7 @@ import {
 } from "../config/plan-test.js";
 import { drawIntervals } from "../../src/maelstrom/schedule.js";
 import { shortenLists } from "../wording.js";
+import type { PlannedTest } from "../../src/core/resolved-test.js";
 
 /** The trials of a run whose baseline has this leader, besides the measurement. */
 function unfold(planned: PlannedTest, leader: string | null = null, ms: number | null = 1000) {

@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
-import type { PlannedTest } from "../../src/config/loaded-test.js";
 import { runTest } from "../../src/harness/run-test.js";
 import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
 import { findReached } from "../../src/diagnosis/outline.js";
@@ -11,6 +10,7 @@ import { parseWalk } from "../../src/plan/walk-text.js";
 import { requireValue } from "../../src/core/usage-error.js";
 import { planReference } from "../config/plan-test.js";
 import { planStore } from "./plan-store.js";
+import type { PlannedTest } from "../../src/core/resolved-test.js";
 
 const arrange = (planned: PlannedTest, failoverMs = 1000) =>
   createPlan(planned).arrange!({ leader: "n1", failover: { state: "known", ms: failoverMs } });

@@ -4,7 +4,7 @@ import type { HistoryEvent } from "../../checker/history/event.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { Time } from "../../nemesis/time.js";
 import { createPlan } from "../../src/config/choose-plan.js";
-import type { ClusterClients, RunnableTest } from "../../src/core/database.js";
+import type { ClusterClients } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
 import { describeClients } from "../../src/reference/reference.js";
@@ -15,6 +15,7 @@ import {
 } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { runTrials } from "../../src/run/run-trials.js";
+import type { PlannedTest } from "../../src/core/resolved-test.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */
@@ -45,7 +46,7 @@ const skipBaseline = async () => ({
 
 /** The history of a simulated run, unchecked. */
 export async function simulateEvents(
-  runnable: RunnableTest,
+  runnable: Omit<PlannedTest, "loaded">,
   {
     network,
     prepare,

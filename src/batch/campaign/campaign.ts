@@ -6,7 +6,6 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
-import type { PlannedTest } from "../../config/loaded-test.js";
 import { listUnpromised } from "../../config/possible-faults.js";
 import { readRecordedTest } from "../../config/recorded.js";
 import { formatLikeCommand } from "../../harness/run-test.js";
@@ -36,6 +35,7 @@ import { type Runner, type RunRequest, withRunner } from "../runner.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
 import { makeReruns } from "../shrink/reruns.js";
+import type { PlannedTest } from "../../core/resolved-test.js";
 
 export interface CampaignTest {
   readonly name: string;

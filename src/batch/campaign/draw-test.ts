@@ -12,23 +12,16 @@ import { addTo } from "../../../checker/base/lists.js";
 import { toKebabCase } from "../../../checker/base/text.js";
 import { checkerForWorkload } from "../../../checker/judge.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../../nemesis/schedule/draw.js";
-import { type PlannedTest, withOptions, type LoadedTest } from "../../config/loaded-test.js";
 import {
   TEST_OPTIONS,
-  type GivenOptions,
   normalizeOptions,
   mergeOptions,
   omit,
   WORKLOAD_PREFIX,
+  withOptions,
 } from "../../config/options.js";
 import { readDatabaseSettings } from "../../config/placement.js";
-import {
-  planTest,
-  configureCluster,
-  planOnCluster,
-  type PlanContext,
-  replanTest,
-} from "../../config/resolve-test.js";
+import { configureCluster, planOnCluster, type PlanContext } from "../../config/resolve-test.js";
 import { PLANNED_KINDS } from "../../plan/scripts.js";
 import {
   expectsSomething,
@@ -38,12 +31,13 @@ import {
 } from "../../config/possible-faults.js";
 import type { Choices } from "../../core/database.js";
 import type { TestSpec, ParseResult } from "../../core/test-spec.js";
-import { readMeta } from "../../option.js";
+import { readMeta, type GivenOptions } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";
 import { type Setting, toOptions } from "../sweep/settings.js";
 import { RANDOM_TRIALS } from "../../plan/standard-plan.js";
 import { isPromised } from "../../config/expected-checks.js";
+import type { PlannedTest, LoadedTest } from "../../core/resolved-test.js";
 
 export interface DrawnTest {
   readonly planned: PlannedTest;
@@ -178,10 +172,7 @@ class Draft {
     this.#drawLoad(faultless.value);
     this.#drawFaults(faultless.value);
 
-    // Only `planTest` works out which kinds of faults "all" or the named trials stand for.
-    const { nemesis: named, trials } = this.#options;
-    const isExpanded = named === "all" || (named === undefined && trials !== undefined);
-    const planned = isExpanded ? planTest(this.#load()) : planOnCluster(this.#load(), cluster);
+    const planned = planOnCluster(this.#load(), cluster);
     if (!planned.ok) return planned;
     if (!expectsSomething(planned.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
 
@@ -383,7 +374,7 @@ class Draft {
    */
   #chooseFaults(planned: PlannedTest, given: string | undefined): readonly ChosenFault[] {
     const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
-      listPossibleFaults(planned, replanTest),
+      listPossibleFaults(planned),
     );
     if (given !== undefined && given !== "all") {
       return given

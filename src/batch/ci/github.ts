@@ -4,7 +4,7 @@
  */
 
 import type { SuiteTest } from "../../config/suite.js";
-import type { TestResult } from "./run-suite.js";
+import type { TestResult } from "./run-tests.js";
 
 /**
  * Returns workflow commands, one per line: errors for tests that did not pass, warnings for flaky

@@ -16,7 +16,7 @@ import {
   type SearchedTest,
 } from "../search-page.js";
 import { type TestOutcome, listLogged } from "./policy.js";
-import type { TestResult } from "./run-suite.js";
+import type { TestResult } from "./run-tests.js";
 
 export interface FinishedSuite {
   /** The suite file, as the user named it. */

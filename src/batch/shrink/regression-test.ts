@@ -9,8 +9,12 @@ import { isDeepStrictEqual } from "node:util";
 import { Document } from "yaml";
 import { toKebabCase } from "../../../checker/base/text.js";
 import { addParts, loadDatabase, readSuiteOutline } from "../../config/load.js";
-import { type LoadedTest, type PlannedTest, withOptions } from "../../config/loaded-test.js";
-import { normalizeOptions, TEST_OPTIONS, WORKLOAD_PREFIX } from "../../config/options.js";
+import {
+  normalizeOptions,
+  TEST_OPTIONS,
+  WORKLOAD_PREFIX,
+  withOptions,
+} from "../../config/options.js";
 import { planTest } from "../../config/resolve-test.js";
 import { findSuiteFile, readConfigFile } from "../../config/read-file.js";
 import { implyTest } from "../../config/suite.js";
@@ -21,6 +25,7 @@ import type { MeasuredRate } from "../../directory/run-directory.js";
 import type { Trial } from "../../core/trial.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
+import type { LoadedTest, PlannedTest } from "../../core/resolved-test.js";
 
 export interface RegressionTest {
   /** The suite that gets the lines. */

@@ -6,7 +6,6 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { describeMissed } from "../../../checker/run/situations.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
-import type { PlannedTest } from "../../config/loaded-test.js";
 import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
 import type { EndedRun } from "../evaluations.js";
 import type { Runner, RunRequest } from "../runner.js";
@@ -15,6 +14,7 @@ import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
 import type { Series } from "./fewer-trials.js";
+import type { PlannedTest } from "../../core/resolved-test.js";
 
 export interface Rerun {
   /**

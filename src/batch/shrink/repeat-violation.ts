@@ -7,7 +7,6 @@
 import { join } from "node:path";
 import { errorMessage, formatCount, formatDuration } from "../../../checker/base/text.js";
 import { type Failover, readRunRecord } from "../../../checker/run/run-record.js";
-import { type PlannedTest, withOptions } from "../../config/loaded-test.js";
 import type { RunObserver } from "../../core/observer.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import {
@@ -36,6 +35,8 @@ import { readWalk } from "../../plan/walk.js";
 import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 import { arrangeCircumstances } from "./circumstances.js";
 import type { CheckerName } from "../../../checker/checks.js";
+import type { PlannedTest } from "../../core/resolved-test.js";
+import { withOptions } from "../../config/options.js";
 
 export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
   /** The folder of the invalid run. The measured rate is saved there. */

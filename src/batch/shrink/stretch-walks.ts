@@ -6,7 +6,6 @@
  */
 
 import { listFaultNames } from "../../config/choose-plan.js";
-import type { PlannedTest } from "../../config/loaded-test.js";
 import { type Action, isWait } from "../../core/trial.js";
 import { awaitWrites, createCast } from "../../plan/cast.js";
 import { measureFailover } from "../../plan/scripts.js";
@@ -15,6 +14,7 @@ import { createNumbering } from "../../plan/written-plan.js";
 import { changeWalks, type Series } from "./fewer-trials.js";
 import { planRerun } from "./repeat-test.js";
 import { mayFailOver } from "../../../checker/run/run-record.js";
+import type { PlannedTest } from "../../core/resolved-test.js";
 
 const FEW: Action = { kind: "load", load: { requests: "few" } };
 

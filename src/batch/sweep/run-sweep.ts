@@ -9,7 +9,6 @@
 import { basename, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { READS_AGREE } from "../../../checker/run/convergence.js";
-import type { PlannedTest } from "../../config/loaded-test.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { EvaluationResult } from "../evaluations.js";
@@ -30,6 +29,7 @@ import {
 import { openResults } from "../results-file.js";
 import { limitJobs, type Runner, type RunRequest } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
+import type { PlannedTest } from "../../core/resolved-test.js";
 
 export interface RunSweepOptions {
   readonly runner: Runner;

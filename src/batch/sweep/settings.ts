@@ -3,21 +3,27 @@
 import { toKebabCase } from "../../../checker/base/text.js";
 import { isFaultSetting, FAULT_SETTINGS } from "../../config/faults.js";
 import { requireDatabase } from "../../config/load.js";
-import { type PlannedTest, withOptions, type LoadedTest } from "../../config/loaded-test.js";
 import {
   formatOptions,
-  type GivenOptions,
   NEMESIS_OPTIONS,
   DB_OPTION,
   TEST_OPTIONS,
   normalizeOptions,
+  withOptions,
 } from "../../config/options.js";
 import { planTest } from "../../config/resolve-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import type { ParseResult } from "../../core/test-spec.js";
-import { type Options, type Given, readMeta, formatValue } from "../../option.js";
+import {
+  type Options,
+  type Given,
+  readMeta,
+  formatValue,
+  type GivenOptions,
+} from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { findStoreSetting } from "../../reference/settings.js";
+import type { LoadedTest, PlannedTest } from "../../core/resolved-test.js";
 
 export interface SweepAxis {
   /** A field of a `Setting`. */

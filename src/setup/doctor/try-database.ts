@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
-import type { PlannedTest } from "../../config/loaded-test.js";
 import {
   inspectCluster,
   type SmokeTestResult,
@@ -22,6 +21,7 @@ import { UsageError } from "../../core/usage-error.js";
 import type { DefinedDatabase } from "../../database/create-database.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import { hideSecretsInLogs } from "../../directory/node-logs.js";
+import type { PlannedTest } from "../../core/resolved-test.js";
 
 export interface TriedCluster {
   readonly cluster: ReachableCluster;

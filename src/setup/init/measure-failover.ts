@@ -3,11 +3,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type LoadedTest, withOptions } from "../../config/loaded-test.js";
 import { requirePlan } from "../../config/resolve-test.js";
 import { runTest } from "../../harness/run-test.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import { MEASUREMENT } from "../../plan/scripts.js";
+import type { LoadedTest } from "../../core/resolved-test.js";
+import { withOptions } from "../../config/options.js";
 
 /** The failover time is rounded up to a multiple of this, because elections vary in length. */
 const PRECISION_MS = 100;

@@ -10,7 +10,7 @@ import {
   selectDeciding,
   shouldRetry,
 } from "../../../src/batch/ci/policy.js";
-import type { TestResult } from "../../../src/batch/ci/run-suite.js";
+import type { TestResult } from "../../../src/batch/ci/run-tests.js";
 
 type Policy = Pick<SuiteTest, "expected" | "unknown" | "retries">;
 const ordinary: Policy = { expected: "valid", unknown: "fail", retries: 2 };

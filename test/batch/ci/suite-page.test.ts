@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { describeFailure } from "../../../src/batch/ci/run-suite.js";
+import { describeFailure } from "../../../src/batch/ci/run-tests.js";
 import { type FinishedSuite, writeSuitePage } from "../../../src/batch/ci/suite-page.js";
 import { loadSuite } from "../../../src/config/suite.js";
 import { project } from "../../cli/suite-project.js";

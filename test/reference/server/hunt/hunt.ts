@@ -13,13 +13,14 @@ import {
   type CheckResult,
 } from "../../../../checker/index.js";
 import { addOptions, readTestFlags } from "../../../../src/cli/test-options.js";
-import { type GivenOptions, mergeOptions, TEST_OPTIONS } from "../../../../src/config/options.js";
+import { mergeOptions, TEST_OPTIONS } from "../../../../src/config/options.js";
 import type { PlantedBug } from "../../../../src/reference/server/protocol/planted-bugs.js";
 import { planReference } from "../../../config/plan-test.js";
 import { storeOf } from "../../simulate.js";
 import { findBugSimulation } from "./bug-simulations.js";
 import { type ClusterSimulationConfig, simulateCluster } from "./simulate-cluster.js";
 import type { AnyBugName } from "./variants.js";
+import type { GivenOptions } from "../../../../src/option.js";
 
 type HuntedProperty = PlantedBug["breaks"];
 
@@ -28,7 +29,10 @@ const STEPS_MAX = 1e6;
 
 /** Properties that a planted bug can break, with their checkers. */
 const PROPERTY_CHECKS: {
-  readonly [property in HuntedProperty]: (history: History, replicas?: number) => CheckResult<unknown>;
+  readonly [property in HuntedProperty]: (
+    history: History,
+    replicas?: number,
+  ) => CheckResult<unknown>;
 } = {
   linearizable: (history) => checkLinearizable(history, { stepsMax: STEPS_MAX }),
   regular: (history) => checkWeakRegister(history, "regular"),
