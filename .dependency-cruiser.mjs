@@ -14,6 +14,7 @@ const LAYERS = [
   ["src/config"],
   ["src/harness"],
   ["src/batch", "src/setup"],
+  ["src/library"],
   ["src/build", "src/cli", "src/index", "src/vitest", "src/worker"],
 ];
 

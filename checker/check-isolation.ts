@@ -42,6 +42,7 @@ import { separateWrites } from "./isolation/repeats.js";
 import { checkRetries, findRetries } from "./isolation/retries.js";
 import { replay } from "./isolation/replay.js";
 import { type CheckResult, toValidity } from "./verdict.js";
+import { transactionsAs } from "./history/transactions.js";
 
 /** What the transactions do, and which levels they must have. */
 export interface IsolationOptions {
@@ -80,14 +81,21 @@ const PASS_STEPS = 100;
 /**
  * Decides the isolation levels of transactions (Adya 1999, chapters 3 and 4; Biswas and Enea 2019).
  *
- * @param history the transactions, from `fromOperations` or `readHistory`
+ * @param given a history with operations named `txn`, or only its transactions
  * @param options the levels that must hold, and the budget of the search in steps
  * @example
- * const workload = "list-append";
- * checkIsolation(fromOperations(history.operations, workload), { workload, consistency: ["snapshot-isolation"] });
+ * checkIsolation(history, { workload: "list-append", consistency: ["snapshot-isolation"] });
  * @throws RangeError if the history was read for another workload, or for a level that `levelProblems` refuses
  */
 export const checkIsolation = (
+  given: History | TxnHistory,
+  options: IsolationOptions,
+): CheckResult<IsolationDetails> =>
+  "faults" in given
+    ? checkTransactions(transactionsAs(given, options.workload), { ...options, source: given })
+    : checkTransactions(given, options);
+
+const checkTransactions = (
   history: TxnHistory,
   options: IsolationOptions,
 ): CheckResult<IsolationDetails> => {

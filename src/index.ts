@@ -43,16 +43,31 @@ export type { RunConfig } from "./core/test-spec.js";
 export type { TestOptions } from "./config/options.js";
 export type { CustomOperation } from "./database/database-client.js";
 export { UsageError } from "./core/usage-error.js";
-export type { RunObserver } from "./core/observer.js";
-export type { RunResult } from "./run/result.js";
-export { runTest } from "./harness/run-test.js";
-export type { RunTestOptions } from "./harness/run-test-options.js";
+export type { CheckerName, Checks } from "../checker/checks.js";
+export type { CheckResult, Validity } from "../checker/verdict.js";
+export type { Score } from "./diagnosis/scorecard.js";
+export type { Violation } from "./diagnosis/violations.js";
+export { listRuns, type RunSummary } from "./directory/archive.js";
+export type { Observer } from "./library/options.js";
+export {
+  type InspectedRun,
+  inspectRun,
+  type RunResult,
+  runTest,
+  type RunTestOptions,
+} from "./library/run.js";
+export type { Scores } from "./library/scores.js";
+export {
+  runSuite,
+  type RunSuiteOptions,
+  type SuiteResult,
+  type SuiteTestResult,
+} from "./library/suite.js";
 export { defineTest, type Test } from "./config/test.js";
 export type { Workload } from "./workload/workload.js";
 export { workloads } from "./workload/presets.js";
 export { faults, type FaultSource } from "./config/faults.js";
-export type { Database } from "./core/database.js";
-export { setting } from "./option.js";
+export { type Duration, setting } from "./option.js";
 export { reference } from "./reference/reference.js";
 export { redis, valkey } from "./database/known/redis.js";
 export { etcd } from "./database/known/etcd.js";

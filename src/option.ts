@@ -233,9 +233,9 @@ const MS_PER_UNIT: { readonly [unit: string]: number } = {
   h: 3_600_000,
 };
 
-export type DurationText = `${number}${"ms" | "s" | "m" | "h"}`;
-export type Duration = number | DurationText;
-export type Range<End extends string | number> = End | `${End}..${End}`;
+/** A time with its unit, such as "500ms", "10s", "2m" or "1h". */
+export type Duration = `${number}${"ms" | "s" | "m" | "h"}`;
+export type Range<End extends string | number> = End | `${End | number}..${End}`;
 
 /** Parses a duration, or returns NaN for invalid text. A number without a unit is in `unit`. */
 export function toMilliseconds(text: string, unit = "ms"): number {

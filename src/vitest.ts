@@ -4,7 +4,7 @@
  */
 
 import { expect } from "vitest";
-import { type MatcherOptions, matchers } from "./batch/ci/matchers.js";
+import { type MatcherOptions, matchers } from "./library/matchers.js";
 
 export {
   type HistoryLike,
@@ -12,16 +12,17 @@ export {
   type MatcherOptions,
   type MatcherResult,
   matchers,
-} from "./batch/ci/matchers.js";
+} from "./library/matchers.js";
 
 /** Makes it a type error to check a promise. */
 type NotPromise<T> =
   T extends Promise<unknown> ? "an await is missing, as in expect(await runTest(test))" : unknown;
 
-interface HistoryMatchers<R> {
+/** The matchers that importing `kvtest/vitest` adds to `expect`. */
+export interface HistoryMatchers<R> {
   /**
-   * Expects a valid result of `runTest`, or a history with what `kvtest check` requires of its
-   * kind.
+   * Expects a valid result of `runTest` or `runSuite`, or a history with what `kvtest check`
+   * requires of its kind.
    */
   toBeValid(this: NotPromise<R>, options?: MatcherOptions): R;
   /** Expects a linearizable history. An unknown verdict fails, also with `.not`. */

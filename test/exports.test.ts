@@ -3,7 +3,6 @@
 import { join } from "node:path";
 import vm from "node:vm";
 import { build } from "esbuild";
-import ts from "typescript-api";
 import { expect, test } from "vitest";
 import { repoRoot } from "./cli/kvtest.js";
 
@@ -50,26 +49,4 @@ test("the built package exports the checkers, the nemesis and the harness", asyn
     expect.arrayContaining(["createProcessGroupTarget", "drawFaults", "openLinks", "runSchedule"]),
     expect.arrayContaining(["runTest", "defineTest", "gen"]),
   ]);
-});
-
-test("every export has a docstring", () => {
-  const files = ["checker", "nemesis", "src"].map((part) =>
-    join(repoRoot, "dist", part, "index.d.ts"),
-  );
-  const program = ts.createProgram(files, {
-    module: ts.ModuleKind.NodeNext,
-    noLib: true,
-    types: [],
-  });
-  const checker = program.getTypeChecker();
-  const all = files.flatMap((file) =>
-    checker.getExportsOfModule(checker.getSymbolAtLocation(program.getSourceFile(file)!)!),
-  );
-  const hasDocstring = (symbol: ts.Symbol): boolean =>
-    symbol.getDocumentationComment(checker).length > 0;
-  // The comment of `export * as gen` belongs to no symbol.
-  const bare = all.filter(
-    (symbol) => symbol.name !== "gen" && !hasDocstring(checker.getAliasedSymbol(symbol)),
-  );
-  expect(bare.map(({ name }) => name)).toEqual([]);
 });

@@ -5,7 +5,6 @@ import { formatCount } from "../base/text.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
-import { transactionsAs } from "../history/transactions.js";
 import { worstValidity, type CheckResult } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";
@@ -207,11 +206,7 @@ export const checkWorkload = (history: History, workload: CheckableWorkload): Ch
     throw new RangeError(`${name} has no checker of its own`);
   }
   if (name === "list-append" || name === "rw-register") {
-    return checkIsolation(transactionsAs(history, name), {
-      ...workload,
-      workload: name,
-      source: history,
-    });
+    return checkIsolation(history, { ...workload, workload: name });
   }
 
   // The checker of this name takes the options of this workload.

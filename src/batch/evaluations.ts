@@ -1,10 +1,10 @@
 /** What sweeps and campaigns keep of a run, computed from its history and verdict. */
 
 import { rmSync } from "node:fs";
-import type { RunTestOptions } from "../harness/run-test-options.js";
+import type { RunControls } from "../harness/run-controls.js";
 import { runTest } from "../harness/run-test.js";
 import { readHistoryFile } from "../directory/history-file.js";
-import type { JudgedHistory, RunResult } from "../run/result.js";
+import type { JudgedHistory, FinishedRun } from "../run/result.js";
 import { findHistory, readConfig } from "../directory/run-directory.js";
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
@@ -53,7 +53,7 @@ export const shortenError = (text: string): string =>
   text.split("\n").slice(0, 3).join(" ").slice(0, 300);
 
 /** A run that fails after a violation has the reason as its last warning. */
-export const explainBreak = ({ interrupted, warnings }: RunResult): string | undefined =>
+export const explainBreak = ({ interrupted, warnings }: FinishedRun): string | undefined =>
   interrupted ? shortenError(warnings.at(-1) ?? "the run was interrupted") : undefined;
 
 /**
@@ -62,7 +62,7 @@ export const explainBreak = ({ interrupted, warnings }: RunResult): string | und
  */
 export async function evaluateTest(
   planned: PlannedTest,
-  options: RunTestOptions | null,
+  options: RunControls | null,
   name: string,
 ): Promise<EndedRun<unknown> | null> {
   // The name comes from `Runner.evaluate`, which accepts only valid ones.

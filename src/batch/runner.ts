@@ -12,7 +12,7 @@ import { Guardian } from "../cluster/guardian.js";
 import { keepProof } from "../harness/keep-proof.js";
 import { hasOwnCode } from "../config/resolve-test.js";
 import { chooseNetwork, requireResources } from "../harness/requirements.js";
-import type { RunTestOptions } from "../harness/run-test-options.js";
+import type { RunControls } from "../harness/run-controls.js";
 import {
   type Controls,
   describeRunError,
@@ -22,7 +22,7 @@ import {
 } from "../harness/worker.js";
 import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
 import { REFERENCE } from "../reference/reference.js";
-import type { RunResult } from "../run/result.js";
+import type { FinishedRun } from "../run/result.js";
 import {
   type EndedRun,
   type EvaluationName,
@@ -54,7 +54,7 @@ export interface RunRequest {
   readonly usesLearned?: boolean;
   /** Called if the run only waits for its database, and a second cluster would not disturb it. */
   readonly onWaiting?: () => void;
-  readonly giveWay?: RunTestOptions["giveWay"];
+  readonly giveWay?: RunControls["giveWay"];
   /** Receives the progress of this run. Default: the observer of the runner. */
   readonly observer?: Partial<RunObserver>;
   readonly onLateness?: RunObserver["lateness"];
@@ -133,15 +133,15 @@ export class Runner {
   /** Does what `runTest` does, in a worker. */
   run(
     test: PlannedTest,
-    { signal, observer, pickTrial, ...options }: RunTestOptions,
-  ): Promise<RunResult> {
+    { signal, observer, pickTrial, ...options }: RunControls,
+  ): Promise<FinishedRun> {
     // A job without an evaluation returns the result of `runTest`.
     const send = (watching: RunObserver) =>
       this.#send(
         test,
         { options, sharesWorker: pickTrial !== undefined && canShareWorker(test) },
         { signal, observer: watching, pickTrial },
-      ) as Promise<RunResult>;
+      ) as Promise<FinishedRun>;
     return keepProof(test, { observer }, send);
   }
 

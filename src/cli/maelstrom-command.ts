@@ -24,7 +24,7 @@ import { MAELSTROM_WORKLOADS } from "../maelstrom/workloads.js";
 import { type Given, formatValue } from "../option.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { RUN_FILES } from "../directory/files.js";
-import type { RunResult } from "../run/result.js";
+import type { FinishedRun } from "../run/result.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { hideUnlessAll, listGivenOptions } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
@@ -169,7 +169,7 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
   return Math.max(...verdicts.map(({ status }) => exitCodeOf(status)));
 }
 
-type MaelstromResult = RunResult & { readonly measurements: Measurements };
+type MaelstromResult = FinishedRun & { readonly measurements: Measurements };
 
 /** Runs one test and prints its result. Returns null if the nodes could not be started. */
 async function runOnce(
@@ -258,7 +258,7 @@ class ProblemPrinter {
 }
 
 /** How long the elements of a set took to reach all nodes, or null if that was not measured. */
-function findPropagation({ verdict }: RunResult): Measurements["propagationMs"] {
+function findPropagation({ verdict }: FinishedRun): Measurements["propagationMs"] {
   // Only a valid run counts, because an element that never arrived has no propagation time.
   const details = verdict.status === "valid" ? findDetails(verdict.verdicts, "eventual-set") : null;
   const latencies = details?.stableLatenciesMs ?? null;

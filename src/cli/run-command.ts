@@ -16,7 +16,7 @@ import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { RUN_FILES } from "../directory/archive.js";
 import { readVerdict } from "../directory/run-directory.js";
 import { judgeWithoutLimits } from "../check/limits.js";
-import type { RunResult } from "../run/result.js";
+import type { FinishedRun } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
 import { openReport } from "./open-report.js";
@@ -212,7 +212,7 @@ function describeTest(test: TestSpec): string {
   ].join(", ");
 }
 
-function formatResult(result: RunResult, isVerbose: boolean): string {
+function formatResult(result: FinishedRun, isVerbose: boolean): string {
   const { dir, config, verdict, interrupted } = result;
   const here = relative(process.cwd(), dir) || ".";
   return [
@@ -227,7 +227,7 @@ function formatResult(result: RunResult, isVerbose: boolean): string {
   ].join("\n");
 }
 
-function formatJson(result: RunResult): string {
+function formatJson(result: FinishedRun): string {
   const { dir, config, verdict, violations, table, logs, interrupted } = result;
   const json = {
     dir,

@@ -9,7 +9,7 @@ import { invalidValue } from "../../checker/base/text.js";
 import { CLUSTER_OPTIONS, splitSettings } from "../config/options.js";
 import { readDatabaseSettings, readPlacement } from "../config/placement.js";
 import { duration, parseValue, readOptions } from "../option.js";
-import { describeProtocol, reference } from "../reference/reference.js";
+import { describeProtocol, createReference } from "../reference/reference.js";
 import { configureStore } from "../reference/settings.js";
 import { connectControl, listClusters, serveControl } from "../reference/shell/channel.js";
 import { parseCommand, SHELL_COMMANDS } from "../reference/shell/command.js";
@@ -76,7 +76,7 @@ type OpenShell = (
 async function startCluster(flags: Flags, problems: string[], open: OpenShell): Promise<void> {
   const options = readTestFlags({ ...flags, timeout: undefined });
   const { seed = 0 } = readOptions({ seed: CLUSTER_OPTIONS.seed }, options, problems);
-  const settings = readDatabaseSettings(reference(), options, problems);
+  const settings = readDatabaseSettings(createReference(), options, problems);
   const store = configureStore(settings, readPlacement(options, problems), problems);
   const { workload, faults } = splitSettings(options);
   if (Object.keys({ ...workload, ...faults }).length > 0) {

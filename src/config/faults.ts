@@ -87,6 +87,9 @@ const SETTINGS = {
   },
 };
 
+/** The settings of faults, by the part of their names before the dot. */
+export type FaultSettings = typeof SETTINGS;
+
 /** The settings of faults by their whole names, such as `delay.latency`. */
 export const FAULT_SETTINGS: Options = Object.fromEntries(
   Object.entries<Options>(SETTINGS).flatMap(([owner, options]) =>
@@ -116,11 +119,11 @@ function defineFault<Shape extends Options>(name: DrawnKind, options: Shape) {
 
 /**
  * The kinds of faults of kvtest. Call one with its settings, which are those of `--set` without the
- * name of the kind. Times are in ms unless they have a unit, and may be ranges.
+ * name of the kind. Times have a unit, and may be ranges.
  * @throws RangeError if a setting is unknown or invalid
  *
  * @example
- * await runTest({ database: "etcd", faults: [faults.partition(), faults.delay({ latency: "50ms..1s" })] });
+ * await runTest({ database: "etcd", nemesis: [faults.partition(), faults.delay({ latency: "50ms..1s" })] });
  */
 export const faults = {
   partition: defineFault("partition", SETTINGS.partition),

@@ -14,7 +14,7 @@ import { DATABASES } from "../database/known/catalogue.js";
 import type { DatabasePreset } from "../database/definition.js";
 import { findNodeProgram, createMaelstromDatabase } from "../maelstrom/create-database.js";
 import { type Given, findPresetCall } from "../option.js";
-import { REFERENCE, reference } from "../reference/reference.js";
+import { REFERENCE, createReference } from "../reference/reference.js";
 import {
   HOST_OPTIONS,
   NEMESIS_OPTIONS,
@@ -55,7 +55,7 @@ interface Place {
  * and the programs of a definition start there.
  */
 export async function loadTest(
-  { database, ...rest }: Test,
+  { database, ...rest }: Test<string, string>,
   cwd: string,
   { outer }: Place = {},
 ): Promise<ParseResult<LoadedTest>> {
@@ -135,7 +135,7 @@ export async function loadDatabase(
   }
 
   // A name is that of a built-in database, a file, or a program for Maelstrom.
-  if (name === REFERENCE) return succeed(reference(), name, call?.given);
+  if (name === REFERENCE) return succeed(createReference(), name, call?.given);
   const definition = DATABASES.get(name);
   if (definition !== undefined) {
     const database = createDatabase({ definition, isBuiltIn: true, cwd: resolve(".") }, name);

@@ -8,44 +8,35 @@ import { toKebabCase } from "../../checker/base/text.js";
 import type { Checker } from "../../checker/judge.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
 import { NODE_NAME } from "../../nemesis/system.js";
-import type { Database } from "../core/database.js";
 import type { DatabaseDefinition } from "../database/definition.js";
-import type { KnownDatabaseName } from "../database/known/catalogue.js";
-import type { MaelstromWorkloadName } from "../maelstrom/workloads.js";
 import { findPresetCall, formatValue } from "../option.js";
-import { workloads } from "../workload/presets.js";
 import type { Workload } from "../workload/workload.js";
 import type { FaultSource } from "./faults.js";
 import { type TestOptions, WORKLOAD_PREFIX, normalizeOptions, mergeOptions } from "./options.js";
 import type { LoadedTest } from "../core/resolved-test.js";
-
-type Kebab<Name> = Name extends `${infer First}${infer Rest}`
-  ? `${First extends Lowercase<First> ? First : `-${Lowercase<First>}`}${Kebab<Rest>}`
-  : "";
-
-/** A workload of kvtest, or one of Maelstrom for nodes that were written for it. */
-type WorkloadName = Kebab<keyof typeof workloads> | MaelstromWorkloadName;
-/**
- * A database that kvtest knows, a program that was written for Maelstrom, or a file with a
- * definition or a test.
- */
-type DatabaseName =
-  | "reference"
-  | KnownDatabaseName
-  | `maelstrom:${string}`
-  | `${string}.${"yaml" | "yml" | "ts" | "mts" | "js" | "mjs"}`;
+import type {
+  WorkloadName,
+  SettingsOf,
+  DatabaseName,
+  CheckedName,
+  CheckedSchedule,
+} from "./names.js";
+import type { ReferenceStore } from "../reference/reference.js";
 
 /**
  * Everything about one test. Pass it to `runTest`, or export it from a file and name that with
  * `--db`.
  */
-export interface Test<F extends string = string>
-  extends Omit<TestOptions, "workload" | "nemesis" | "faults"> {
+export interface Test<
+  F extends string = string,
+  Name extends string = DatabaseName,
+  Faults extends string = string,
+> extends Omit<TestOptions, "workload" | "nemesis" | "faults" | "set"> {
   /** A name, a file, what a preset such as `etcd()` returns, or your own definition. */
   readonly database:
-    | DatabaseName
+    | CheckedName<Name>
     | DatabaseDefinition<NoInfer<string extends F ? never : F>>
-    | Database
+    | ReferenceStore
     | ((settings?: never) => DatabaseDefinition);
   /**
    * A name, what one of `workloads` returns, or your own. Default: that of the database, usually
@@ -54,8 +45,10 @@ export interface Test<F extends string = string>
   readonly workload?: WorkloadName | Workload<F>;
   /** The kinds of faults that are drawn: names, or what one of `faults` returns. Default: none. */
   readonly nemesis?: DrawnKind | "all" | "none" | readonly (DrawnKind | FaultSource)[];
-  /** A list like `nemesis`. Or a schedule, such as "at 2s kill leader for 1s", or its file. */
-  readonly faults?: string | readonly (DrawnKind | FaultSource)[];
+  /** In place of `nemesis`: a schedule such as "at 2s kill leader for 1s", a walk, or their file. */
+  readonly faults?: CheckedSchedule<Faults>;
+  /** Settings of the database, of the workload ("workload.keys") and of faults ("delay.latency"). */
+  readonly set?: SettingsOf<NoInfer<Name>>;
   /** Checkers of your own. They must find the history valid, in addition to what is expected. */
   readonly checkers?: readonly Checker[];
 }
@@ -67,7 +60,13 @@ export interface Test<F extends string = string>
  * @example
  * export default defineTest({ database: "etcd", nemesis: ["partition", "kill"], timeLimit: "20s" });
  */
-export const defineTest = <F extends string = never>(test: Test<F>): Test<F> => test;
+export const defineTest = <
+  F extends string = never,
+  Name extends string = DatabaseName,
+  Faults extends string = string,
+>(
+  test: Test<F, Name, Faults>,
+): Test<F, Name, Faults> => test;
 
 /**
  * Tells a test from a definition, which has no `database`, and from a suite, which has `tests` or
@@ -150,6 +149,7 @@ export function splitTest(
   }
 
   const script = typeof given === "string" ? given : undefined;
+  // In YAML and JavaScript, a list under `faults` means the same as one under `nemesis`.
   const kinds = [nemesis ?? [], typeof given === "string" ? [] : (given ?? [])].flat();
   const call = findPresetCall(workload);
   const own = typeof workload === "object" && call === undefined ? workload : undefined;

@@ -23,11 +23,13 @@ export interface Learned {
 }
 
 /** Called while a run is in progress, to show it to the user. */
-export interface RunObserver extends WaitObserver {
+export interface ProgressObserver {
+  /** A part of the run begins. `detail` is, for example, the name of the trial. */
   phase(
     name: "start" | "run" | "recover" | "read" | "final" | "check" | "done",
     detail: string,
   ): void;
+  /** A fault begins or ends. */
   fault(event: ScheduleEvent): void;
   /**
    * The first violation of each kind that is proven during the run, in one sentence. Only
@@ -35,25 +37,29 @@ export interface RunObserver extends WaitObserver {
    */
   violation(text: string): void;
   /**
-   * An exception that the client library of an external database threw in a callback. It is
-   * reported once for each node and message.
-   */
-  clientError(node: string, message: string): void;
-  /**
    * Something went wrong that does not change the verdict, such as a report that could not be
    * written.
    */
   warning(this: void, text: string): void;
   /** Something that the user should know before the start, such as where programs come from. */
   note(this: void, text: string): void;
+  /** The completed operations so far, several times a second. */
+  progress(counts: { readonly ok: number; readonly fail: number; readonly info: number }): void;
+}
+
+/** Adds what kvtest needs to know about its own runs. */
+export interface RunObserver extends ProgressObserver, WaitObserver {
+  /**
+   * An exception that the client library of an external database threw in a callback. It is
+   * reported once for each node and message.
+   */
+  clientError(node: string, message: string): void;
   /** The run has been waiting for the database for a long time, so the machine has room for another. */
   waiting(): void;
   /** How late the timers of the run have been in the last seconds, on average. */
   lateness(ms: number): void;
   /** A fact that later clusters of the same database need not find out again. */
   learned(facts: Learned): void;
-  /** The completed operations so far, several times a second. */
-  progress(counts: { readonly ok: number; readonly fail: number; readonly info: number }): void;
   /**
    * The cluster has started in this process, so that it can be killed at once when kvtest crashes.
    */

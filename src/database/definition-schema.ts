@@ -16,7 +16,7 @@ import type { Address, Endpoint } from "../core/endpoint.js";
 import { code, explainUnknownField, type Parsed } from "../core/fields.js";
 import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
-import { type DurationText, toMilliseconds } from "../option.js";
+import { type Duration, toMilliseconds } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { actionsSchema } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
@@ -136,7 +136,7 @@ const someNodes = z
   .exactOptional();
 
 /** A duration stays text, because a definition is validated again when its settings are filled in. */
-const timeUpTo = (max: DurationText) =>
+const timeUpTo = (max: Duration) =>
   z
     .templateLiteral(
       [z.number(), z.enum(["ms", "s", "m", "h"])],

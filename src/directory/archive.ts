@@ -19,8 +19,11 @@ export interface RunSummary {
   readonly verdict: Pick<RunVerdict, "status" | "because"> | null;
 }
 
-/** The runs in a directory, newest first. The clusters of a suite count as one run. */
-export function listRuns(out: string): readonly RunSummary[] {
+/**
+ * Lists the runs in a directory, newest first, as `kvtest report --list` does. The clusters of a suite
+ * count as one run, without a `config`. A directory that does not exist has no runs.
+ */
+export function listRuns(out: string = "runs"): readonly RunSummary[] {
   if (!existsSync(out)) return [];
   return readdirSync(out, { withFileTypes: true })
     .filter((entry) => entry.isDirectory())

@@ -2,8 +2,8 @@
 
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
-import type { RunResult } from "../run/result.js";
-import type { RunTestOptions } from "./run-test-options.js";
+import type { FinishedRun } from "../run/result.js";
+import type { RunControls } from "./run-controls.js";
 import { describeRunError } from "./worker.js";
 import type { PlannedTest } from "../core/resolved-test.js";
 
@@ -14,9 +14,9 @@ import type { PlannedTest } from "../core/resolved-test.js";
  */
 export async function keepProof<Result>(
   { checkers }: PlannedTest,
-  options: Pick<RunTestOptions, "observer" | "keeper">,
+  options: Pick<RunControls, "observer" | "keeper">,
   run: (observer: RunObserver) => Promise<Result>,
-): Promise<Result | RunResult> {
+): Promise<Result | FinishedRun> {
   const observer = completeObserver(options.observer);
   let dir = null as string | null;
   const phase: RunObserver["phase"] = (name, detail) => {

@@ -6,10 +6,10 @@ import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.j
 import { type RunObserver, completeObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInMessage } from "../core/secrets.js";
-import { requireValue, UsageError } from "../core/usage-error.js";
+import { requireValue } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import type { CheckOptions } from "../check/judge-options.js";
-import type { RunResult, JudgedHistory } from "../run/result.js";
+import type { FinishedRun, JudgedHistory } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
 import { loadTest } from "../config/load.js";
 import { HOST_OPTIONS, formatOptions, withOptions } from "../config/options.js";
@@ -17,7 +17,7 @@ import { planTest } from "../config/resolve-test.js";
 import { needsUserCode } from "../config/recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
 import { createPlan } from "../config/choose-plan.js";
-import type { RunTestOptions } from "./run-test-options.js";
+import type { RunControls } from "./run-controls.js";
 import type { Test } from "../config/test.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
 import type { PlannedTest } from "../core/resolved-test.js";
@@ -28,63 +28,22 @@ export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {
   readonly out: null;
 }
 
-const OPTION_NAMES = [
-  "out",
-  "signal",
-  "observer",
-  "command",
-  "failFast",
-  "messages",
-  "suite",
-  "informational",
-  "pickTrial",
-  "learned",
-  "giveWay",
-  "hasDiverged",
-  "isAdditional",
-  "keeper",
-  "earlierCommands",
-];
-
 /**
- * Starts the database, runs the workload while faults are injected, checks the history, and writes
- * the run directory with its report. Resolves for every verdict; afterwards no process is left.
- *
- * The nodes of a definition get private networks, without root. For that the test runs in a child
- * process, which cannot receive functions: export such a test from a file, and pass
- * `{ database: "./file.ts" }`. Otherwise `warnings` says what was lost.
- *
- * @param test the database, workload, faults and options
- * @param options where the run directory goes, and how the run is followed or interrupted
- * @example
- * const result = await runTest({ database: reference({ mode: "raft" }), faults: [faults.partition()], timeLimit: "5s" });
- * expect(result).toBeValid(); // or result.verdict.status === "valid"
- * @throws UsageError with all problems of the test or of this machine; an Error if the database does not start
+ * Runs a test to its verdict. `library/run.ts` describes this for users.
+ * @throws UsageError with all problems of the test or of this machine; NodeStartError
  */
 export function runTest<F extends string = never>(
-  test: Test<F> | PlannedTest,
-  options?: RunTestOptions,
-): Promise<RunResult>;
+  test: Test<F, string> | PlannedTest,
+  options?: RunControls,
+): Promise<FinishedRun>;
 export function runTest<F extends string = never>(
-  test: Test<F> | PlannedTest,
+  test: Test<F, string> | PlannedTest,
   options: InMemoryOptions,
 ): Promise<JudgedHistory>;
 export async function runTest(
-  test: Test | PlannedTest,
-  options: RunTestOptions | InMemoryOptions = {},
-): Promise<RunResult | JudgedHistory> {
-  const unknown = Object.keys(options).filter((name) => !OPTION_NAMES.includes(name));
-  if (unknown.length > 0) {
-    throw new UsageError("invalid options:", [
-      `${unknown.join(", ")}: expected some of ${OPTION_NAMES.join(", ")}`,
-    ]);
-  }
-  if (typeof test !== "object" || test === null) {
-    throw new UsageError("invalid test:", [
-      `${String(test)}: expected an object, such as { database: "etcd" }`,
-    ]);
-  }
-
+  test: Test<string, string> | PlannedTest,
+  options: RunControls | InMemoryOptions = {},
+): Promise<FinishedRun | JudgedHistory> {
   const planned = "loaded" in test ? test : await loadAndPlan(test);
   if (options.out === null) {
     const { runInMemory } = await loadRunner();
@@ -104,7 +63,7 @@ export async function runTest(
 const allowsUntested = ({ loaded }: PlannedTest): boolean =>
   loaded.options["allowUntested"] === true;
 
-async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): Promise<RunResult> {
+async function runWithDirectory(planned: PlannedTest, options: RunControls): Promise<FinishedRun> {
   const {
     out = "runs",
     signal = new AbortController().signal,
@@ -141,7 +100,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
     const job = { test: packTest(planned), options: { ...rest, out, command, earlierCommands } };
     // The cast is safe, because the child runs this same function and sends back its result.
-    const result = (await worker.run(job, { signal, observer, pickTrial, giveWay })) as RunResult;
+    const result = (await worker.run(job, { signal, observer, pickTrial, giveWay })) as FinishedRun;
     return { ...result, warnings };
   }
 
@@ -197,7 +156,7 @@ async function runWithDirectory(planned: PlannedTest, options: RunTestOptions): 
  */
 const loadRunner = () => import("../run/run.js");
 
-async function loadAndPlan(test: Test): Promise<PlannedTest> {
+async function loadAndPlan(test: Test<string, string>): Promise<PlannedTest> {
   const loaded = await loadTest(test, ".");
   const seed = process.env[SEED_VARIABLE];
   const planned = loaded.ok

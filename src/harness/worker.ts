@@ -15,17 +15,17 @@ import type { Measured, Trial } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import { restoreTest } from "../config/resolve-test.js";
-import type { RunTestOptions } from "./run-test-options.js";
+import type { RunControls } from "./run-controls.js";
 import { loadOrigin } from "../config/suite.js";
 import type { PlannedTest } from "../core/resolved-test.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
-export type Controls = Pick<RunTestOptions, "signal" | "observer" | "pickTrial" | "giveWay">;
+export type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial" | "giveWay">;
 
 export interface WorkerJob {
   readonly test: ReturnType<typeof packTest>;
   /** The options of the run, or null if it is simulated in memory. */
-  readonly options: Omit<RunTestOptions, keyof Controls> | null;
+  readonly options: Omit<RunControls, keyof Controls> | null;
   /** What is computed from the run and returned. Default: the result of `runTest`. */
   readonly evaluation?: string;
   /**

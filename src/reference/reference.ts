@@ -55,7 +55,16 @@ export const REFERENCE = "reference";
  * @example
  * await runTest({ database: reference({ mode: "quorum", readQuorum: 1 }), nodes: 3 });
  */
-export const reference = (own: ReferenceSettings = {}): Database =>
+export const reference: (own?: ReferenceSettings) => ReferenceStore = (own) => createReference(own);
+
+/** What `reference` returns, for `database` of a test. */
+export interface ReferenceStore {
+  readonly name: string;
+  /** Only kvtest calls this. */
+  readonly configure: (...args: never) => unknown;
+}
+
+export const createReference = (own: ReferenceSettings = {}): Database =>
   markPresetCall<Database>(
     {
       name: REFERENCE,

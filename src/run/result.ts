@@ -6,10 +6,11 @@ import type { RunConfig, TestSpec } from "../core/test-spec.js";
 import type { JudgedRun } from "../check/judge-run.js";
 
 /** The outcome of a run. */
-export interface RunResult extends JudgedRun {
+export interface FinishedRun extends JudgedRun {
   /** The run directory, with `report.html` and `history.jsonl`. */
   readonly dir: string;
   readonly config: RunConfig;
+  /** Whether the run was stopped before its end. */
   readonly interrupted: boolean;
   /** What went wrong without changing the verdict, such as nodes that had no private networks. */
   readonly warnings: readonly string[];

@@ -33,7 +33,7 @@ import { describeLogged } from "../diagnosis/outline.js";
 import { logEvent, logObserver, logVerdict } from "./log-progress.js";
 import { LogWatch } from "./log-watch.js";
 import { MessageCapture } from "./message-capture.js";
-import type { RunResult, JudgedHistory } from "./result.js";
+import type { FinishedRun, JudgedHistory } from "./result.js";
 import type { RunInput } from "./run-context.js";
 import type { RunOptions } from "./run-options.js";
 import { runTrials } from "./run-trials.js";
@@ -50,7 +50,7 @@ type Runnable = PlannedTest & Pick<RunInput, "plan" | "pickTrial">;
 export async function run(
   runnable: Runnable,
   options: RunOptions,
-): Promise<Omit<RunResult, "warnings">> {
+): Promise<Omit<FinishedRun, "warnings">> {
   const { test, database } = runnable;
   const info = test.database;
   // A simulation can be repeated exactly from its seed, so it keeps no log and need not load pino.
@@ -111,7 +111,7 @@ async function runInDirectory(
   { dir, config, keyPrefix, log }: CreatedRun,
   runnable: Runnable,
   options: RunOptions,
-): Promise<Omit<RunResult, "warnings">> {
+): Promise<Omit<FinishedRun, "warnings">> {
   const { out, observer, signal, hosts, keeper } = options;
   const { test, plan, database } = runnable;
   const usesKeyPrefix = database.removeKeys !== undefined;

@@ -1,7 +1,7 @@
 /** Clients that compete for locks with leases. */
 
 import { uniformIndex } from "../../checker/base/random.js";
-import { choice, option, integer, ON_OFF } from "../option.js";
+import { choice, option, ON_OFF, duration } from "../option.js";
 import { retryUntilOk } from "./final-reads.js";
 import { generateObservingOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
@@ -35,7 +35,7 @@ const READ_AGAIN_SHARE = 0.75;
 const IDLE_READ_SHARE = 0.05;
 
 /** The length is limited because the final phase must outlast a lease. */
-export const LEASE = option("length of a lease, ms", integer({ min: 10, max: 5000 }), {
+export const LEASE = option("length of a lease", duration({ min: 10, max: 5000 }, "ms"), {
   default: 2000,
 });
 /**

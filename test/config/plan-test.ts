@@ -16,7 +16,7 @@ import {
   isWait,
 } from "../../src/core/trial.js";
 import type { ParseResult } from "../../src/core/test-spec.js";
-import { REFERENCE, reference } from "../../src/reference/reference.js";
+import { REFERENCE, createReference } from "../../src/reference/reference.js";
 import { findStatedFailover } from "../../src/core/database.js";
 import type { GivenOptions } from "../../src/option.js";
 import type { PlannedTest } from "../../src/core/resolved-test.js";
@@ -26,7 +26,7 @@ function plan(given: object, seed: number): ParseResult<PlannedTest> {
   const options: GivenOptions = normalizeOptions(given, (problem) => problems.push(problem));
   if (problems.length > 0) return { ok: false, problems };
   const origin = { database: REFERENCE, cwd: "." };
-  return planTest({ database: reference(), checkers: [], options, origin }, seed);
+  return planTest({ database: createReference(), checkers: [], options, origin }, seed);
 }
 
 /** `seed`: unless the options have one. */

@@ -28,7 +28,7 @@ writeFileSync(
   { mode: 0o755 },
 );
 
-const SHORT = { timeLimit: 1, rate: 200, concurrency: 2, nodes: 2 };
+const SHORT = { timeLimit: "1s", rate: 200, concurrency: 2, nodes: 2 } as const;
 const TESTS: { readonly [name: string]: Test } = {
   "the reference store": {
     ...SHORT,
@@ -36,7 +36,7 @@ const TESTS: { readonly [name: string]: Test } = {
     simulate: true,
     writeQuorum: 0,
     readFrom: "any",
-    replicationDelay: 200,
+    replicationDelay: "200ms",
     expect: "linearizable",
   },
   "a definition": {

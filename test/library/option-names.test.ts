@@ -12,6 +12,8 @@ import { checkCommand } from "../../src/cli/check-command.js";
 import { runCommand } from "../../src/cli/run-command.js";
 import { TEST_OPTIONS } from "../../src/config/options.js";
 import type { RunTestOptions, Test, TestOptions } from "../../src/index.js";
+import type { RunSuiteOptions } from "../../src/library/suite.js";
+import { ciCommand } from "../../src/cli/ci-command.js";
 
 /** For each option of the library: whether it is a flag too. */
 type HasFlag<Name extends PropertyKey> = { readonly [name in Name]: boolean };
@@ -38,15 +40,6 @@ test("kvtest run has the options of a test and of runTest", () => {
     checkers: false,
     signal: false,
     observer: false,
-    command: false,
-    suite: false,
-    pickTrial: false,
-    learned: false,
-    giveWay: false,
-    hasDiverged: false,
-    isAdditional: false,
-    keeper: false,
-    earlierCommands: false,
   };
   const shared = Object.fromEntries(Object.keys(TEST_OPTIONS).map((name) => [name, true]));
   expectSameNames(runCommand(), { ...own, ...shared }, [
@@ -57,6 +50,22 @@ test("kvtest run has the options of a test and of runTest", () => {
     "json",
     "quiet",
   ]);
+});
+
+test("kvtest ci has the options of runSuite", () => {
+  const library: HasFlag<keyof RunSuiteOptions> = {
+    only: true,
+    for: true,
+    runs: true,
+    jobs: true,
+    shard: true,
+    seed: true,
+    failFast: true,
+    out: true,
+    signal: false,
+    observer: false,
+  };
+  expectSameNames(ciCommand(), library, ["list", "junit", "verbose", "json", "quiet"]);
 });
 
 test("kvtest check has the options of checkHistory", () => {

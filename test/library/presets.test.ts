@@ -5,7 +5,7 @@ import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { FAULT_SETTINGS } from "../../src/config/faults.js";
 import { loadTest } from "../../src/config/load.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
-import { defineTest, etcd, faults, runTest, type Test, workloads } from "../../src/index.js";
+import { defineTest, etcd, faults, type Test, workloads } from "../../src/index.js";
 
 async function plan(given: Test) {
   const loaded = await loadTest(given, ".");
@@ -13,6 +13,7 @@ async function plan(given: Test) {
   const { test: spec, written } = requirePlan(loaded.value, 1);
   return { spec, written, origin: loaded.value.origin };
 }
+import { runTest } from "../../src/harness/run-test.js";
 
 test("every parameter of a fault is a setting with the same words", () => {
   expect(Object.keys(FAULT_SETTINGS).toSorted()).toEqual(
@@ -38,12 +39,12 @@ test.each<[string, Test, Test]>([
   ],
   [
     "a fault",
-    { database: "etcd", faults: [faults.partition()] },
+    { database: "etcd", nemesis: [faults.partition()] },
     { database: "etcd", nemesis: "partition" },
   ],
   [
     "a fault with settings",
-    { database: "etcd", faults: [faults.partition({ patterns: ["one"] })] },
+    { database: "etcd", nemesis: [faults.partition({ patterns: ["one"] })] },
     { database: "etcd", nemesis: "partition", set: { "partition.patterns": "one" } },
   ],
 ])("the preset of %s plans the same test as its name", async (_, preset, named) => {
@@ -54,7 +55,7 @@ test("a test extends a workload of kvtest with a checker", async () => {
   const check = () => ({ status: "invalid", because: "never satisfied" }) as const;
   const workload = { ...workloads.bank({ accounts: 3 }), checkers: [{ name: "mine", check }] };
   const { verdict } = await runTest(
-    { database: "reference", simulate: true, timeLimit: 1, seed: 1, workload },
+    { database: "reference", simulate: true, timeLimit: "1s", seed: 1, workload },
     { out: null },
   );
   expect(verdict.status).toBe("invalid");

@@ -4,10 +4,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import type { RunResult } from "../../src/index.js";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { missingFor } from "../database/installed.js";
+import type { FinishedRun } from "../../src/run/result.js";
 
 const store = join(repoRoot, "test/database/fixture/loopback.mjs");
 const DEFINITION = {
@@ -21,7 +21,7 @@ const DEFINITION = {
 };
 
 /** `fields`: of the test, as code. */
-async function runAsUser(fields: string): Promise<Pick<RunResult, "config" | "warnings">> {
+async function runAsUser(fields: string): Promise<Pick<FinishedRun, "config" | "warnings">> {
   const dir = freshDir();
   writeFileSync(join(dir, "db.yaml"), JSON.stringify(DEFINITION));
   writeFileSync(
@@ -32,7 +32,7 @@ async function runAsUser(fields: string): Promise<Pick<RunResult, "config" | "wa
   );
   const { exitCode, stdout, stderr } = await kvtestAsUser([], dir, { main: "main.mjs" });
   expect(exitCode, stdout + stderr).toBe(0);
-  return JSON.parse(stdout) as RunResult;
+  return JSON.parse(stdout) as FinishedRun;
 }
 
 test.skipIf(missingFor("etcd"))("etcd gets namespaces", async () => {

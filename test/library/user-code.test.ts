@@ -14,7 +14,7 @@ import {
 import "../../src/vitest.js";
 import { freshDir } from "../cli/kvtest.js";
 
-const SIMULATED = { database: "reference", simulate: true, timeLimit: 1, seed: 1 } as const;
+const SIMULATED = { database: "reference", simulate: true, timeLimit: "1s", seed: 1 } as const;
 
 test("a checker that throws makes the run unknown, and its stack trace is kept", async () => {
   const check = (): never => {
@@ -146,5 +146,5 @@ test("a failed test with code of its own shows its counterexample, and a command
   );
   onTestFinished(() => void vi.unstubAllEnvs());
   vi.stubEnv("KVTEST_SEED", "7");
-  expect((await runTest(stale, { out: null })).config.seed).toBe(7);
+  expect((await runTest(stale, { out: freshDir() })).config.seed).toBe(7);
 });

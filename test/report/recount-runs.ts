@@ -15,7 +15,7 @@ import { freshDir } from "../cli/kvtest.js";
 
 type Settings = Partial<Test<never>>;
 
-const ASYNCHRONOUS = { writeQuorum: 0, replicationDelay: "0..80" } as const;
+const ASYNCHRONOUS = { writeQuorum: 0, replicationDelay: "0..80ms" } as const;
 const NAIVE = { ...ASYNCHRONOUS, set: { failover: "naive" } } as const;
 
 /** Instead of the drawn faults. */
@@ -30,19 +30,19 @@ const SETTINGS: readonly Settings[] = [
     ...NAIVE,
     ...KILLS_OF_LEADER,
     workload: workloads.uniqueRegister({ keys: 20 }),
-    replicationDelay: "200..400",
+    replicationDelay: "200..400ms",
   },
   { mode: "quorum", readQuorum: 1, writeQuorum: 1, workload: "unique-register" },
   { ...ASYNCHRONOUS, readFrom: "any", workload: "list-append" },
   {
     mode: "quorum",
-    replicationDelay: "0..20",
+    replicationDelay: "0..20ms",
     expect: ["linearizable"],
     workload: workloads.register({ cas: true, keys: 2 }),
   },
   { mode: "gossip", expect: ["linearizable", "converges"] },
   { set: { isolation: "read-committed" }, workload: "rw-register", expect: ["serializable"] },
-  { mode: "abd", set: { bug: "abd-no-write-back" }, replicationDelay: "0..60" },
+  { mode: "abd", set: { bug: "abd-no-write-back" }, replicationDelay: "0..60ms" },
   { ...NAIVE, ...KILLS_OF_LEADER, workload: "list-append" },
   { mode: "raft", set: { bug: "raft-no-read-index" } },
   { set: { isolation: "snapshot-isolation" }, workload: "list-append", expect: ["serializable"] },
@@ -52,7 +52,7 @@ const SETTINGS: readonly Settings[] = [
   {
     mode: "quorum",
     nodes: 3,
-    replicationDelay: "36..44",
+    replicationDelay: "36..44ms",
     workload: "unique-register",
   },
   { workload: "bank", concurrency: 4 },
@@ -60,8 +60,8 @@ const SETTINGS: readonly Settings[] = [
     workload: "unique-register",
     readFrom: "any",
     writeQuorum: 2,
-    replicationDelay: "0..400",
-    timeout: 3000,
+    replicationDelay: "0..400ms",
+    timeout: "3s",
   },
 ];
 const FAULTS = [["partition"], ["kill"], ["kill", "partition"], ["pause"]] as const;

@@ -37,7 +37,11 @@ test("replicas whose lists differ only after a long common beginning are recount
     faults:
       "at 138ms kill leader for 509ms; at 986ms after write kill leader for 523ms; at 1859ms after write kill leader for 670ms; at 2976ms after write kill leader for 424ms",
   } as const;
-  const store = { writeQuorum: 0, replicationDelay: "0..80", set: { failover: "naive" } } as const;
+  const store = {
+    writeQuorum: 0,
+    replicationDelay: "0..80ms",
+    set: { failover: "naive" },
+  } as const;
   expect(await recountRun({ ...load, ...faults, ...store, expect: "converges" })).toContain(
     "diverged replicas",
   );

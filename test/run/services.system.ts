@@ -158,7 +158,7 @@ function createLockService(bug: LockBug | null, stallMs = 0): () => DatabaseClie
   });
 }
 
-const LOCK = { workload: workloads.lock({ lease: 200 }), rate: 1000 };
+const LOCK = { workload: workloads.lock({ lease: "200ms" }), rate: 1000 };
 
 test("lock: a correct service passes with fencing, although holders outlast their leases", async () => {
   expect((await run(createLockService(null, 400), LOCK)).summary).toMatch(
@@ -167,7 +167,7 @@ test("lock: a correct service passes with fencing, although holders outlast thei
 });
 
 test("lock: without fencing the same service fails, if that is expected of it", async () => {
-  const unfenced = { ...LOCK, workload: workloads.lock({ lease: 200, fencing: false }) };
+  const unfenced = { ...LOCK, workload: workloads.lock({ lease: "200ms", fencing: false }) };
   expect((await run(createLockService(null, 400), unfenced)).summary).toMatch(
     /^unknown: .*promises nothing/,
   );

@@ -14,7 +14,7 @@ import {
   kvtestHere,
 } from "../cli/kvtest.js";
 
-interface RunResult {
+interface FinishedRun {
   readonly exitCode: number | undefined;
   readonly verdict: RunVerdict & { readonly dir: string };
 }
@@ -23,7 +23,7 @@ interface RunResult {
 async function runUntil(
   wanted: (ended: CommandResult) => boolean,
   flags: readonly string[],
-): Promise<RunResult> {
+): Promise<FinishedRun> {
   const out = freshDir();
   const common = ["run", "--nodes", "3", ...flags, "--out", out, "--json"];
   const run = await repeatUntil(
@@ -32,7 +32,7 @@ async function runUntil(
     4,
   );
   expect(listProcesses(out)).toEqual([]);
-  return { exitCode: run.exitCode, verdict: JSON.parse(run.stdout) as RunResult["verdict"] };
+  return { exitCode: run.exitCode, verdict: JSON.parse(run.stdout) as FinishedRun["verdict"] };
 }
 
 const detailsOf = ({ verdicts }: RunVerdict) =>

@@ -9,13 +9,13 @@ const TRANSACTIONAL = [...WORKLOADS.values()]
   .map((preset) => preset())
   .flatMap(({ name, mapping, check }) => (mapping && check ? { workload: name, check } : []));
 
-type RunResult = readonly [
+type FinishedRun = readonly [
   exitCode: number | undefined,
   because: string,
   witness: readonly number[],
 ];
 
-async function runOnce(seed: number, flags: readonly string[]): Promise<RunResult> {
+async function runOnce(seed: number, flags: readonly string[]): Promise<FinishedRun> {
   const out = freshDir();
   const { exitCode, stdout } = await kvtest([
     "run",
@@ -33,7 +33,7 @@ async function runOnce(seed: number, flags: readonly string[]): Promise<RunResul
 }
 
 /** Repeats the run with other seeds until it is valid or invalid. */
-const runDecided = (...flags: readonly string[]): Promise<RunResult> =>
+const runDecided = (...flags: readonly string[]): Promise<FinishedRun> =>
   repeatUntil(
     ([exitCode]) => exitCode !== 2,
     (seed) => runOnce(seed, flags),
@@ -43,7 +43,7 @@ const runDecided = (...flags: readonly string[]): Promise<RunResult> =>
  * Repeats the run with other seeds until it is invalid: on a busy machine, operations may not
  * overlap.
  */
-const firstInvalid = (...flags: readonly string[]): Promise<RunResult> =>
+const firstInvalid = (...flags: readonly string[]): Promise<FinishedRun> =>
   repeatUntil(
     ([exitCode]) => exitCode === 1,
     (seed) => runOnce(seed, flags),

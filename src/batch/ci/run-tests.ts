@@ -8,7 +8,7 @@ import { readRunRecord, ifKnown } from "../../../checker/run/run-record.js";
 import { listMissed, describeMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
-import type { RunTestOptions } from "../../harness/run-test-options.js";
+import type { RunControls } from "../../harness/run-controls.js";
 import type { SuiteTest } from "../../config/suite.js";
 import { readRecordedTest } from "../../config/recorded.js";
 import { completeObserver, type RunObserver } from "../../core/observer.js";
@@ -26,7 +26,7 @@ import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
 import type { IllustratedViolation } from "../../diagnosis/violations.js";
 import { updateLatestLink } from "../../directory/create-run.js";
-import type { RunResult } from "../../run/result.js";
+import type { FinishedRun } from "../../run/result.js";
 import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
 import {
@@ -259,7 +259,7 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
     // What the nodes have logged counts even if the trials of their cluster are repeated later.
     const logged = new Set<string>();
-    const run = async (variant: PlannedTest, own?: RunTestOptions): Promise<RunResult> => {
+    const run = async (variant: PlannedTest, own?: RunControls): Promise<FinishedRun> => {
       const result = await runner.run(variant, { ...common, ...own });
       const sentence = describeLogged(result.verdict);
       if (sentence) logged.add(sentence);
@@ -307,9 +307,9 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
  */
 async function runUndivided(
   planned: PlannedTest,
-  run: (variant: PlannedTest) => Promise<RunResult>,
+  run: (variant: PlannedTest) => Promise<FinishedRun>,
   { index, failoversMs }: AttemptInput,
-): Promise<readonly RunResult[]> {
+): Promise<readonly FinishedRun[]> {
   const trials = planned.written ?? [];
   const measurement = planMeasurement(trials, planned);
   if (measurement === null) return [await run(planned)];
@@ -332,9 +332,9 @@ async function runUndivided(
 }
 
 /** The worst verdict decides. A defect that several clusters have found is described once. */
-function joinRuns({ test, isWanted }: SelectedTest, runs: readonly RunResult[]) {
+function joinRuns({ test, isWanted }: SelectedTest, runs: readonly FinishedRun[]) {
   // A violation in a walk comes first, because it has a story and can be shrunk.
-  const hasStory = ({ violations }: RunResult): boolean => violations[0]?.story !== undefined;
+  const hasStory = ({ violations }: FinishedRun): boolean => violations[0]?.story !== undefined;
   const worst = selectDeciding(runs).toSorted((a, b) => Number(hasStory(b)) - Number(hasStory(a)));
   const { dir, config, verdict } = worst[0]!;
   const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
@@ -389,7 +389,7 @@ function joinRuns({ test, isWanted }: SelectedTest, runs: readonly RunResult[]) 
 
 /** Of clusters that share a plan, one must show an effect of each kind of fault that needs one. */
 function describeIdleKinds(
-  runs: readonly RunResult[],
+  runs: readonly FinishedRun[],
   { test: { planned }, isWanted }: Pick<SelectedTest, "test" | "isWanted">,
 ): string {
   // In walks an action may always meet an outage. It must succeed in the part that has its script.

@@ -10,7 +10,7 @@
 
 import { rmSync } from "node:fs";
 import { listMissed, describeMissed, LONG_MS } from "../../../checker/run/situations.js";
-import type { RunTestOptions } from "../../harness/run-test-options.js";
+import type { RunControls } from "../../harness/run-controls.js";
 import { describeRunError } from "../../harness/worker.js";
 import { type Learned, completeObserver } from "../../core/observer.js";
 import {
@@ -28,7 +28,7 @@ import {
 import { findReached } from "../../diagnosis/outline.js";
 import { isQuiet } from "../../plan/gate.js";
 import { LARGE } from "../../plan/scripts.js";
-import type { RunResult } from "../../run/result.js";
+import type { FinishedRun } from "../../run/result.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
 import { type TrialProgress, TrialQueue } from "./trial-queue.js";
@@ -44,7 +44,7 @@ export interface SharedProgress extends TrialProgress {
   readonly walkingMs: number;
 }
 
-export interface Sharing extends Pick<RunTestOptions, "signal" | "failFast" | "observer"> {
+export interface Sharing extends Pick<RunControls, "signal" | "failFast" | "observer"> {
   readonly arrange: NonNullable<Plan["arrange"]>;
   /** For so long the clusters draw further walks. The trials of the plan run in any case. */
   readonly forMs: number;
@@ -62,7 +62,7 @@ export interface Sharing extends Pick<RunTestOptions, "signal" | "failFast" | "o
 }
 
 /** Runs the test on a new cluster, with these options in place of the usual ones. */
-type RunOnCluster = (options: RunTestOptions) => Promise<RunResult>;
+type RunOnCluster = (options: RunControls) => Promise<FinishedRun>;
 
 /**
  * Resolves with the runs that together decide the test; there is at least one. Clusters may disturb
@@ -75,7 +75,7 @@ type RunOnCluster = (options: RunTestOptions) => Promise<RunResult>;
 export async function shareTrials(
   run: RunOnCluster,
   options: Sharing,
-): Promise<readonly RunResult[]> {
+): Promise<readonly FinishedRun[]> {
   options.signal?.throwIfAborted();
   const shared = new SharedTest(run, options);
   await shared.runClusters();
@@ -111,7 +111,7 @@ interface Cluster {
   /** Whether another cluster goes on in its place. */
   isReplaced: boolean;
   /** Null while the cluster runs, and if it has failed with `error`. */
-  result: RunResult | null;
+  result: FinishedRun | null;
   error: unknown;
 }
 

@@ -24,7 +24,7 @@ const KNOWN = {
   rabbitmq,
 };
 
-export type KnownDatabaseName = keyof typeof KNOWN;
+export type KnownDatabases = typeof KNOWN;
 
 // The cast erases the types of the settings. Each preset validates what it is called with.
 export const DATABASES = new Map(Object.entries(KNOWN)) as unknown as ReadonlyMap<

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
-import type { RunTestOptions } from "../../../src/harness/run-test-options.js";
+import type { RunControls } from "../../../src/harness/run-controls.js";
 import type { Trial } from "../../../src/core/trial.js";
-import type { RunResult } from "../../../src/run/result.js";
+import type { FinishedRun } from "../../../src/run/result.js";
 import { SITUATION_IDS } from "../../../checker/run/situations.js";
 import { describeSharing, NO_LEADER } from "./sharing.js";
 
@@ -28,7 +28,7 @@ async function share(
   { stops = {}, misses, trials = TRIALS }: Store,
   options: Partial<Sharing> = {},
 ) {
-  const runOnCluster = async ({ pickTrial, observer }: RunTestOptions) => {
+  const runOnCluster = async ({ pickTrial, observer }: RunControls) => {
     const done: string[] = [];
     let pattern: string | undefined;
     // Like a run, it asks for its next trial before it finds that it cannot go on.
@@ -59,7 +59,7 @@ async function share(
     return {
       verdict,
       violations: pattern ? [{ violation: { pattern } }] : [],
-    } as unknown as RunResult;
+    } as unknown as FinishedRun;
   };
 
   const sharing = describeSharing(({ failover }) => (failover ? trials : [MEASUREMENT, ...trials]));
@@ -134,12 +134,12 @@ test("after an interruption none does", async () => {
 
 test("data that a cluster failed with is tried again if that cluster ends without a verdict", async () => {
   const leftOut: unknown[] = [];
-  const runOnCluster = async ({ pickTrial, observer, learned }: RunTestOptions) => {
+  const runOnCluster = async ({ pickTrial, observer, learned }: RunControls) => {
     const isFirst = leftOut.push(learned?.failedEdgeCases) === 1;
     if (isFirst) observer!.learned!({ failedEdgeCases: ["large values"] });
     await pickTrial!(NO_LEADER);
     if (isFirst) throw new Error("killed");
-    return { verdict: { status: "valid", verdicts: [] } } as unknown as RunResult;
+    return { verdict: { status: "valid", verdicts: [] } } as unknown as FinishedRun;
   };
 
   await shareTrials(

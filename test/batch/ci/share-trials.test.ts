@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Validity } from "../../../checker/verdict.js";
 import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
-import type { RunTestOptions } from "../../../src/harness/run-test-options.js";
-import type { RunResult } from "../../../src/run/result.js";
+import type { RunControls } from "../../../src/harness/run-controls.js";
+import type { FinishedRun } from "../../../src/run/result.js";
 import { describeSharing, NO_LEADER } from "./sharing.js";
 
 const TRIALS = ["a", "b", "c"].map((name) => ({ name, actions: [] }));
@@ -20,7 +20,7 @@ type Fate = Validity | "slow" | "slow and invalid" | "crashes" | "never starts";
  */
 async function share(fates: readonly Fate[], options: Partial<Sharing> = {}) {
   const waiting = [...fates];
-  const runOnCluster = async ({ pickTrial, signal }: RunTestOptions): Promise<RunResult> => {
+  const runOnCluster = async ({ pickTrial, signal }: RunControls): Promise<FinishedRun> => {
     const fate = waiting.shift()!;
     if (fate === "never starts") throw new Error(fate);
     if (fate.startsWith("slow")) await new Promise(setImmediate);
@@ -41,7 +41,7 @@ async function share(fates: readonly Fate[], options: Partial<Sharing> = {}) {
       dir: "no-such-run",
       verdict: { status, because: taken, verdicts: [] },
       violations: [],
-    } as unknown as RunResult;
+    } as unknown as FinishedRun;
   };
 
   const sharing = describeSharing(() => TRIALS);
@@ -122,11 +122,11 @@ test("with failFast, a cluster that has ended before the violation still counts"
 
 test("the directories of the runs that count remain, and no others", async () => {
   const out = mkdtempSync(join(tmpdir(), "kvtest-shared-"));
-  const runOnCluster = async ({ pickTrial }: RunTestOptions): Promise<RunResult> => {
+  const runOnCluster = async ({ pickTrial }: RunControls): Promise<FinishedRun> => {
     const dir = join(out, `trial-${(await pickTrial!(NO_LEADER))?.name}`);
     mkdirSync(dir);
     // Nothing else of a result is read.
-    return { dir, verdict: { status: "valid", verdicts: [] } } as unknown as RunResult;
+    return { dir, verdict: { status: "valid", verdicts: [] } } as unknown as FinishedRun;
   };
 
   try {

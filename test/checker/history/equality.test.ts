@@ -8,7 +8,7 @@ import {
   type HistoryEvent,
   pairEvents,
 } from "../../../checker/index.js";
-import { toHistory } from "../../../src/batch/ci/matchers.js";
+import { toHistory } from "../../../src/library/matchers.js";
 import { parseReply } from "../../../src/database/templates/template.js";
 import { diagnose } from "../../../src/diagnosis/violations.js";
 import { events, inTurn } from "./in-turn.js";

@@ -4,17 +4,19 @@
  * They do not depend on vitest, and also work with Jest and others that have `expect.extend`.
  */
 
-import type { HistoryEvent } from "../../../checker/history/event.js";
-import type { History } from "../../../checker/history/operation.js";
-import { checkHistory, type CheckOptions, loadHistory } from "../../../checker/check-history.js";
-import type { ReadHistory } from "../../../checker/history/reader.js";
-import type { CheckName, RunVerdict } from "../../../checker/judge.js";
-import { chooseWorkload } from "../../../checker/workload/detect.js";
-import { formatFindings, listUndecided } from "../../diagnosis/diagnosis-text.js";
-import { diagnose, type IllustratedViolation } from "../../diagnosis/violations.js";
-import { createLimitChecker } from "../../check/limits.js";
-import { chooseCommand } from "../../core/test-spec.js";
-import type { RunResult } from "../../run/result.js";
+import type { HistoryEvent } from "../../checker/history/event.js";
+import type { History } from "../../checker/history/operation.js";
+import { checkHistory, type CheckOptions, loadHistory } from "../../checker/check-history.js";
+import type { ReadHistory } from "../../checker/history/reader.js";
+import type { CheckName, RunVerdict } from "../../checker/judge.js";
+import { chooseWorkload } from "../../checker/workload/detect.js";
+import { formatFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
+import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
+import { createLimitChecker } from "../check/limits.js";
+import { chooseCommand } from "../core/test-spec.js";
+import type { FinishedRun } from "../run/result.js";
+import type { SuiteResult } from "./suite.js";
+import { formatCount } from "../../checker/base/text.js";
 
 /**
  * Text in any supported format, events (`index`, `time` and `key` are optional), or a history of
@@ -22,6 +24,7 @@ import type { RunResult } from "../../run/result.js";
  */
 export type HistoryLike = string | Iterable<Partial<HistoryEvent>> | History;
 
+/** What a matcher returns to the test framework. */
 export interface MatcherResult {
   readonly pass: boolean;
   readonly message: () => string;
@@ -127,7 +130,7 @@ function matchCheck(
 }
 
 function toResult(
-  { status, because }: RunVerdict,
+  { status, because }: Pick<RunVerdict, "status" | "because">,
   subject: string,
   what: string,
   isNot: boolean,
@@ -141,25 +144,52 @@ function toResult(
   };
 }
 
-const isRunResult = (given: unknown): given is RunResult =>
+const isRunResult = (given: unknown): given is FinishedRun =>
   typeof given === "object" && given !== null && "verdict" in given && "dir" in given;
+
+const isSuiteResult = (given: unknown): given is SuiteResult =>
+  typeof given === "object" && given !== null && "status" in given && "tests" in given;
+
+/** The tests that did not pass, with their defects. */
+function describeSuite({ tests, interrupted, page }: SuiteResult): string {
+  const others = tests.filter(({ outcome }) => outcome !== "pass");
+  return [
+    `${tests.length - others.length} of ${formatCount(tests.length, "test")} passed${interrupted ? " before it was interrupted" : ""}`,
+    ...others.flatMap(({ name, because, details, command }) => [
+      "",
+      `${name}: ${because}`,
+      ...details,
+      `reproduce: ${command}`,
+    ]),
+    `page: ${page ?? "not written"}`,
+  ].join("\n");
+}
 
 /** What the test framework gives a matcher as `this`. */
 interface Context {
   readonly isNot?: boolean;
 }
 
+/** The matchers, for `expect.extend` of Jest. Importing `kvtest/vitest` adds them to vitest. */
 export const matchers = {
   /**
-   * Expects a valid result of `runTest`, or a history with what `kvtest check` requires:
-   * linearizable objects, serializable transactions, a constant total of accounts, ...
+   * Expects a valid result of `runTest` or `runSuite`, or a history with what `kvtest check`
+   * requires: linearizable objects, serializable transactions, a constant total of accounts, ...
    */
   toBeValid(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    if (isRunResult(given)) {
-      if (options !== undefined) {
-        throw new TypeError("a run has been checked already, so toBeValid takes no options");
-      }
+    if (options !== undefined && (isRunResult(given) || isSuiteResult(given))) {
+      throw new TypeError("a run has been checked already, so toBeValid takes no options");
+    }
 
+    if (isSuiteResult(given)) {
+      return toResult(
+        { ...given, because: describeSuite(given) },
+        "the suite is",
+        "valid",
+        this.isNot === true,
+      );
+    }
+    if (isRunResult(given)) {
       const verdict = illustrate(given.verdict, given.violations);
       const where = `report: ${given.dir}/report.html\nreproduce: ${given.rerun ?? chooseCommand(given.config, given.verdict.status)}`;
       const because = verdict.status === "valid" ? verdict.because : `${verdict.because}\n${where}`;

@@ -5,7 +5,7 @@ import type { PickTrial } from "../core/trial.js";
 import type { RunOptions } from "../run/run-options.js";
 
 /** How `runTest` runs a test. None of this changes what is tested. */
-export interface RunTestOptions
+export interface RunControls
   extends Pick<
     RunOptions,
     | "failFast"

@@ -1,0 +1,115 @@
+/** The library's forms of `kvtest run` and `kvtest report`. */
+
+import { join } from "node:path";
+import type { History } from "../../checker/history/operation.js";
+import type { Test } from "../config/test.js";
+import { diagnose, type Diagnosis } from "../diagnosis/violations.js";
+import { runTest as runInHarness } from "../harness/run-test.js";
+import { type NamedResults, nameResults } from "../../checker/checks.js";
+import { type Scored, nameScores } from "./scores.js";
+import type { Validity } from "../../checker/verdict.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import type { RunConfig } from "../core/test-spec.js";
+import type { FinishedRun } from "../run/result.js";
+import { type CallOptions, requireKnownOptions, requireObject } from "./options.js";
+import type { DatabaseName } from "../config/names.js";
+import { requireValue } from "../core/usage-error.js";
+import { readConfig, readMessages } from "../directory/run-directory.js";
+import { addFindings } from "../diagnosis/diagnosis-text.js";
+import { RUN_FILES } from "../directory/files.js";
+import { scoreVerdict } from "../diagnosis/scorecard.js";
+
+/** What is known about a run that has been checked. */
+export interface CheckedRun extends NamedResults, Scored, Diagnosis {
+  /** Valid is a pass, invalid has a proof against the database, and unknown lacks evidence. */
+  readonly status: Validity;
+  /** The reason for the status, for people. */
+  readonly because: string;
+  /** The results of all checkers, as in `verdict.json`. */
+  readonly verdict: RunVerdict;
+  /** The test with its seed and every default, as in `config.json`. */
+  readonly config: RunConfig;
+  /** The run directory. */
+  readonly dir: string;
+  /** The path of `report.html`. */
+  readonly page: string;
+}
+
+/** The result of `runTest`. */
+export interface RunResult
+  extends CheckedRun,
+    Pick<FinishedRun, "interrupted" | "warnings" | "rerun"> {}
+
+/** How `runTest` runs a test. */
+export interface RunTestOptions extends CallOptions {
+  /** Ends the trials at the first violation. Default: false. */
+  readonly failFast?: boolean;
+  /** Which messages between the nodes are kept: those around a violation (default), all, or none. */
+  readonly messages?: "around" | "all" | "none";
+}
+
+/**
+ * Runs one test, as `kvtest run` does: starts the database, runs the workload while faults are
+ * injected, checks the history, and writes the run directory. Resolves for every verdict, and leaves
+ * no process behind.
+ *
+ * The nodes of a definition get private networks, without root. For that the test runs in a child
+ * process, which cannot receive functions: export such a test from a file, and pass
+ * `{ database: "./file.ts" }`. Otherwise `warnings` says what was lost.
+ *
+ * @param test the database, the workload, the faults, and the options of `kvtest run` in camel case
+ * @param options where the run directory goes, and how the run is followed or stopped
+ * @example
+ * const result = await runTest({ database: "etcd", nemesis: ["partition"], timeLimit: "5s" });
+ * expect(result.checks.fresh?.details.stale).toBe(0);
+ * @throws UsageError with all problems of the test or of this machine; an Error if the database does not start
+ */
+export async function runTest<
+  F extends string = never,
+  Name extends string = DatabaseName,
+  Faults extends string = string,
+>(test: Test<F, Name, Faults>, options: RunTestOptions = {}): Promise<RunResult> {
+  requireKnownOptions(options, ["failFast", "messages"]);
+  requireObject(test);
+  // The names of the test are validated again, so their types no longer matter.
+  const run = await runInHarness(test as Test<F, string>, options);
+  return { ...run, ...describeVerdict(run) };
+}
+
+/** The result of `inspectRun`. */
+export interface InspectedRun extends CheckedRun {
+  /** All operations and faults. Their times are in ns since the start of the run. */
+  readonly history: History;
+  /** What is odd about the directory, such as a history that has changed since the run. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Reads a run directory and checks its history again, as `kvtest report` does. It writes nothing and
+ * executes no code, so checkers of your own are unknown.
+ *
+ * @param dir the directory of one run, such as `dir` of a `RunResult`. Default: "runs/latest".
+ * @example
+ * const { violations } = await inspectRun("runs/latest");
+ * @throws UsageError if that is no run directory, or its files are invalid
+ */
+export async function inspectRun(dir: string = join("runs", "latest")): Promise<InspectedRun> {
+  const config = requireValue(readConfig(dir), `${dir} is not the directory of a run:`);
+  const warnings: string[] = [];
+  // Every file with a definition imports the library, and most read no runs.
+  const { checkPath } = await import("../check/check-path.js");
+  const checked = await checkPath(dir, { verbose: true }, (text) => warnings.push(text));
+
+  const { violations, table } = diagnose({ ...checked, messages: readMessages(dir) });
+  const verdict = addFindings(checked.verdict, violations);
+  const run = { dir, config, verdict, violations, table, history: checked.history, warnings };
+  return { ...run, ...describeVerdict(run) };
+}
+
+const describeVerdict = ({ dir, verdict }: Pick<CheckedRun, "dir" | "verdict">) => ({
+  status: verdict.status,
+  because: verdict.because,
+  page: join(dir, RUN_FILES.report),
+  ...nameResults(verdict.verdicts),
+  ...nameScores(scoreVerdict(verdict)),
+});

@@ -1,0 +1,116 @@
+/** The library's form of `kvtest ci`. */
+
+import type { Duration } from "../option.js";
+import { type Scored, nameScores } from "./scores.js";
+import type { TestOutcome } from "../batch/ci/policy.js";
+import type { Validity } from "../../checker/verdict.js";
+import { type CallOptions, requireKnownOptions, collectWarnings } from "./options.js";
+import { UsageError } from "../core/usage-error.js";
+import type { TestResult } from "../batch/ci/run-tests.js";
+
+/** The options of `kvtest ci`. */
+export interface RunSuiteOptions extends CallOptions {
+  /** Runs only the test or trial with this name, or all whose names contain this text. */
+  readonly only?: string;
+  /** How long each test tries further walks. Default: "1m". */
+  readonly for?: Duration;
+  /** How often every test runs. Default: 1. */
+  readonly runs?: number;
+  /** The clusters that share the trials of a test. Default: as many as the machine has room for. */
+  readonly jobs?: number;
+  /** Runs one of several parts, such as "1/3". Default: all. */
+  readonly shard?: `${number}/${number}`;
+  /** The seed for tests without one of their own, from 0 to 2^32 - 1. Default: a random one. */
+  readonly seed?: number;
+  /** Stops at the first violation, and skips the remaining tests. Default: false. */
+  readonly failFast?: boolean;
+}
+
+/** One test of a suite. Its scores are the sums of all clusters of its last attempt. */
+export interface SuiteTestResult extends Scored {
+  /** Its name in the suite. */
+  readonly name: string;
+  /** Whether its verdict is the one that the suite expects. */
+  readonly outcome: TestOutcome;
+  /** The reason for the outcome, for people. */
+  readonly because: string;
+  /** Whether it passed after an earlier attempt had not. */
+  readonly flaky: boolean;
+  /** Its defects with their pictures, and the table of its trials, as lines. */
+  readonly details: readonly string[];
+  /** Its run directories, for `inspectRun`. The first has the worst verdict. */
+  readonly dirs: readonly string[];
+  /** The command line that repeats it. */
+  readonly command: string;
+}
+
+/** The result of `runSuite`. */
+export interface SuiteResult {
+  /** Valid if every test passed, invalid if one failed, and otherwise unknown. */
+  readonly status: Validity;
+  /** The tests that have ended, in their order. */
+  readonly tests: readonly SuiteTestResult[];
+  /** The seed from which those of the tests derive. */
+  readonly seed: number;
+  /** Whether the signal stopped the suite. */
+  readonly interrupted: boolean;
+  /** The path of the suite's page, or null if that could not be written. */
+  readonly page: string | null;
+  /** What went wrong without changing a verdict. */
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Gates a store, as `kvtest ci` does. A suite without `tests` gets every script and many walks, on
+ * several clusters at once, which takes minutes. Resolves for every verdict.
+ *
+ * @param file a suite in YAML or TypeScript, or a directory with a `kvtest.config.*`. It must be a
+ * file, because the processes of the clusters load it too. Default: the working directory.
+ * @example
+ * expect(await runSuite("kvtest.config.yaml", { for: "30s" })).toBeValid();
+ * @throws UsageError with all problems of the suite, of the options or of this machine
+ */
+export async function runSuite(
+  file: string = ".",
+  options: RunSuiteOptions = {},
+): Promise<SuiteResult> {
+  requireKnownOptions(options, ["only", "for", "runs", "jobs", "shard", "seed", "failFast"]);
+  if (typeof file !== "string") {
+    throw new UsageError("invalid suite:", [
+      `got a value of the type ${typeof file} (expected a path, such as "kvtest.config.yaml")`,
+    ]);
+  }
+  const { out = "runs", signal = new AbortController().signal, failFast = false } = options;
+  const { observer, warnings } = collectWarnings(options.observer);
+
+  // Every file with a definition imports the library, and most need no suites.
+  const { selectSuite } = await import("../batch/ci/select-tests.js");
+  const { runSelectedSuite } = await import("../batch/ci/run-suite.js");
+  const { status, results, seed, interrupted, page } = await runSelectedSuite(
+    await selectSuite(file, options),
+    { out, signal, failFast, runObserver: observer, warn: observer.warning },
+  );
+  return {
+    status,
+    tests: results.map(describeTest),
+    seed,
+    interrupted,
+    page,
+    warnings: [...warnings],
+  };
+}
+
+function describeTest({ name, outcome, because, flaky, attempts }: TestResult): SuiteTestResult {
+  const { details, dir, otherDirs, command, outline } = attempts.at(-1)!;
+  const dirs = dir === null ? [] : [dir, ...otherDirs];
+  return {
+    name,
+    outcome,
+    because,
+    flaky,
+    details,
+    dirs,
+    command,
+    ...nameScores(outline?.scorecard ?? []),
+  };
+}
