@@ -233,7 +233,9 @@ export class RunTracker {
   }
 
   #noteAnswer(kind: OperationKind, { type, node, redirectedTo, error = "" }: OpEvent): void {
-    if (this.timeline.isAway(redirectedTo ?? node ?? null)) return;
+    // A node that redirects a client answers for a failure, but a success counts for the other node.
+    const responsible = type === "ok" ? (redirectedTo ?? node) : node;
+    if (this.timeline.isAway(responsible ?? null)) return;
 
     if (!this.#servedMeanwhile.has(kind)) {
       if (type === "ok") this.#servedMeanwhile.set(kind, "fully");
