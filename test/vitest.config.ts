@@ -1,17 +1,40 @@
-/** `npm test`: everything that needs only Node.js, and passes on a machine of any speed. */
+/**
+ * All tests, as projects. `--mode system`, `--mode corpus` and `--mode soak` each choose a suite of
+ * them. Without a mode, only the project "unit" runs, so that nobody starts hours of tests by mistake.
+ */
 
+import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
-import { defaultExclude, defineConfig } from "vitest/config";
+import { defaultExclude, defineConfig, type TestUserConfig } from "vitest/config";
 import { hasAllRounds } from "./rounds.js";
 
+const BROKEN_STORES = "test/run/broken-stores.system.ts";
+const DOCUMENTATION = "test/docs/commands.system.ts";
+
+/** `npm test` runs only a part of these files. It has run all of the others. */
+const SAMPLED = readdirSync("test", { recursive: true, encoding: "utf8" })
+  .map((file) => `test/${file}`)
+  .filter((file) => file.endsWith(".test.ts"))
+  .filter((file) => /\/(rounds|long-tests)\.js"/.test(readFileSync(file, "utf8")));
+
+/** These files start no processes and write no files. The soak repeats them with new seeds. */
+const PURE_TESTS = [
+  "test/{checker,config,plan,workload}/**/*.test.ts",
+  "test/checker/history/outcome.test.ts",
+  "test/nemesis/schedule/**/*.test.ts",
+  "test/nemesis/{timings,run-schedule,network/latency}.test.ts",
+  "test/reference/server/conformance.test.ts",
+  "test/reference/server/{protocol,quorum}/**/*.test.ts",
+];
+
 /** These files search for planted bugs or estimate a probability. They run only with all rounds. */
-export const SEARCHES = [
+const SEARCHES = [
   "test/batch/{lucky-reruns,planted}.test.ts",
   "test/reference/server/hunt/bugs.test.ts",
 ];
 
-export const SHARED_OPTIONS = {
+const SHARED_OPTIONS = {
   // Processes, because the command line changes the working directory.
   pool: "forks",
   // Most of the time would be imports. Programs that a test starts are isolated anyway.
@@ -41,7 +64,7 @@ const NO_INLINING = "--no-turbo-inlining";
 const PRELOAD = fileURLToPath(new URL("optimize-less.cjs", import.meta.url));
 
 /** The options of `*.test.ts`. These tests spend their time computing, and hardly ever wait. */
-export const COMPUTING_OPTIONS = {
+const COMPUTING_OPTIONS = {
   ...SHARED_OPTIONS,
   // Node.js imports the modules itself. Vite would turn each use of an import into a call of a getter.
   experimental: { viteModuleRunner: false, nodeLoader: false },
@@ -54,15 +77,105 @@ export const COMPUTING_OPTIONS = {
   },
 };
 
-export default defineConfig({
-  test: {
-    ...COMPUTING_OPTIONS,
-    globalSetup: fileURLToPath(new URL("temporary-folder.mjs", import.meta.url)),
-    include: ["test/**/*.test.ts"],
-    exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
-    execArgv: [...SHARED_OPTIONS.execArgv, NO_INLINING],
-    maxWorkers: availableParallelism(),
-    // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
-    env: { ...COMPUTING_OPTIONS.env, JOB_NAME: "2 operations on 1 key" },
-  },
-});
+const TEMPORARY_FOLDER = fileURLToPath(new URL("temporary-folder.mjs", import.meta.url));
+
+/** `npm test`: everything that needs only Node.js, and passes on a machine of any speed. */
+const UNIT: TestUserConfig = {
+  maxWorkers: availableParallelism(),
+  globalSetup: TEMPORARY_FOLDER,
+  projects: [
+    {
+      test: {
+        ...COMPUTING_OPTIONS,
+        name: "unit",
+        include: ["test/**/*.test.ts"],
+        exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
+        execArgv: [...SHARED_OPTIONS.execArgv, NO_INLINING],
+        // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
+        env: { ...COMPUTING_OPTIONS.env, JOB_NAME: "2 operations on 1 key" },
+      },
+    },
+  ],
+};
+
+/**
+ * `npm run test:system`: real databases, browsers, hosts, containers, faults on real processes, and
+ * all random rounds.
+ */
+const SYSTEM: TestUserConfig = {
+  // More than two cores: tests with processes often wait.
+  maxWorkers: 3,
+  globalSetup: TEMPORARY_FOLDER,
+  teardownTimeout: 60_000,
+  projects: [
+    {
+      test: {
+        ...COMPUTING_OPTIONS,
+        name: "all rounds",
+        include: [...SAMPLED, ...SEARCHES],
+        env: { ...COMPUTING_OPTIONS.env, ROUNDS: "1" },
+      },
+    },
+    {
+      // This is the longest file. Projects begin in the order of their names, so with one of its
+      // own it does not run alone at the end.
+      test: { ...SHARED_OPTIONS, name: "documentation", include: [DOCUMENTATION] },
+    },
+    {
+      test: {
+        ...SHARED_OPTIONS,
+        name: "system",
+        include: ["test/**/*.system.ts"],
+        exclude: [BROKEN_STORES, DOCUMENTATION],
+        env: { ROUNDS: "1" },
+      },
+    },
+    {
+      // Several clusters at once, most of which wait. After the other tests, which they would
+      // slow down.
+      test: {
+        ...SHARED_OPTIONS,
+        name: "broken stores",
+        include: [BROKEN_STORES],
+        maxConcurrency: 5,
+        sequence: { groupOrder: 1 },
+      },
+    },
+  ],
+};
+
+/** `npm run test:corpus`: recorded histories with known verdicts, from outside this repository. */
+const CORPUS: TestUserConfig = {
+  maxWorkers: 2,
+  projects: [
+    { test: { name: "corpus", include: ["test/**/*.corpus.ts"], testTimeout: 3_600_000 } },
+  ],
+};
+
+/**
+ * `npm run soak`: hours of real clusters, and the tests of pure code with new seeds.
+ * `npm run soak -- modes` runs one file, and ROUNDS=0.2 runs a fifth of the seeds of each test.
+ */
+const SOAK: TestUserConfig = {
+  maxWorkers: 1,
+  globalSetup: TEMPORARY_FOLDER,
+  reporters: ["verbose"],
+  projects: [
+    {
+      test: {
+        name: "soak",
+        include: ["test/soak/**/*.soak.ts", "test/reference/server/hunt/*.test.ts", ...PURE_TESTS],
+        env: { ROUNDS: process.env["ROUNDS"] ?? "1", SOAK: "1" },
+        fileParallelism: false,
+        testTimeout: 3_600_000,
+      },
+    },
+  ],
+};
+
+const SUITES: Record<string, TestUserConfig> = { system: SYSTEM, corpus: CORPUS, soak: SOAK };
+
+export default defineConfig(({ mode }) => ({
+  // Vitest would pass the mode on to every program that a test starts, as the variable MODE.
+  test: { ...(SUITES[mode] ?? UNIT), env: { MODE: "test" } },
+}));

@@ -40,7 +40,7 @@ afterAll(() => rmSync(built, { recursive: true }));
 
 test("delays are as long as requested in namespaces, and take effect on remote hosts", async () => {
   const run =
-    "node_modules/vitest/vitest.mjs run --config test/system.config.ts --no-file-parallelism --no-color";
+    "node_modules/vitest/vitest.mjs run --config test/vitest.config.ts --mode system --no-file-parallelism --no-color";
   writeFileSync(
     join(built, "command"),
     `CI=true '${process.execPath}' ${run} -t delay ${TESTS.join(" ")}\n`,
