@@ -5,7 +5,7 @@
 
 import { join } from "node:path";
 import { Help, type Option } from "commander";
-import ts from "typescript-api";
+import ts from "typescript";
 import { expect, test } from "vitest";
 import { toKebabCase } from "../../checker/base/text.js";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
