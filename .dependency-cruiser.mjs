@@ -15,7 +15,7 @@ const LAYERS = [
   ["src/harness"],
   ["src/batch", "src/setup"],
   ["src/library"],
-  ["src/build", "src/cli", "src/index", "src/vitest", "src/worker"],
+  ["src/build", "src/build-types", "src/cli", "src/index", "src/vitest", "src/worker"],
 ];
 
 /** Every part may import this one. */
@@ -76,7 +76,7 @@ export default {
     forbid("the page runs in a browser", { path: within(PAGE) }, { dependencyTypes: ["core"] }),
     forbid(
       "users do not get development packages",
-      { pathNot: within("src/build") },
+      { pathNot: within("src/build", "src/build-types") },
       { dependencyTypes: ["npm-dev"], dependencyTypesNot: ["npm-peer"] },
     ),
     // An import that is not resolved would escape the rules above.

@@ -63,6 +63,7 @@ export async function pack(): Promise<string> {
   for (const part of ["dist", "src", "runs/gallery", "README.md", "LICENSE"]) {
     cpSync(join(repoRoot, part), join(copy, part), { recursive: true });
   }
+  await execa(process.execPath, [join(repoRoot, "src/build-types.mjs"), copy]);
   return join(copy, (await execa("npm", ["pack", "--silent"], { cwd: copy })).stdout);
 }
 
