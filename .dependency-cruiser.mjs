@@ -26,6 +26,18 @@ const SERVER = "src/reference/server";
 const CORES = ["protocol", "quorum", "raft", "create-core"].map((name) => `${SERVER}/${name}`);
 const PAGE = "src/report/page";
 
+/** The development packages that the product may import. The build puts them into its bundles. */
+const BUNDLED = [
+  "commander",
+  "execa",
+  "pino",
+  "vega",
+  "vega-interpreter",
+  "vega-lite",
+  "yaml",
+  "zod",
+];
+
 /** Matches the files of these parts, each of which is a folder or a file without its extension. */
 const within = (...parts) => `^(${parts.join("|")})[/.]`;
 const PRODUCT = within("checker", "nemesis", "src");
@@ -77,7 +89,11 @@ export default {
     forbid(
       "users do not get development packages",
       { pathNot: within("src/build", "src/build-types") },
-      { dependencyTypes: ["npm-dev"], dependencyTypesNot: ["npm-peer"] },
+      {
+        dependencyTypes: ["npm-dev"],
+        dependencyTypesNot: ["npm-peer"],
+        pathNot: BUNDLED.map((name) => `node_modules/${name}/`),
+      },
     ),
     // An import that is not resolved would escape the rules above.
     forbid("every import is resolved", {}, { couldNotResolve: true }),

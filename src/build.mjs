@@ -62,15 +62,12 @@ const ENTRY_POINTS = [
   "src/vitest",
   "src/worker",
 ];
-/**
- * Packages that most commands load. They are bundled, because opening their hundreds of files takes
- * longer than most commands.
- */
-const BUNDLED = ["commander", "execa", "pino", "vega", "vega-lite", "yaml", "zod"];
 const manifest = JSON.parse(readFileSync(fromRoot("package.json"), "utf8"));
-const EXTERNAL = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies }).filter(
-  (name) => !BUNDLED.includes(name),
-);
+/**
+ * The packages that users install. All others are bundled, because opening their hundreds of files
+ * takes longer than most commands.
+ */
+const EXTERNAL = Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies });
 /** For bundled packages in CommonJS. */
 const REQUIRE = {
   js: 'import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);',
@@ -151,23 +148,9 @@ for (const file of listFiles("dist/src").filter((name) => name.endsWith(".d.ts")
   if (field.test(text)) writeFileSync(fromRoot(file), text.replaceAll(field, "$1/** $3 */\n$1$2"));
 }
 
-// The licenses of bundled packages require their text in every copy.
-const packages = [...bundled].flatMap(
-  (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
-);
-const licenses = [...new Set(packages)].toSorted().flatMap((directory) =>
-  readdirSync(fromRoot(directory))
-    .filter((name) => /^licen[cs]e/i.test(name))
-    .map(
-      (name) =>
-        `${directory.replace(/^.*node_modules\//, "")}\n\n${readFileSync(fromRoot(`${directory}/${name}`), "utf8")}`,
-    ),
-);
-writeFileSync(fromRoot("dist/THIRD-PARTY-LICENSES.txt"), licenses.join(`\n${"-".repeat(80)}\n\n`));
-
 // Each program is one file, so that it can be copied to a host without its packages. Some of them
 // are CommonJS.
-await build({
+const hostPrograms = await build({
   entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map(
     (name) => fromRoot(`src/${name}.ts`),
   ),
@@ -179,9 +162,29 @@ await build({
   format: "esm",
   target: "node20",
   banner: REQUIRE,
+  metafile: true,
   legalComments: "none",
   logLevel: "warning",
 });
+note(hostPrograms);
+
+// A test reads this list, to check that users do not install any of these packages too.
+const folders = [...bundled].flatMap(
+  (file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file) ?? [],
+);
+const packages = [...new Set(folders)].toSorted();
+writeFileSync(fromRoot("dist/bundled-packages.json"), JSON.stringify(packages));
+
+// The licenses of bundled packages require their text in every copy.
+const licenses = packages.flatMap((directory) =>
+  readdirSync(fromRoot(directory))
+    .filter((name) => /^licen[cs]e/i.test(name))
+    .map(
+      (name) =>
+        `${directory.replace(/^.*node_modules\//, "")}\n\n${readFileSync(fromRoot(`${directory}/${name}`), "utf8")}`,
+    ),
+);
+writeFileSync(fromRoot("dist/THIRD-PARTY-LICENSES.txt"), licenses.join(`\n${"-".repeat(80)}\n\n`));
 
 // npx runs the bin of the project that it stands in as it is, without npm's own chmod.
 chmodSync(fromRoot("dist/src/cli/main.js"), 0o755);

@@ -72,6 +72,30 @@ test("the package has every page and picture that its pages link to, and no sour
   expect(files.filter((file) => !needed.test(file))).toEqual([]);
 });
 
+test("the declarations of the package compile without the packages that it bundles", async () => {
+  const project = await createProject(archive);
+  const lines = [
+    'import { reference, runTest } from "kvtest";',
+    'import "kvtest/checker";',
+    'import "kvtest/nemesis";',
+    'import "kvtest/vitest";',
+    'import { expect } from "vitest";',
+    "expect(await runTest({ database: reference(), nodes: 3 })).toBeValid();",
+    "// @ts-expect-error",
+    "await runTest({ database: reference(), nodes: true });",
+  ];
+  writeFileSync(join(project, "use.mts"), lines.join("\n"));
+
+  const options = ["--noEmit", "--strict", "--module", "nodenext", "--skipLibCheck", "false"];
+  const nodeTypes = ["--types", "node", "--typeRoots", join(repoRoot, "node_modules/@types")];
+  const tsc = join(repoRoot, "node_modules/.bin/tsc");
+  const { exitCode, stdout } = await execa(tsc, [...options, ...nodeTypes, "use.mts"], {
+    cwd: project,
+    reject: false,
+  });
+  expect(exitCode, stdout).toBe(0);
+});
+
 test.each([
   ["publint", "run", "--strict"],
   ["attw", "--profile", "esm-only"],

@@ -1,7 +1,7 @@
 /** Reads the documentation, and installs the package as a user gets it. */
 
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 
@@ -73,7 +73,15 @@ export async function createProject(archive: string): Promise<string> {
   const modules = join(project, "node_modules");
   for (const folder of ["kvtest", ".bin"]) mkdirSync(join(modules, folder), { recursive: true });
   await execa("tar", ["-xf", archive, "--strip-components=1", "-C", join(modules, "kvtest")]);
-  symlinkSync(join(repoRoot, "node_modules"), join(modules, "kvtest/node_modules"));
+
+  // The package finds only what it declares, as it does on the machine of a user.
+  const manifest = JSON.parse(readPage("package.json")) as Record<string, object>;
+  for (const name of Object.keys({ ...manifest.dependencies, ...manifest.peerDependencies })) {
+    const link = join(modules, "kvtest/node_modules", name);
+    mkdirSync(dirname(link), { recursive: true });
+    symlinkSync(join(repoRoot, "node_modules", name), link);
+  }
+
   symlinkSync(join(repoRoot, "node_modules/vitest"), join(modules, "vitest"));
   symlinkSync("../kvtest/dist/src/cli/main.js", join(modules, ".bin/kvtest"));
   symlinkSync("../vitest/vitest.mjs", join(modules, ".bin/vitest"));
