@@ -25,6 +25,29 @@ export const formatList = (items: readonly string[], last: "and" | "or" = "and")
 export const errorMessage = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
+/** Breaks lines at blanks, but not at no-break spaces. Longer words get their own line. */
+export function wrap(text: string, width: number): string[] {
+  const lines: string[] = [];
+  let line = "";
+  for (const word of text.split(" ")) {
+    if (line !== "" && line.length + 1 + word.length > width) {
+      lines.push(line);
+      line = word;
+    } else {
+      line = line === "" ? word : `${line} ${word}`;
+    }
+  }
+
+  lines.push(line);
+  return lines;
+}
+
+/** Wraps a text after a label. Further lines are indented to where the text begins. */
+export const wrapAfter = (label: string, text: string, width: number): string[] =>
+  wrap(text, width - label.length).map(
+    (line, i) => (i === 0 ? label : " ".repeat(label.length)) + line,
+  );
+
 /**
  * Aligns the cells of each column. Returns one line per row. A row may have fewer cells than the
  * others.

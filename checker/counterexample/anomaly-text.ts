@@ -2,6 +2,7 @@
  * Formats an anomaly for terminals: its cycle, its transactions, and its edges with their reasons.
  */
 
+import { wrapAfter } from "../base/text.js";
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../isolation/details.js";
 import { isPredicateStep } from "../model/signatures.js";
 import { formatKey, formatElement } from "./transaction-names.js";
@@ -14,12 +15,12 @@ import { formatKey, formatElement } from "./transaction-names.js";
 export const drawAnomalyText = (anomaly: ExplainedAnomaly, width = 100): string => {
   const lines = [anomaly.type, ...drawEdges(anomaly, width), ""];
   for (const txn of anomaly.transactions) {
-    lines.push(...wrapText(`${txn.name}  `, describeTransaction(txn), width));
+    lines.push(...wrapAfter(`  ${txn.name}  `, describeTransaction(txn), width));
   }
   if (anomaly.omitted > 0) lines.push(`  (${anomaly.omitted} more transactions)`);
   lines.push("");
 
-  if (!isCycle(anomaly.type)) lines.push(...wrapText("", anomaly.because, width));
+  if (!isCycle(anomaly.type)) lines.push(...wrapAfter("  ", anomaly.because, width));
   if (!hasExtraSteps(anomaly)) return lines.join("\n");
 
   if (!isCycle(anomaly.type)) lines.push("");
@@ -28,7 +29,7 @@ export const drawAnomalyText = (anomaly: ExplainedAnomaly, width = 100): string 
     const ending = isClosed && i === anomaly.edges.length - 1 ? ": a contradiction" : "";
     const relation = kind === "differs" ? "≠" : "<";
     const joined = from === to ? `in ${from}` : `${from} ${relation} ${to}`;
-    lines.push(...wrapText(`${joined}  `, `${because}${ending}`, width));
+    lines.push(...wrapAfter(`  ${joined}  `, `${because}${ending}`, width));
   }
   return lines.join("\n");
 };
@@ -88,22 +89,4 @@ const drawEdges = ({ edges }: ExplainedAnomaly, width: number): readonly string[
     end = to;
   }
   return ["", ...lines, line];
-};
-
-/** Wraps a text after a label. Further lines are indented to where the text begins. */
-const wrapText = (label: string, text: string, width: number): readonly string[] => {
-  const indent = " ".repeat(label.length + 2);
-  const lines: string[] = [];
-  let line = `  ${label}`;
-  let isLineEmpty = true;
-  for (const word of text.split(" ")) {
-    if (!isLineEmpty && line.length + 1 + word.length > width) {
-      lines.push(line);
-      line = indent;
-      isLineEmpty = true;
-    }
-    line += isLineEmpty ? word : ` ${word}`;
-    isLineEmpty = false;
-  }
-  return [...lines, line];
 };

@@ -4,6 +4,7 @@
  */
 
 import { join, relative, resolve } from "node:path";
+import { wrap } from "../../checker/base/text.js";
 import { addTo } from "../../checker/base/lists.js";
 import {
   listSituationLines,
@@ -13,7 +14,6 @@ import {
 import { type Attempt, listLogged } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-tests.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import { wrap } from "../diagnosis/diagnosis-text.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
 import { describeNextStep } from "./pages.js";

@@ -3,7 +3,7 @@
  * that was checked), and then each defect, the missing evidence, or what a pass rests on.
  */
 
-import { formatCount, formatList } from "../../checker/base/text.js";
+import { formatCount, formatList, wrap } from "../../checker/base/text.js";
 import {
   describeLateness,
   describeUnsent,
@@ -17,7 +17,7 @@ import {
 import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
-import { formatFindings, formatTrialTable, wrap } from "../diagnosis/diagnosis-text.js";
+import { formatFindings, formatTrialTable } from "../diagnosis/diagnosis-text.js";
 import {
   abbreviateUntested,
   describeLogged,

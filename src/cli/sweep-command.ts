@@ -8,7 +8,7 @@
 
 import { join } from "node:path";
 import { Command } from "commander";
-import { formatCount, formatList, toKebabCase } from "../../checker/base/text.js";
+import { formatCount, formatList, toKebabCase, wrap } from "../../checker/base/text.js";
 import { type Runner, withRunner } from "../batch/runner.js";
 import { countCores } from "../batch/scheduler.js";
 import { HIDDEN, hideInOptions } from "../core/secrets.js";
@@ -79,7 +79,6 @@ import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-optio
 import { formatRoughly, relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions } from "./test-options.js";
-import { wrap } from "../diagnosis/diagnosis-text.js";
 import { readTerminalStyle } from "./verdict-text.js";
 import { showStatus } from "./status.js";
 import { ProgressLine } from "./progress-line.js";

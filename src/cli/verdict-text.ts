@@ -1,6 +1,7 @@
 /** Formats a verdict for the terminal. */
 
 import { styleText } from "node:util";
+import { wrap } from "../../checker/base/text.js";
 import { drawAnomalyText } from "../../checker/counterexample/anomaly-text.js";
 import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
 import type { RunVerdict } from "../../checker/judge.js";
@@ -10,7 +11,6 @@ import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js
 import type { Validity, CheckResult } from "../../checker/verdict.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { explainPattern } from "../diagnosis/patterns.js";
-import { wrap } from "../diagnosis/diagnosis-text.js";
 import { findDetails } from "../../checker/checks.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;

@@ -2,7 +2,7 @@
  * A diagnosis as plain text, for the terminal, CI, test frameworks, campaigns and the list of runs.
  */
 
-import { formatCount, formatTable } from "../../checker/base/text.js";
+import { formatCount, formatTable, wrap } from "../../checker/base/text.js";
 import { drawOperations } from "../../checker/counterexample/picture.js";
 import { listOrderLines } from "../../checker/counterexample/steps.js";
 import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
@@ -166,23 +166,6 @@ export function formatTrialTable(table: TrialTable | null): readonly string[] {
     ...(note === "" ? [] : [note]),
     "",
   ];
-}
-
-/** Breaks lines at blanks. Longer words get their own line. */
-export function wrap(text: string, width: number): string[] {
-  const lines: string[] = [];
-  let line = "";
-  for (const word of text.split(" ")) {
-    if (line !== "" && line.length + 1 + word.length > width) {
-      lines.push(line);
-      line = word;
-    } else {
-      line = line === "" ? word : `${line} ${word}`;
-    }
-  }
-
-  lines.push(line);
-  return lines;
 }
 
 /**

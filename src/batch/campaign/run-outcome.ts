@@ -4,6 +4,7 @@
  */
 
 import * as z from "zod";
+import { wrap } from "../../../checker/base/text.js";
 import { isObject, type Json } from "../../../checker/base/json.js";
 import { countEach } from "../../../checker/base/lists.js";
 import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
@@ -12,12 +13,7 @@ import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
 import { listTrials, markLoad } from "../../../checker/run/run-record.js";
 import { reachedSchema } from "../../../checker/run/situation-count.js";
 import { sumReached } from "../../../checker/run/situations.js";
-import {
-  describeExample,
-  describeRest,
-  drawFinding,
-  wrap,
-} from "../../diagnosis/diagnosis-text.js";
+import { describeExample, describeRest, drawFinding } from "../../diagnosis/diagnosis-text.js";
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { findReached } from "../../diagnosis/outline.js";
 import { explainPattern } from "../../diagnosis/patterns.js";

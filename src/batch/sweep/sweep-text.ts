@@ -1,7 +1,13 @@
 /** The table that compares the settings of a sweep, for the terminal and the top of the page. */
 
 import { addTo } from "../../../checker/base/lists.js";
-import { formatDuration, formatList, formatRate, formatTable } from "../../../checker/base/text.js";
+import {
+  formatDuration,
+  formatList,
+  formatRate,
+  formatTable,
+  wrap,
+} from "../../../checker/base/text.js";
 import {
   describeTrialService,
   FEW_SAMPLES_NOTE,
@@ -11,7 +17,6 @@ import {
   NOT_RETRIED,
   STALLED,
 } from "../../../checker/run/performance-text.js";
-import { wrap } from "../../diagnosis/diagnosis-text.js";
 import { formatGuarantees, formatProperty } from "./properties.js";
 import { isClosedLoop, isMeasuring } from "./sweep-plan.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";

@@ -1,5 +1,6 @@
 /** Formats a scenario and its results for the terminal. */
 
+import { wrapAfter } from "../../../checker/base/text.js";
 import type { ScenarioResult, PartResult, StepResult } from "./run-scenario.js";
 import { formatStates } from "./session.js";
 
@@ -36,21 +37,4 @@ export function formatConclusion({
   return `\n${wrapText(conclusion, "=> ")}\n${warning}`;
 }
 
-/**
- * Wraps the text at spaces. `first` starts the first line; the others are indented by its length.
- */
-function wrapText(text: string, first: string): string {
-  const lines: string[] = [];
-  let line = first;
-  for (const word of text.split(" ")) {
-    const isStart = line === first || line.trim() === "";
-    const longer = isStart ? `${line}${word}` : `${line} ${word}`;
-    if (longer.length <= WIDTH) {
-      line = longer;
-    } else {
-      lines.push(line);
-      line = `${" ".repeat(first.length)}${word}`;
-    }
-  }
-  return [...lines, line].join("\n");
-}
+const wrapText = (text: string, label: string): string => wrapAfter(label, text, WIDTH).join("\n");
