@@ -34,6 +34,7 @@ const BUNDLED = [
   "vega",
   "vega-interpreter",
   "vega-lite",
+  "which",
   "yaml",
   "zod",
 ];

@@ -1,8 +1,8 @@
 /** Finds and starts other programs, such as the system tools ip, nft and mount. */
 
-import { accessSync, constants } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter } from "node:path";
 import { execa, type Options, type Subprocess } from "execa";
+import which from "which";
 
 /** System tools take milliseconds, so a tool that takes this long is taken to hang. */
 export const TOOL_TIMEOUT_MS = 10_000;
@@ -92,19 +92,11 @@ export function quoteFailure(end: ProgramEnd): string {
 
 /** Looks for a program on PATH and in the folders for root's tools; null if it is not installed. */
 export function findExecutable(name: string): string | null {
-  const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"].filter(
-    Boolean,
-  );
-  return folders.map((folder) => join(folder, name)).find(isExecutable) ?? null;
-}
+  // A path may be meant for an image, and `which` would look for it on this machine.
+  if (name.includes("/")) return null;
 
-function isExecutable(path: string): boolean {
-  try {
-    accessSync(path, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  const folders = [...(process.env["PATH"] ?? "").split(delimiter), "/usr/sbin", "/sbin"];
+  return which.sync(name, { path: folders.filter(Boolean).join(delimiter), nothrow: true });
 }
 
 /** The same command, which on Linux ends with this process, even if this process is killed. */

@@ -3,8 +3,9 @@
  * has its own workloads, those of Maelstrom, instead of kvtest's.
  */
 
-import { accessSync, constants, existsSync } from "node:fs";
-import { basename, delimiter, join, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { basename, resolve } from "node:path";
+import which from "which";
 import { invalidValue, toKebabCase, formatDuration } from "../../checker/base/text.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
 import { NodeFiles } from "../cluster/node-files.js";
@@ -231,15 +232,5 @@ function createWorkload(
 export function findNodeProgram(bin: string, cwd = "."): string | null {
   if (existsSync(resolve(cwd, bin))) return resolve(cwd, bin);
   if (bin.includes("/")) return null;
-  const candidates = (process.env["PATH"] ?? "").split(delimiter).map((dir) => join(dir, bin));
-  return candidates.find(isExecutable) ?? null;
-}
-
-function isExecutable(file: string): boolean {
-  try {
-    accessSync(file, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
+  return which.sync(bin, { nothrow: true });
 }
