@@ -28,6 +28,7 @@ const PAGE = "src/report/page";
 
 /** The development packages that the product may import. The build puts them into its bundles. */
 const BUNDLED = [
+  "birpc",
   "commander",
   "execa",
   "pino",

@@ -5,8 +5,9 @@
  */
 
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
+import { type BirpcReturn, createBirpc } from "birpc";
 import type { LinkCounters, MessageLimit, NodeName, PassedMessages } from "../system.js";
-import type { WorkerReply, WorkerCall, LinkAddress } from "./worker-protocol.js";
+import type { RemoteRelay } from "./links-worker.js";
 import type { Address } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
 import type { LinkState } from "./link.js";
@@ -27,10 +28,10 @@ export async function openLinks(options: LinksOptions): Promise<Links> {
   // The ports of open links keep the process alive, so the thread need not.
   thread ??= startThread();
   thread.unref();
-  thread.postMessage({ options, port: port2 }, [port2]);
+  thread.postMessage(port2, [port2]);
 
   const links = new WorkerLinks(port1, options);
-  await links.opened;
+  await links.open(options);
   return links;
 }
 
@@ -47,19 +48,10 @@ function startThread(): Worker {
   });
 }
 
-type SuccessReply = Extract<WorkerReply, { readonly kind: "done" | "messages" | "counted" }>;
-
-interface PendingRequest {
-  readonly resolve: (reply: SuccessReply) => void;
-  readonly reject: (error: Error) => void;
-}
-
 class WorkerLinks extends LinkEffects implements Links {
-  readonly opened: Promise<void>;
   readonly #port: MessagePort;
-  readonly #pending = new Map<number, PendingRequest>();
-  #addresses: readonly LinkAddress[] = [];
-  #nextId = 0;
+  readonly #rpc: BirpcReturn<RemoteRelay>;
+  #addresses: ReturnType<RemoteRelay["addresses"]> = [];
   /** Why the worker accepts no more requests; null while it does. */
   #ended: Error | null = null;
   #closing: Promise<void> | null = null;
@@ -67,23 +59,26 @@ class WorkerLinks extends LinkEffects implements Links {
   constructor(port: MessagePort, { framing }: LinksOptions) {
     super(framing ?? null);
     this.#port = port;
-    this.opened = new Promise<void>((resolve, reject) => {
-      port.on("message", (reply: WorkerReply) => {
-        if (reply.kind === "open") {
-          this.#addresses = reply.addresses;
-          resolve();
-        } else if (reply.kind === "failed") {
-          reject(new Error(reply.why));
-        } else {
-          this.#settle(reply);
-        }
-      });
-      port.once("close", () => {
-        const closed = threadError ?? new Error("the links are closed");
-        this.#fail(closed);
-        reject(closed);
-      });
-    });
+    this.#rpc = createBirpc<RemoteRelay>(
+      {},
+      {
+        post: (message) => port.postMessage(message),
+        on: (receive) => void port.on("message", receive),
+        // A call needs no time limit, because the port closes if the thread dies.
+        timeout: -1,
+      },
+    );
+    port.once("close", () => this.#fail(threadError ?? new Error("the links are closed")));
+  }
+
+  async open(options: LinksOptions): Promise<void> {
+    try {
+      await this.#relay.open(options);
+      this.#addresses = await this.#relay.addresses();
+    } catch (error) {
+      this.#port.close();
+      throw error;
+    }
   }
 
   address(from: NodeName, to: NodeName): Address {
@@ -95,26 +90,23 @@ class WorkerLinks extends LinkEffects implements Links {
   }
 
   async setUpstream(node: NodeName, upstream: Address | null): Promise<void> {
-    await this.#request({ call: "setUpstream", node, upstream });
+    await this.#relay.setUpstream(node, upstream);
   }
 
   async set(from: NodeName, to: NodeName, change: Partial<LinkState>): Promise<void> {
-    await this.#request({ call: "set", from, to, change });
+    await this.#relay.set(from, to, change);
   }
 
   async holdAfter(limit: MessageLimit | null): Promise<PassedMessages | null> {
-    const reply = await this.#request({ call: "holdAfter", limit });
-    return reply.kind === "counted" ? reply.passed : null;
+    return this.#relay.holdAfter(limit);
   }
 
   async counters(): Promise<readonly LinkCounters[]> {
-    const reply = await this.#request({ call: "counters" });
-    return reply.kind === "done" ? reply.counters : [];
+    return this.#relay.counters();
   }
 
   async messages(sinceMs = 0): Promise<readonly LinkMessage[]> {
-    const reply = await this.#request({ call: "messages", sinceMs });
-    return reply.kind === "messages" ? reply.messages : [];
+    return this.#relay.messages(sinceMs);
   }
 
   close(): Promise<void> {
@@ -123,35 +115,19 @@ class WorkerLinks extends LinkEffects implements Links {
   }
 
   async #close(): Promise<void> {
-    if (this.#ended === null) await this.#request({ call: "close" }).catch(() => null);
+    if (this.#ended === null) await this.#relay.close().catch(() => null);
     this.#port.close();
     this.#fail(new Error("the links are closed"));
   }
 
-  #request(call: WorkerCall): Promise<SuccessReply> {
-    return new Promise((resolve, reject) => {
-      if (this.#ended !== null) {
-        reject(this.#ended);
-        return;
-      }
-      const id = this.#nextId++;
-      this.#pending.set(id, { resolve, reject });
-      // A thread is no window, so it has no origin.
-      // oxlint-disable-next-line unicorn/require-post-message-target-origin
-      this.#port.postMessage({ ...call, id });
-    });
-  }
-
-  #settle(reply: Extract<WorkerReply, { readonly id: number }>): void {
-    const open = this.#pending.get(reply.id);
-    this.#pending.delete(reply.id);
-    if (reply.kind === "wrong") open?.reject(new Error(reply.why));
-    else open?.resolve(reply);
+  /** @throws if the worker accepts no more requests */
+  get #relay(): BirpcReturn<RemoteRelay> {
+    if (this.#ended !== null) throw this.#ended;
+    return this.#rpc;
   }
 
   #fail(error: Error): void {
     this.#ended ??= error;
-    for (const open of this.#pending.values()) open.reject(this.#ended);
-    this.#pending.clear();
+    this.#rpc.$close(this.#ended);
   }
 }
