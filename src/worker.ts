@@ -1,19 +1,20 @@
 /** The program of a `TestWorker`: runs the tests that another process of kvtest sends. */
 
+import { createBirpc } from "birpc";
 import { errorMessage } from "../checker/base/text.js";
 import { shareGuardian } from "./cluster/local-host.js";
 import type { Guardian } from "./cluster/guardian.js";
 import { NodeStartError } from "./cluster/node.js";
 import { runTest } from "./harness/run-test.js";
 import {
-  ALL_JOBS,
-  type Numbered,
-  type MessageFromWorker,
-  type MessageToWorker,
+  type CallerFunctions,
+  type JobOutcome,
+  type OfferedControls,
   unpackTest,
+  type WorkerFunctions,
   type WorkerJob,
 } from "./harness/worker.js";
-import type { PickTrial, Trial } from "./core/trial.js";
+import type { PickTrial } from "./core/trial.js";
 import { isUsageError } from "./core/usage-error.js";
 import { isForeignCode } from "./core/foreign-code.js";
 import { ClusterKeeper } from "./run/cluster-session.js";
@@ -23,36 +24,38 @@ const keepers = new Map<number, ClusterKeeper>();
 /** The guardian of all clusters, if this worker runs several at once. */
 let guardian: Guardian | undefined;
 
-/** How the other process reaches a job that runs. */
-interface JobControls {
-  readonly aborted: AbortController;
-  onPicked?: (picked: Trial | null) => void;
-  goOn?: () => void;
-}
-const jobs = new Map<number, JobControls>();
+/** What aborts each job that runs, by its number. */
+const jobs = new Map<number, AbortController>();
 
-process.on("message", (message: Numbered<MessageToWorker>) => {
-  const { id } = message;
-  if (message.kind === "abort") jobs.get(id)?.aborted.abort();
-  else if (message.kind === "picked") jobs.get(id)?.onPicked?.(message.picked);
-  else if (message.kind === "go-on") jobs.get(id)?.goOn?.();
-  else if (message.kind === "job") {
-    work(id, message.job, message)
-      .finally(() => jobs.delete(id))
-      .catch((error: unknown) => fail(message.job.sharesWorker === true ? id : ALL_JOBS, error));
-  } else if (message.kind === "release") {
-    releaseCluster(message.seat).then(
-      () => send({ id, kind: "done", result: null, takesMore: true }),
-      (error: unknown) => fail(id, error),
-    );
-  } else {
+const functions: WorkerFunctions = {
+  async run(id, job, offered) {
+    try {
+      return await work(id, job, offered);
+    } catch (error) {
+      const failure = describeFailure(error);
+      return job.sharesWorker === true ? failure : await exitWith(failure);
+    } finally {
+      jobs.delete(id);
+    }
+  },
+  abort: (id) => jobs.get(id)?.abort(),
+  release: releaseCluster,
+  close() {
     void Promise.all([...keepers.keys()].map(releaseCluster))
       .then(() => guardian?.close())
       .finally(() => process.exit());
-  }
+  },
+};
+const caller = createBirpc<CallerFunctions, WorkerFunctions>(functions, {
+  // This resolves once the message is written, so that an exit cannot cut it off.
+  post: (message) => new Promise((resolve) => process.send?.(message, resolve)),
+  on: (receive) => void process.on("message", receive),
+  eventNames: ["notify", "announceExit"],
+  timeout: -1,
 });
+
 process.on("uncaughtException", (error) => {
-  if (!isForeignCode()) fail(ALL_JOBS, error);
+  if (!isForeignCode()) void exitWith(describeFailure(error));
 });
 // The other process has ended, perhaps by SIGKILL.
 process.on("disconnect", () => process.exit());
@@ -63,28 +66,20 @@ async function releaseCluster(seat: number): Promise<void> {
   await keeper?.release();
 }
 
-/** Runs one job and sends its result. Then the process exits, unless it can take another job. */
+/** Runs one job. Then the process exits, unless it can take another job. */
 async function work(
   id: number,
   { test, options, evaluation, seat, needsNewCluster, sharesWorker = false }: WorkerJob,
-  { picksTrials, givesWay }: { readonly picksTrials: boolean; readonly givesWay: boolean },
-): Promise<void> {
-  const controls: JobControls = { aborted: new AbortController() };
-  jobs.set(id, controls);
+  { picksTrials, givesWay }: OfferedControls,
+): Promise<JobOutcome> {
+  const aborted = new AbortController();
+  jobs.set(id, aborted);
   if (sharesWorker) guardian ??= shareGuardian(process.argv[2] ?? "");
 
-  const { signal } = controls.aborted;
+  const { signal } = aborted;
   const observer = forwardEvents(id);
-  const pickTrial: PickTrial = (measured) =>
-    new Promise((resolve) => {
-      controls.onPicked = resolve;
-      send({ id, kind: "pick", measured });
-    });
-  const giveWay = (ms: number): Promise<void> =>
-    new Promise((resolve) => {
-      controls.goOn = resolve;
-      send({ id, kind: "give-way", ms });
-    });
+  const pickTrial: PickTrial = (measured) => caller.pickTrial(id, measured);
+  const giveWay = (ms: number): Promise<void> => caller.giveWay(id, ms);
   const control = { signal, observer, giveWay: givesWay ? giveWay : undefined };
 
   const planned = await unpackTest(test);
@@ -103,25 +98,20 @@ async function work(
   }
 
   const takesMore = sharesWorker || test.test.simulated === true || keeper?.hasCluster === true;
-  send({ id, kind: "done", result, takesMore }, () => {
-    if (!takesMore) process.exit();
-  });
+  const outcome: JobOutcome = { kind: "done", result };
+  return takesMore ? outcome : exitWith(outcome);
 }
 
-function fail(id: number, error: unknown): void {
-  let type: "start" | "usage" | "defect" = "defect";
-  if (error instanceof NodeStartError) type = "start";
-  else if (isUsageError(error)) type = "usage";
-
-  const stack = error instanceof Error ? error.stack : undefined;
-  const takesMore = id !== ALL_JOBS;
-  send({ id, kind: "failed", type, message: errorMessage(error), stack, takesMore }, () => {
-    if (!takesMore) process.exit();
-  });
+async function exitWith(outcome: JobOutcome): Promise<never> {
+  await caller.announceExit(outcome);
+  process.exit();
 }
 
-function send(message: Numbered<MessageFromWorker>, onSent?: () => void): void {
-  process.send?.(message, () => onSent?.());
+function describeFailure(error: unknown): JobOutcome {
+  const message = errorMessage(error);
+  if (error instanceof NodeStartError) return { kind: "start", message };
+  if (isUsageError(error)) return { kind: "usage", message };
+  return { kind: "defect", message, stack: error instanceof Error ? error.stack : undefined };
 }
 
 /** The notifications of a run that are passed on to the other process. */
@@ -144,6 +134,6 @@ const forwardEvents = (id: number) =>
   Object.fromEntries(
     FORWARDED.map((name) => [
       name,
-      (...args: readonly unknown[]) => send({ id, kind: "event", name, args }),
+      (...args: readonly unknown[]) => void caller.notify(id, name, args),
     ]),
   );

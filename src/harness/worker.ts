@@ -3,6 +3,7 @@
  * private network, or to run beside others.
  */
 
+import { type BirpcReturn, createBirpc } from "birpc";
 import type { Subprocess } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
@@ -42,42 +43,42 @@ export interface WorkerJob {
   readonly sharesWorker?: boolean;
 }
 
-/** Each message has the number of the job that it is about. */
-export type Numbered<Message> = Message & { readonly id: number };
+/** What a worker can be asked to do. `id` is the number of a job. */
+export interface WorkerFunctions {
+  run(id: number, job: WorkerJob, offered: OfferedControls): Promise<JobOutcome>;
+  abort(id: number): void;
+  release(seat: number): Promise<void>;
+  close(): void;
+}
 
-/** The number in a message that is about all jobs. */
-export const ALL_JOBS = 0;
+export interface OfferedControls {
+  readonly picksTrials: boolean;
+  readonly givesWay: boolean;
+}
 
-export type MessageToWorker =
+/** What a worker can ask of the process that has started it. */
+export interface CallerFunctions {
+  notify(id: number, name: Exclude<keyof RunObserver, "cluster">, args: readonly unknown[]): void;
+  pickTrial(id: number, measured: Measured): Promise<Trial | null>;
+  giveWay(id: number, ms: number): Promise<void>;
+  /** The worker is about to exit, and this is the outcome of all jobs that it still has. */
+  announceExit(outcome: JobOutcome): void;
+}
+
+/** A failure is data, because an error loses its class on the way to another process. */
+export type JobOutcome =
+  | { readonly kind: "done"; readonly result: unknown }
   | {
-      readonly kind: "job";
-      readonly job: WorkerJob;
-      readonly picksTrials: boolean;
-      readonly givesWay: boolean;
-    }
-  | { readonly kind: "picked"; readonly picked: Trial | null }
-  | { readonly kind: "release"; readonly seat: number }
-  | { readonly kind: "go-on" | "abort" | "close" };
-
-export type MessageFromWorker =
-  | {
-      readonly kind: "event";
-      readonly name: Exclude<keyof RunObserver, "cluster">;
-      readonly args: readonly unknown[];
-    }
-  | { readonly kind: "pick"; readonly measured: Measured }
-  | { readonly kind: "give-way"; readonly ms: number }
-  | LastMessage;
-
-type LastMessage =
-  | { readonly kind: "done"; readonly result: unknown; readonly takesMore: boolean }
-  | {
-      readonly kind: "failed";
-      readonly type: "usage" | "start" | "defect";
+      readonly kind: "usage" | "start" | "defect";
       readonly message: string;
       readonly stack?: string;
-      readonly takesMore: boolean;
     };
+
+interface RunningJob extends Controls {
+  readonly observer: RunObserver;
+  /** What the worker has announced before its exit. It counts once the process is gone. */
+  outcomeAtExit?: JobOutcome;
+}
 
 interface WorkerOptions {
   /**
@@ -99,7 +100,9 @@ export class TestWorker {
   readonly child: Subprocess;
   /** Resolves with the reason why the process has ended. */
   readonly ended: Promise<string>;
-  #lastJob = ALL_JOBS;
+  readonly #rpc: BirpcReturn<WorkerFunctions, CallerFunctions>;
+  readonly #jobs = new Map<number, RunningJob>();
+  #lastJob = 0;
 
   constructor({ privateNetwork, output, label = "" }: WorkerOptions) {
     const args = [packageFile("dist/src/worker.js"), label];
@@ -107,87 +110,75 @@ export class TestWorker {
       privateNetwork === null
         ? startDetached(process.execPath, args, { stdio: output, ipc: true })
         : startInPrivateNetwork(args, privateNetwork, output);
-    // Each job adds a listener.
-    child.setMaxListeners(0);
     this.child = child;
     this.ended = child.then(describeEnd);
+
+    const functions: CallerFunctions = {
+      notify: (id, name, args) => {
+        const observer = this.#jobs.get(id)?.observer;
+        // Within this call, birpc would swallow what the observer throws.
+        if (observer) queueMicrotask(() => void Reflect.apply(observer[name], observer, args));
+      },
+      pickTrial: async (id, measured) => this.#jobs.get(id)?.pickTrial?.(measured) ?? null,
+      giveWay: async (id, ms) => this.#jobs.get(id)?.giveWay?.(ms),
+      announceExit: (outcome) => {
+        for (const job of this.#jobs.values()) job.outcomeAtExit ??= outcome;
+      },
+    };
+    this.#rpc = createBirpc<WorkerFunctions, CallerFunctions>(functions, {
+      // Errors of sending are ignored, because `ended` reports a process that has ended.
+      post: (message: object) => child.connected && child.send(message, () => undefined),
+      on: (receive) => void child.on("message", receive),
+      eventNames: ["abort", "close"],
+      timeout: -1,
+    });
   }
 
   /** @throws what the run throws, or an Error if the process ends without a result */
   async run(job: WorkerJob, controls: Controls): Promise<unknown> {
-    const { signal, pickTrial, giveWay } = controls;
+    const { signal, observer, pickTrial, giveWay } = controls;
     const id = ++this.#lastJob;
+    const running: RunningJob = { ...controls, observer: completeObserver(observer) };
+    this.#jobs.set(id, running);
+    const offered = { picksTrials: pickTrial !== undefined, givesWay: giveWay !== undefined };
+    const answer = this.#rpc.run(id, job, offered);
+
     // A run in memory has nothing to revert, and does not read its messages.
     const abort = (): void =>
-      job.options === null ? killChild(this.child) : this.#send({ id, kind: "abort" });
-    this.#send({
-      id,
-      kind: "job",
-      job,
-      picksTrials: pickTrial !== undefined,
-      givesWay: giveWay !== undefined,
-    });
+      job.options === null ? killChild(this.child) : void this.#rpc.abort(id);
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
 
-    return this.#awaitResult(id, controls).finally(() =>
-      signal?.removeEventListener("abort", abort),
-    );
+    try {
+      const first = await Promise.race([answer, this.ended]);
+      if (typeof first !== "string") return readOutcome(first);
+      if (running.outcomeAtExit !== undefined) return readOutcome(running.outcomeAtExit);
+      throw new Error(`the process of the run ended without a result (${first})`);
+    } finally {
+      signal?.removeEventListener("abort", abort);
+      this.#jobs.delete(id);
+    }
   }
 
   /** Stops the cluster of a seat, if it has one. */
   async release(seat: number): Promise<void> {
-    const id = ++this.#lastJob;
-    this.#send({ id, kind: "release", seat });
-    await this.#awaitResult(id, {});
-  }
-
-  async #awaitResult(
-    id: number,
-    { observer: given, pickTrial, giveWay }: Controls,
-  ): Promise<unknown> {
-    const observer = completeObserver(given);
-    const last = await new Promise<LastMessage | string>((resolve) => {
-      const onMessage = (message: Numbered<MessageFromWorker>): void => {
-        if (message.id !== id && message.id !== ALL_JOBS) return;
-
-        if (message.kind === "event") {
-          Reflect.apply(observer[message.name], observer, message.args);
-        } else if (message.kind === "pick") {
-          void pickTrial?.(message.measured).then((picked) =>
-            this.#send({ id, kind: "picked", picked }),
-          );
-        } else if (message.kind === "give-way") {
-          void giveWay?.(message.ms).then(() => this.#send({ id, kind: "go-on" }));
-        } else {
-          this.child.off("message", onMessage);
-          resolve(message);
-        }
-      };
-      this.child.on("message", onMessage);
-      void this.ended.then(resolve);
-    });
-
-    if (typeof last === "string") {
-      throw new Error(`the process of the run ended without a result (${last})`);
-    }
-    if (!last.takesMore) await this.ended;
-    if (last.kind === "done") return last.result;
-    const { type, message, stack } = last;
-    if (type === "defect") throw Object.assign(new Error(message), { stack });
-    throw type === "start" ? new NodeStartError(message) : new UsageError(message, []);
+    await Promise.race([this.#rpc.release(seat), this.ended]);
   }
 
   /** Ends a worker that has no job, and its clusters. */
   async close(): Promise<void> {
-    this.#send({ id: ALL_JOBS, kind: "close" });
+    await this.#rpc.close();
     await this.ended;
   }
+}
 
-  /** Ignores errors of sending, because `ended` reports a process that has ended. */
-  #send(message: Numbered<MessageToWorker>): void {
-    if (this.child.connected) this.child.send(message, () => undefined);
-  }
+/** Returns the result of a job, or throws its error. */
+function readOutcome(outcome: JobOutcome): unknown {
+  if (outcome.kind === "done") return outcome.result;
+
+  const { kind, message, stack } = outcome;
+  if (kind === "defect") throw Object.assign(new Error(message), { stack });
+  throw kind === "start" ? new NodeStartError(message) : new UsageError(message, []);
 }
 
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";
