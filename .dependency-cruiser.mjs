@@ -30,6 +30,7 @@ const PAGE = "src/report/page";
 const BUNDLED = [
   "birpc",
   "commander",
+  "es-toolkit",
   "execa",
   "pino",
   "vega",
@@ -83,9 +84,9 @@ export default {
 
     forbid("pure code imports no package", { path: within(BASE, ...CORES) }, { pathNot: PRODUCT }),
     forbid(
-      "the checkers import only zod/mini",
+      "the checkers import only zod/mini and es-toolkit",
       { path: within("checker") },
-      { pathNot: [PRODUCT, "node_modules/zod/mini/"] },
+      { pathNot: [PRODUCT, "node_modules/zod/mini/", "node_modules/es-toolkit/"] },
     ),
     forbid("the page runs in a browser", { path: within(PAGE) }, { dependencyTypes: ["core"] }),
     forbid(

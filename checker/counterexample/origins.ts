@@ -7,6 +7,7 @@
  * values this rules out most writes.
  */
 
+import { maxBy } from "es-toolkit";
 import { INIT, NONE, type RegisterHistory } from "../linearizability/register-history.js";
 import { Sources } from "../linearizability/sources.js";
 import { countBelow } from "../base/lists.js";
@@ -55,7 +56,7 @@ export class Origins {
     const otherReadBegan = this.#completedReads.latestOther(from[position]!, start[position]!);
     const possible = begun.filter((i) => end[i]! >= otherReadBegan);
     if (possible.length > 0 || begun.length === 0 || from[position] === INIT) return possible;
-    const nearest = begun.reduce((a, b) => (end[b]! > end[a]! ? b : a), begun[0]!);
+    const nearest = maxBy(begun, (i) => end[i]!)!;
     return [nearest];
   }
 }

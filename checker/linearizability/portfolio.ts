@@ -12,6 +12,7 @@
  *   because the other searches keep trying every subset of the operations that never took effect.
  */
 
+import { minBy } from "es-toolkit";
 import { RegisterAutomaton } from "./automaton.js";
 import { Backtracking } from "./backtracking.js";
 import { Levels, type SearchInput } from "./levels.js";
@@ -96,7 +97,7 @@ export class Portfolio {
       delay + (search?.steps ?? 0) / share;
 
     while (this.answer === "unknown" && !this.exhausted && this.steps < until) {
-      const member = this.#members.reduce((a, b) => (turnOf(b) < turnOf(a) ? b : a));
+      const member = minBy(this.#members, turnOf)!;
       const stepsBefore = member.search?.steps ?? 0;
       member.search ??= member.create();
       const { search } = member;

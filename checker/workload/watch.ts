@@ -7,6 +7,7 @@
  * invoked after it began.
  */
 
+import { maxBy, minBy } from "es-toolkit";
 import { isArray, isObject } from "../base/json.js";
 import { countAtMost } from "../base/lists.js";
 import { formatCount, formatPercent } from "../base/text.js";
@@ -393,8 +394,8 @@ function findInversion(
  * invocation.
  */
 function measureChain(chain: readonly Write[]) {
-  const first = chain.reduce((a, b) => (b.doneBy < a.doneBy ? b : a));
-  const last = chain.reduce((a, b) => (b.op.invoked > a.op.invoked ? b : a));
+  const first = minBy(chain, ({ doneBy }) => doneBy)!;
+  const last = maxBy(chain, ({ op }) => op.invoked)!;
   return { chain, first, last, begunBy: first.doneBy, lastsUntil: last.op.invoked };
 }
 

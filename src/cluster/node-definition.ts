@@ -1,6 +1,7 @@
 /** What differs between the nodes of a database, and the templates of their start commands. */
 
 import { join } from "node:path";
+import { mapValues } from "es-toolkit";
 import { replaceFile } from "../../nemesis/host/files.js";
 import {
   type ClusterDefinition,
@@ -164,8 +165,7 @@ export function fillLaunchTemplate(
     ),
   };
 
-  const fillAll = (texts: Values = {}): Values =>
-    Object.fromEntries(Object.entries(texts).map(([name, text]) => [name, fill(text, values)]));
+  const fillAll = (texts: Values = {}): Values => mapValues(texts, (text) => fill(text, values));
   const { firstArgs = [], firstEnv } = node.isRestart === true ? {} : template;
   return {
     command: fill(command, values),

@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { resolve, extname, dirname } from "node:path";
+import { omit } from "es-toolkit";
 import * as z from "zod";
 import { invalidValue } from "../../checker/base/text.js";
 import type { DefinitionSource } from "../database/configure.js";
@@ -19,7 +20,6 @@ import {
   HOST_OPTIONS,
   NEMESIS_OPTIONS,
   normalizeOptions,
-  omit,
   splitSettings,
   withOptions,
 } from "./options.js";

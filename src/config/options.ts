@@ -1,5 +1,6 @@
 /** The options of a test, for the command line, YAML and programs. */
 
+import { omit } from "es-toolkit";
 import * as z from "zod";
 import { toKebabCase, invalidValue } from "../../checker/base/text.js";
 import type { ConsistencyName } from "../../checker/consistency/models.js";
@@ -257,9 +258,6 @@ function readPairs(
   }
   return Object.fromEntries(pairs);
 }
-
-export const omit = (given: Given, names: readonly string[]): Given =>
-  Object.fromEntries(Object.entries(given).filter(([name]) => !names.includes(name)));
 
 /**
  * Merges two sets of options. `given` has precedence, even over options of `base` that would

@@ -3,6 +3,7 @@
  * `--nemesis all` and campaigns.
  */
 
+import { omit } from "es-toolkit";
 import type { Remark } from "../../checker/run/run-record.js";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import type { FaultKind } from "../../nemesis/index.js";
@@ -10,7 +11,7 @@ import { explainMissingKind, listSupportedParams } from "../../nemesis/inject/ca
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { type Hazard, HAZARDS } from "../core/database.js";
 import type { TestSpec } from "../core/test-spec.js";
-import { NEMESIS_OPTIONS, omit, splitSettings, mergeOptions } from "./options.js";
+import { NEMESIS_OPTIONS, splitSettings, mergeOptions } from "./options.js";
 import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
 import { formatValue, type GivenOptions } from "../option.js";
 import { readNemesis, findUnsupportedKinds } from "./choose-plan.js";

@@ -3,6 +3,7 @@
  */
 
 import { basename, extname, resolve, dirname } from "node:path";
+import { omit } from "es-toolkit";
 import * as z from "zod";
 import { parseExpectation } from "../core/expectation.js";
 import type { Parsed } from "../core/fields.js";
@@ -12,7 +13,7 @@ import { requireValue, UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { loadDatabase, addParts, isSingleTest } from "./load.js";
-import { type Expect, mergeOptions, omit, PLAN_OPTIONS, withOptions } from "./options.js";
+import { type Expect, mergeOptions, PLAN_OPTIONS, withOptions } from "./options.js";
 import { planTest } from "./resolve-test.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
 import { type Test, splitTest } from "./test.js";

@@ -6,6 +6,7 @@
 import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
+import { mapValues } from "es-toolkit";
 import { invalidValue } from "../../checker/base/text.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import type { NodeSpec, LaunchCommand } from "../cluster/launch.js";
@@ -185,10 +186,7 @@ function startFromImage(definition: DatabaseDefinition, image: ContainerImage): 
     ...definition,
     // The nodes lose their own `start`, because the function below resolves their commands.
     nodes:
-      definition.nodes &&
-      Object.fromEntries(
-        Object.entries(definition.nodes).map(([key, node]) => [key, { ...node, start: undefined }]),
-      ),
+      definition.nodes && mapValues(definition.nodes, (node) => ({ ...node, start: undefined })),
     start: (node) => {
       const launch = resolveLaunchCommand(definition, node);
       const env = {

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import querystring from "node:querystring";
 import { parseEnv } from "node:util";
+import { mapValues } from "es-toolkit";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
 import {
@@ -64,7 +65,7 @@ export function expandDefinition(
 ): ParseResult<ExpandedDefinition> {
   const { settings: declared = {}, compose, ...otherFields } = written;
   const settings = {
-    ...Object.fromEntries(Object.entries(declared).map(([name, value]) => [name, String(value)])),
+    ...mapValues(declared, String),
     ...givenSettings,
   };
 

@@ -1,6 +1,7 @@
+import { omit } from "es-toolkit";
 import { expect, test } from "vitest";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { omit, withOptions } from "../../src/config/options.js";
+import { withOptions } from "../../src/config/options.js";
 import { requirePlan } from "../../src/config/resolve-test.js";
 import { listUnpromised } from "../../src/config/possible-faults.js";
 import { runTest } from "../../src/harness/run-test.js";

@@ -8,6 +8,7 @@
  * expects nothing, is drawn again. The run draws its own trials.
  */
 
+import { omit } from "es-toolkit";
 import { addTo } from "../../../checker/base/lists.js";
 import { toKebabCase } from "../../../checker/base/text.js";
 import { checkerForWorkload } from "../../../checker/judge.js";
@@ -16,7 +17,6 @@ import {
   TEST_OPTIONS,
   normalizeOptions,
   mergeOptions,
-  omit,
   WORKLOAD_PREFIX,
   withOptions,
 } from "../../config/options.js";

@@ -1,5 +1,6 @@
 /** Divides the scripts of a test among the machines of `--shard`. Pure. */
 
+import { minBy } from "es-toolkit";
 import { addTo } from "../../../checker/base/lists.js";
 import {
   dropRepeated,
@@ -34,7 +35,7 @@ export function divideScripts(arrange: Plan["arrange"], parts: readonly number[]
       .map(([family, own]) => ({ family, seconds: Math.ceil(estimateDuration(own) / 1000) }))
       .toSorted((a, b) => b.seconds - a.seconds || (a.family < b.family ? -1 : 1));
     for (const { family, seconds } of longestFirst) {
-      const least = work.reduce((a, b) => (b.seconds < a.seconds ? b : a));
+      const least = minBy(work, (share) => share.seconds)!;
       least.seconds += seconds;
       owners.set(family, least.part);
     }

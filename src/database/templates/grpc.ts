@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
+import { mapValues } from "es-toolkit";
 import type { Client, ServiceError } from "@grpc/grpc-js";
 import type { Field, Method, Root, Type } from "protobufjs";
 import * as z from "zod";
@@ -96,9 +97,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
   buildRequest: (_, { method, body = "{}", headers = {} }, operands) => ({
     method,
     path: "",
-    headers: Object.fromEntries(
-      Object.entries(headers).map(([name, text]) => [name, fillText(text, operands)]),
-    ),
+    headers: mapValues(headers, (text) => fillText(text, operands)),
     body: fillJson(body, operands),
   }),
   open({ host, port }, template, { cwd, tls }) {

@@ -4,6 +4,7 @@
  * and what a reply means.
  */
 
+import { mapValues } from "es-toolkit";
 import * as z from "zod";
 import { isArray, isObject, type Json, parseData, parseJson } from "../../../checker/base/json.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
@@ -277,7 +278,7 @@ export const isJsonTemplate = (body: string): boolean =>
 /** Fills a JSON template. An operand inside quotes is escaped, and any other is written as JSON. */
 export function fillJson(body: string, operands: { readonly [name: string]: Json }): string {
   const encodeAll = (encode: (value: Json) => string) =>
-    Object.fromEntries(Object.entries(operands).map(([name, value]) => [name, encode(value)]));
+    mapValues(operands, (value) => encode(value));
   const inString = encodeAll((value) => JSON.stringify(toText(value)).slice(1, -1));
   const bare = encodeAll((value) =>
     isUnusualInteger(value) ? toText(value) : JSON.stringify(value),
