@@ -21,6 +21,7 @@ import { networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { createBirpc } from "birpc";
 import { errorMessage } from "../../checker/base/text.js";
 import { explainNoNetem, openSharedDevices, runTc } from "../../nemesis/network/shared-devices.js";
 import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
@@ -91,25 +92,29 @@ export interface HostAgent {
   heal(): Promise<readonly HealResult[]>;
 }
 
-export interface AgentCall {
-  readonly id: number;
-  /** "agent", or an object that it created. */
-  readonly object: string;
-  readonly method: string;
-  readonly args: readonly unknown[];
+export interface AgentFunctions {
+  /** Calls a method of "agent", or of an object that it created. */
+  call(object: string, method: string, args: readonly unknown[]): Promise<AgentReply>;
 }
 
-type AgentReply = { readonly id: number } & (
-  | { readonly value: unknown }
-  | { readonly error: string }
-);
+/** JSON cannot hold an Error, so a failure is its message. */
+type AgentReply = { readonly value: unknown } | { readonly error: string };
 
 /** The agent also reports the commands that it starts. */
-export type AgentMessage = AgentReply | CommandEvent;
+export interface AgentEvents {
+  reportCommand(event: CommandEvent): void;
+}
 
-const send = (message: AgentMessage): void =>
-  void process.stdout.write(`${JSON.stringify(message)}\n`);
-watchCommands(send);
+let receive!: (line: string) => void;
+const caller = createBirpc<AgentEvents, AgentFunctions>(
+  { call },
+  {
+    post: (message) => process.stdout.write(`${JSON.stringify(message)}\n`),
+    on: (listener) => void (receive = listener),
+    deserialize: JSON.parse,
+  },
+);
+watchCommands((event) => void caller.reportCommand.asEvent(event));
 
 const dir = fileURLToPath(new URL("../../..", import.meta.url)).replace(/\/$/, "");
 mkdirSync(join(dir, WORKING_DIRECTORY));
@@ -208,19 +213,17 @@ setInterval(() => {
 for await (const line of createInterface({ input: process.stdin })) {
   heardAtMs = performance.now();
   // The line needs no validation, because `remote-host.ts` wrote it.
-  void answer(JSON.parse(line) as AgentCall);
+  receive(line);
 }
 ending ??= end();
 
-async function answer({ id, object, method, args }: AgentCall): Promise<void> {
-  let reply: AgentReply;
+async function call(object: string, method: string, args: readonly unknown[]): Promise<AgentReply> {
   try {
     const methods = objects.get(object) as Record<string, AnyMethod>;
-    reply = { id, value: await methods[method]!(...args) };
+    return { value: await methods[method]!(...args) };
   } catch (error) {
-    reply = { id, error: errorMessage(error) };
+    return { error: errorMessage(error) };
   }
-  send(reply);
 }
 
 type AnyMethod = (...args: readonly unknown[]) => Promise<unknown>;

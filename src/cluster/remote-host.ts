@@ -20,13 +20,14 @@ import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { text as readAll } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { type BirpcReturn, createBirpc } from "birpc";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
 import { startDetached } from "../../nemesis/host/run-program.js";
 import { hideSecrets } from "../core/secrets.js";
 import { HostError } from "../core/usage-error.js";
 import { reportCommand } from "./commands.js";
-import type { AgentCall, AgentMessage, HostAgent, HostDescription } from "./host-agent.js";
+import type { AgentEvents, AgentFunctions, HostAgent, HostDescription } from "./host-agent.js";
 import type { Host, NodeRunner } from "./local-host.js";
 import type { ReferenceHardware } from "./reference-hardware.js";
 
@@ -265,20 +266,15 @@ function readProgram(): { readonly [path: string]: string } {
   };
 }
 
-interface PendingCall {
-  readonly resolve: (value: unknown) => void;
-  readonly reject: (error: Error) => void;
-}
-
 /** Calls the agent on one host. */
 class Connection {
   readonly #name: string;
   readonly #process: ReturnType<typeof startShell>;
-  readonly #pending = new Map<number, PendingCall>();
   readonly #ended: Promise<null>;
   readonly #loss = new AbortController();
   #stderr = "";
-  #calls = 0;
+  /** Null until the agent runs. */
+  #rpc: BirpcReturn<AgentFunctions, AgentEvents> | null = null;
   #heardAtMs = 0;
   #isClosing = false;
   /** Why no call can be answered any more. */
@@ -292,7 +288,7 @@ class Connection {
     });
     this.#ended = this.#process.then(() => {
       this.#error ??= new HostError(`${name}: ${explainEnd(this.#stderr)}`);
-      for (const { reject } of this.#pending.values()) reject(this.#error);
+      this.#rpc?.$close(this.#error);
       if (!this.#isClosing) this.#loss.abort();
       return null;
     });
@@ -339,7 +335,18 @@ class Connection {
     }
 
     // The agent writes all further lines.
-    lines.on("line", (line) => this.#receive(JSON.parse(line) as AgentMessage));
+    const events: AgentEvents = {
+      // The event gets the time of this machine, because the clock of the host may differ.
+      reportCommand: (event) =>
+        reportCommand({ ...event, host: this.#name, time: new Date().toISOString() }),
+    };
+    this.#rpc = createBirpc<AgentFunctions, AgentEvents>(events, {
+      post: (message) => stdin.write(`${JSON.stringify(message)}\n`),
+      on: (receive) => void lines.on("line", receive),
+      deserialize: JSON.parse,
+      timeout: -1,
+    });
+    lines.on("line", () => (this.#heardAtMs = performance.now()));
     stdin.write(`${JSON.stringify(readProgram())}\n`);
 
     this.#heardAtMs = performance.now();
@@ -359,27 +366,11 @@ class Connection {
     return Object.fromEntries(entries) as T;
   }
 
-  #call(object: string, method: string, args: readonly unknown[]): Promise<unknown> {
-    if (this.#error !== null) return Promise.reject(this.#error);
-    const call: AgentCall = { id: ++this.#calls, object, method, args };
-    return new Promise((resolve, reject) => {
-      this.#pending.set(call.id, { resolve, reject });
-      this.#process.stdin.write(`${JSON.stringify(call)}\n`);
-    });
-  }
-
-  #receive(reply: AgentMessage): void {
-    this.#heardAtMs = performance.now();
-    if ("words" in reply) {
-      // The event gets the time of this machine, because the clock of the host may differ.
-      reportCommand({ ...reply, host: this.#name, time: new Date().toISOString() });
-      return;
-    }
-
-    const pending = this.#pending.get(reply.id);
-    this.#pending.delete(reply.id);
-    if ("error" in reply) pending?.reject(new HostError(`${this.#name}: ${reply.error}`));
-    else pending?.resolve(reply.value);
+  async #call(object: string, method: string, args: readonly unknown[]): Promise<unknown> {
+    if (this.#error !== null) throw this.#error;
+    const reply = await this.#rpc!.call(object, method, args);
+    if ("error" in reply) throw new HostError(`${this.#name}: ${reply.error}`);
+    return reply.value;
   }
 
   #giveUp(silentMs: number): void {
