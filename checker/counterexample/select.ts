@@ -2,6 +2,7 @@
  * Selects up to ten anomalies for the verdict: of as many types as possible, the clearest first.
  */
 
+import { sumBy } from "es-toolkit";
 import type { ExplainedAnomaly } from "../isolation/details.js";
 import type { TxnHistory } from "../history/transaction-columns.js";
 import { CYCLE_TYPES } from "../graph/cycle.js";
@@ -64,7 +65,7 @@ export const selectAnomalies = (
 ): { readonly anomalies: readonly ExplainedAnomaly[]; readonly txns: readonly number[] } => {
   // An anomaly is easier to read if it has fewer transactions, and then fewer micro-operations.
   const size = ({ txns }: Candidate): number =>
-    txns.length * TXN_WEIGHT + txns.reduce((sum, txn) => sum + history.mopCount[txn]!, 0);
+    txns.length * TXN_WEIGHT + sumBy(txns, (txn) => history.mopCount[txn]!);
   const types = [...new Set(candidates.map(({ type }) => type))];
   const byType = types
     .sort((a, b) => rank(a) - rank(b) || (a < b ? -1 : 1))

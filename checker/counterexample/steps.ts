@@ -1,5 +1,6 @@
 /** Lists the steps that explain a counterexample in more detail than its sentence. */
 
+import { sumBy } from "es-toolkit";
 import { capital, formatCount } from "../base/text.js";
 import type { Counterexample, LongestOrder } from "../linearizability/details.js";
 
@@ -16,7 +17,7 @@ export function listSteps(
   example: Pick<Counterexample, "deadEnds" | "deadEndCount">,
 ): readonly StepList[] {
   const { deadEnds = [], deadEndCount = 0 } = example;
-  const steps = deadEnds.reduce((sum, end) => sum + end.steps.length, 0);
+  const steps = sumBy(deadEnds, (end) => end.steps.length);
   if (steps <= 1) return [];
 
   const lists = deadEnds.map(({ order, holds, steps: left }): StepList => {

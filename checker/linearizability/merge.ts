@@ -1,5 +1,6 @@
 /** Combines the results of all keys into one verdict. */
 
+import { sumBy } from "es-toolkit";
 import type { RemainingSteps } from "../base/minimize.js";
 import { formatCount } from "../base/text.js";
 import type { CheckResult, Validity } from "../verdict.js";
@@ -21,7 +22,7 @@ const SHORT_EXPLAIN_STEPS = 1_000_000;
 
 /** What the verdict cost, in steps: reading the operations, and the search. */
 export const countWork = (checks: readonly KeyCheck[]): number =>
-  checks.reduce((sum, { operations, steps }) => sum + STEPS_PER_OPERATION * operations + steps, 0);
+  sumBy(checks, ({ operations, steps }) => STEPS_PER_OPERATION * operations + steps);
 
 /**
  * Creates the budget that all counterexamples of a history share. It is enough for any short
@@ -75,13 +76,13 @@ export function mergeResults({
     details: {
       model,
       keys: results.length,
-      operations: results.reduce((sum, { operations }) => sum + operations, 0),
+      operations: sumBy(results, ({ operations }) => operations),
       invalidKeys: listKeys(invalid),
       unknownKeys: listKeys(unknown),
       invalidKeyCount: invalid.length,
       unknownKeyCount: unknown.length,
       counterexamples,
-      steps: results.reduce((sum, { steps }) => sum + steps, 0),
+      steps: sumBy(results, ({ steps }) => steps),
       stepsMax,
       ...(orders.length === 0 ? {} : { orders }),
     },
@@ -116,6 +117,6 @@ function describeUnknown(unknown: readonly KeyResult[], count: number, stepsMax:
 }
 
 function describeValid(results: readonly KeyResult[]): string {
-  const operations = results.reduce((sum, result) => sum + result.operations, 0);
+  const operations = sumBy(results, (result) => result.operations);
   return `all ${formatCount(operations, "operation")} on ${formatCount(results.length, "key")} are linearizable`;
 }

@@ -7,6 +7,7 @@
  * a value that a replica holds although no write can have stored it.
  */
 
+import { sumBy } from "es-toolkit";
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
@@ -116,8 +117,7 @@ export function checkConvergence(
   for (const invoked of last.details.lostAt ?? []) lostAt.add(invoked);
 
   // This file finds the lost writes of registers. For other objects, the run recorded a shortfall.
-  const lostCount =
-    lostAt.size + waits.reduce((sum, { shortfall }) => sum + (shortfall?.lost ?? 0), 0);
+  const lostCount = lostAt.size + sumBy(waits, ({ shortfall }) => shortfall?.lost ?? 0);
   // While replicas differ, a write that only one of them has kept may be lost to the clients.
   const isWhole =
     finalWait?.shortfall !== undefined && (finalWait.outcome === "agreed" || last.details.agreed);
@@ -136,7 +136,7 @@ export function checkConvergence(
   const { keptCount } = last.details;
   const lostWrites = {
     count: lostCount,
-    possibly: comparisons.reduce((sum, { older }) => sum + older, 0),
+    possibly: sumBy(comparisons, ({ older }) => older),
     total: keptCount === null ? undefined : keptCount + lostCount,
     invoked: [...details.lostAt, ...waits.flatMap(({ shortfall }) => shortfall?.invoked ?? [])],
   };

@@ -4,6 +4,7 @@
  * operations.
  */
 
+import { sumBy } from "es-toolkit";
 import { countBelow, countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
@@ -65,7 +66,7 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
 
   // Between the trials, kvtest holds itself up by checking the history. No figure covers that time.
   const late = readRunRecord(history)?.late ?? [];
-  const lateMs = periods.reduce((ms, period) => ms + measureLateness(late, period), 0);
+  const lateMs = sumBy(periods, (period) => measureLateness(late, period));
 
   return {
     span,
@@ -277,7 +278,7 @@ class Selection {
       durationMs: span === null ? null : durationMs,
       ...counts,
       rejected: rows.filter((row) => isRejected[row] === 1).length,
-      unsent: unsent && involved.reduce((sum, row) => sum + unsent[this.#kind][row]!, 0),
+      unsent: unsent && sumBy(involved, (row) => unsent[this.#kind][row]!),
       throughput: span === null ? null : (1000 * done.length) / durationMs,
       latency: span === null ? null : measureLatency(this.#samples, rows),
       ...this.#measureService(rows, outages, periods),
@@ -535,8 +536,7 @@ const mergeRanges = (ranges: readonly TimeRange[]): readonly TimeRange[] =>
 const joinConfirmed = (waits: readonly Wait[]): readonly Unavailable[] =>
   joinWaits(waits.filter(({ isConfirmed }) => isConfirmed));
 
-const sumLengths = (ranges: readonly TimeRange[]): number =>
-  ranges.reduce((ms, one) => ms + lengthOf(one), 0);
+const sumLengths = (ranges: readonly TimeRange[]): number => sumBy(ranges, lengthOf);
 
 const findLongest = (ranges: readonly TimeRange[]): number =>
   ranges.reduce((ms, one) => Math.max(ms, lengthOf(one)), 0);

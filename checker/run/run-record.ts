@@ -9,6 +9,7 @@
 
 // oxlint-disable promise/valid-params -- the rule takes `z.catch` for the method of a promise
 
+import { sumBy } from "es-toolkit";
 import * as z from "zod/mini";
 import { isArray, isObject, type Json, type JsonObject } from "../base/json.js";
 import { countBelow } from "../base/lists.js";
@@ -597,7 +598,7 @@ export function readUnsent(history: History): readonly UnsentEntry[] | null {
   const entries = z.array(z.array(unsentEntry)).safeParse(values).data?.flat();
   if (entries === undefined) return null;
 
-  const total = entries.reduce((sum, [, reads, writes]) => sum + reads + writes, 0);
+  const total = sumBy(entries, ([, reads, writes]) => reads + writes);
   return total <= UNSENT_MAX ? entries : null;
 }
 

@@ -7,6 +7,7 @@
  * An *obstacle* is a reason why a situation was not tested.
  */
 
+import { sumBy } from "es-toolkit";
 import type { Reached, SituationCount } from "./situation-count.js";
 import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
@@ -361,7 +362,7 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
     return {
       id,
       name,
-      count: counts.reduce((sum, { count }) => sum + count, 0),
+      count: sumBy(counts, ({ count }) => count),
       obstacle: decisive.obstacle,
       isRuledOut: decisive.isRuledOut,
       trials: [...new Set(tried.flatMap(({ trials }) => trials))],
@@ -369,7 +370,7 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
   });
 
   const sum = (name: "outages" | "restarts" | "holds"): number =>
-    all.reduce((count, { totals }) => count + (totals?.[name] ?? 0), 0);
+    sumBy(all, ({ totals }) => totals?.[name] ?? 0);
   return {
     situations,
     totals: { outages: sum("outages"), restarts: sum("restarts"), holds: sum("holds") },

@@ -3,6 +3,7 @@
  * total.
  */
 
+import { sumBy } from "es-toolkit";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
@@ -142,7 +143,7 @@ export const sumBalances = (exact: readonly ExactNumber[]): ExactNumber => {
 
   const balances = Array.from(exact, Number);
   const sum = balances.reduce((a, b) => a + b, 0);
-  const magnitude = balances.reduce((a, b) => a + Math.abs(b), 0);
+  const magnitude = sumBy(balances, Math.abs);
   const integerDigits = Math.ceil(Math.log10(magnitude));
   const decimals = Math.min(DECIMALS_MAX, Math.max(0, SIGNIFICANT_DIGITS - integerDigits));
   // Adding 0 turns -0 into 0.

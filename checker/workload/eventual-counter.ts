@@ -3,6 +3,7 @@
  * behind.
  */
 
+import { sumBy } from "es-toolkit";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
@@ -107,7 +108,7 @@ const isInteger = (value: Json): boolean =>
  */
 const possibleSums = (adds: readonly Operation[]): ReadonlySet<number> => {
   const acknowledged = adds.filter(({ type }) => type === "ok");
-  let sums = new Set([acknowledged.reduce((sum, { value }) => sum + Number(value), 0)]);
+  let sums = new Set([sumBy(acknowledged, ({ value }) => Number(value))]);
   for (const { type, value } of adds) {
     if (type === "info") sums = new Set([...sums, ...[...sums].map((sum) => sum + Number(value))]);
   }

@@ -3,6 +3,7 @@
  * replicas.
  */
 
+import { sumBy } from "es-toolkit";
 import { isArray, type Json, sameJson } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
@@ -205,7 +206,7 @@ function canExplain(pending: readonly Operation[], [first, second]: Pair, isSame
     const sumB = b ?? 0;
     if (typeof sumA !== "number" || typeof sumB !== "number") return true;
     if (!changes.every((change) => typeof change === "number")) return true;
-    return Math.abs(sumA - sumB) <= changes.reduce((total, change) => total + Math.abs(change), 0);
+    return Math.abs(sumA - sumB) <= sumBy(changes, Math.abs);
   };
 
   const replacements = pending.filter(replacesValue).map(findWrittenValue);

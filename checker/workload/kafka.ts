@@ -3,6 +3,7 @@
  * order.
  */
 
+import { sumBy } from "es-toolkit";
 import { RETRY_HINT } from "../sentence.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -344,7 +345,7 @@ const createDetails = (
   return {
     sends: countOutcomes(sends),
     polls: polls.length,
-    read: [...logs.values()].reduce((sum, log) => sum + countRead(log), 0),
+    read: sumBy([...logs.values()], countRead),
     ...summarizeFindings(errors),
   };
 };

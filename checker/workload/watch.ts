@@ -7,7 +7,7 @@
  * invoked after it began.
  */
 
-import { maxBy, minBy } from "es-toolkit";
+import { maxBy, minBy, sumBy } from "es-toolkit";
 import { isArray, isObject } from "../base/json.js";
 import { countAtMost } from "../base/lists.js";
 import { formatCount, formatPercent } from "../base/text.js";
@@ -130,7 +130,7 @@ export function checkWatch({ operations }: History): CheckResult<object | null> 
     return undecided(`${who} did not catch up: it lacks ${lack}`);
   }
 
-  const received = subscriptions.reduce((sum, one) => sum + one.received.size, 0);
+  const received = sumBy(subscriptions, (one) => one.received.size);
   const share = Math.min(1, received / (subscribers.size * acknowledged.length));
   if (share < RECEIVED_SHARE_MIN) {
     const why =

@@ -1,5 +1,6 @@
 /** Selects and runs the checker for a workload. */
 
+import { sum } from "es-toolkit";
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import type { History, Operation } from "../history/operation.js";
@@ -50,7 +51,7 @@ const forEachKey =
     // A write belongs to one key, so the losses add up. A sum of zero counts only if the losses of
     // every key were measured.
     const counts = verdicts.flatMap(({ lostWrites }) => lostWrites?.count ?? []);
-    const count = counts.reduce((sum, ofKey) => sum + ofKey, 0);
+    const count = sum(counts);
     const invoked = verdicts.flatMap(({ lostWrites }) => lostWrites?.invoked ?? []);
     const isMeasured = count > 0 || counts.length === verdicts.length;
 

@@ -23,6 +23,7 @@ import {
   writeSync,
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
+import { sumBy } from "es-toolkit";
 import type { DamageResult, Damage } from "../system.js";
 import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
 
@@ -303,7 +304,7 @@ const isOwnFolder = (path: string): boolean =>
  */
 export function wipeFolder(folder: string): number {
   if (!isOwnFolder(folder)) return 0;
-  const bytes = listOwnFiles(folder).reduce((sum, file) => sum + statSync(file).size, 0);
+  const bytes = sumBy(listOwnFiles(folder), (file) => statSync(file).size);
   for (const name of readdirSync(folder)) {
     rmSync(join(folder, name), { recursive: true, force: true });
   }

@@ -1,5 +1,6 @@
 /** Breaks links while a fault lasts. The evidence is what the counters of the links gained. */
 
+import { sumBy } from "es-toolkit";
 import type { JsonObject } from "../../checker/base/json.js";
 import type { Flap } from "../faults/flap.js";
 import type { InjectionResult, LinkCounters, LinkName, Network } from "../system.js";
@@ -68,8 +69,7 @@ export async function breakLinks<V>(
       const after = last ?? (await read());
       const gained = (link: LinkName, [counter]: Count): number =>
         readCounter(after, link, counter) - readCounter(before, link, counter);
-      const total = (count: Count): number =>
-        links.reduce((sum, link) => sum + gained(link, count), 0);
+      const total = (count: Count): number => sumBy(links, (link) => gained(link, count));
       const shown = [...counts, ...otherCounts.filter((count) => total(count) > 0)];
       const affected = links.filter((link) => shown.some((count) => gained(link, count) > 0));
 

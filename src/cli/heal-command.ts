@@ -3,6 +3,7 @@
  * journals, the files in which kvtest records how to undo the faults that it injects.
  */
 
+import { sumBy } from "es-toolkit";
 import { requireHostNames } from "../config/placement.js";
 import { realpathSync, rmSync } from "node:fs";
 import { Command } from "commander";
@@ -125,7 +126,7 @@ function formatReports(reports: readonly Report[]): string {
     ...done.map((text) => `  done: ${text}`),
     ...left.map((text) => `  ${isActive ? "in effect" : "failed"}: ${text}`),
   ]);
-  const left = reports.reduce((sum, report) => sum + report.left.length, 0);
+  const left = sumBy(reports, (report) => report.left.length);
   const end = left === 0 ? "nothing is left to revert" : `${left} still in effect`;
   return `${[...lines, end].join("\n")}\n`;
 }

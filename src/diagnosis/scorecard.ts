@@ -3,6 +3,7 @@
  * terminal, the pages, sweeps and JSON all show this one value.
  */
 
+import { sumBy } from "es-toolkit";
 import type * as z from "zod";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
@@ -133,7 +134,7 @@ export function joinScores(name: string, scorecards: readonly Scorecard[]): Scor
   const counted = rows.filter(({ count }) => count !== undefined);
   const sum = (field: "count" | "among" | "total"): number | undefined =>
     counted.every((row) => row[field] !== undefined)
-      ? counted.reduce((all, row) => all + row[field]!, 0)
+      ? sumBy(counted, (row) => row[field]!)
       : undefined;
   const sums = { ...joined, count: sum("count"), among: sum("among"), total: sum("total") };
 

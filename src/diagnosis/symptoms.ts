@@ -7,6 +7,7 @@
  * matched with it.
  */
 
+import { sumBy } from "es-toolkit";
 import { type Json, sameJson } from "../../checker/base/json.js";
 import { addTo, countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
@@ -459,9 +460,8 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
     const types = anomalies.filter((_, i) => located[i]![0] === pattern).map(({ type }) => type);
     const isMixed = (type: string): boolean =>
       anomalies.some((anomaly, i) => anomaly.type === type && located[i]![0] !== pattern);
-    return [...countEach(types)].reduce(
-      (sum, [type, shown]) => sum + (isMixed(type) ? shown : (counts[type] ?? shown)),
-      0,
+    return sumBy([...countEach(types)], ([type, shown]) =>
+      isMixed(type) ? shown : (counts[type] ?? shown),
     );
   };
 

@@ -1,5 +1,6 @@
 /** The table with which a result opens: a row for each trial, and a column for each property. */
 
+import { sumBy } from "es-toolkit";
 import type * as z from "zod";
 import { nameProperty } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
@@ -114,7 +115,7 @@ export function tabulateTrials(
       if (column === STALE && fresh !== null) {
         const counts = runs.map((trial) => fresh.trials[trials.indexOf(trial)]!);
         return toCount(
-          counts.reduce((sum, { stale }) => sum + stale, 0),
+          sumBy(counts, ({ stale }) => stale),
           status !== "unknown" && counts.some(({ reads }) => reads > 0),
         );
       }
@@ -208,7 +209,7 @@ function findCell(table: TrialTable, cells: readonly Cell[], name: string): Cell
 
 function joinCells(cells: readonly Cell[]): Cell {
   const worst = cells.find(({ status }) => status === worstValidity(cells))!;
-  const sum = cells.reduce((total, { count = 0 }) => total + count, 0);
+  const sum = sumBy(cells, ({ count = 0 }) => count);
   return sum > 0 ? toCell(worst.status, sum) : worst;
 }
 

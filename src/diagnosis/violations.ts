@@ -4,6 +4,7 @@
  * messages, and every output shows its words.
  */
 
+import { sumBy } from "es-toolkit";
 import * as z from "zod";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
@@ -289,7 +290,7 @@ function accountsFor(
 }
 
 const count = ({ total, occurrences }: Symptom): number =>
-  total ?? occurrences.reduce((sum, occurrence) => sum + occurrence.count, 0);
+  total ?? sumBy(occurrences, (occurrence) => occurrence.count);
 
 /* Words */
 

@@ -3,6 +3,7 @@
  * offsets that they read.
  */
 
+import { sumBy } from "es-toolkit";
 import type { Json } from "../../checker/history/event.js";
 import { generateStatefulOps } from "../workload/generate-ops.js";
 import type { Generator } from "../workload/generator.js";
@@ -169,7 +170,7 @@ async function replayLogs(keys: readonly string[], request: SendRequest): Promis
 function countMessages(replayed: Json): number {
   // The value was returned by `replayLogs`.
   const logs = replayed as { readonly [key: string]: { readonly messages: readonly Json[] } };
-  return Object.values(logs).reduce((sum, { messages }) => sum + messages.length, 0);
+  return sumBy(Object.values(logs), ({ messages }) => messages.length);
 }
 
 export const kafka: MaelstromWorkload = {

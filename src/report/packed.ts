@@ -7,6 +7,7 @@
  * Neighbouring bytes are then similar, which deflate compresses well.
  */
 
+import { sumBy } from "es-toolkit";
 import { clientOf, type History, type Operation } from "../../checker/history/operation.js";
 import { classifyOperations } from "../../checker/run/samples.js";
 import { truncate, formatOperation, toShownOperation } from "../diagnosis/format.js";
@@ -306,7 +307,7 @@ const joinPlanes = (bytes: Uint8Array, size: number): Uint32Array => {
 };
 
 const concatenate = (parts: readonly Uint8Array[]): Uint8Array<ArrayBuffer> => {
-  const bytes = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
+  const bytes = new Uint8Array(sumBy(parts, (part) => part.length));
   let at = 0;
   for (const part of parts) {
     bytes.set(part, at);

@@ -10,6 +10,7 @@
  * progress (see wait-for.ts). A dump is the whole state of a node, read with one request.
  */
 
+import { sumBy } from "es-toolkit";
 import type { Json } from "../../checker/base/json.js";
 import { checkConvergence } from "../../checker/run/convergence.js";
 import type { ReplicaWait, FailedService } from "../../checker/run/run-record.js";
@@ -370,7 +371,7 @@ class Comparison {
     }));
     for (const { key } of shortfalls) ledger.accept(key, this.#listValues(key));
     return {
-      lost: shortfalls.reduce((sum, { lost }) => sum + lost, 0),
+      lost: sumBy(shortfalls, ({ lost }) => lost),
       invoked: shortfalls.flatMap(({ invoked }) => invoked ?? []),
       older: shortfalls.filter(({ isOlder }) => isOlder).length,
       keys: shortfalls.slice(0, EXAMPLE_KEYS).map(({ key }) => key),

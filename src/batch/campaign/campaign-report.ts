@@ -1,5 +1,6 @@
 /** Combines the files of all parts of a campaign. Pure. */
 
+import { sumBy } from "es-toolkit";
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
 import { formatList } from "../../diagnosis/format.js";
 import { formatCount } from "../../../checker/base/text.js";
@@ -117,8 +118,8 @@ export function reportCampaign(files: readonly PartFile[]): CampaignReport {
     header,
     problems: campaigns.flatMap((campaign, i) => findProblems(campaign, campaigns.slice(0, i))),
     parts: { reported: latest.byPart.size, count: header.part.count },
-    runs: tests.reduce((sum, { runs }) => sum + runs, 0),
-    costMs: tests.reduce((sum, { costMs }) => sum + costMs, 0),
+    runs: sumBy(tests, ({ runs }) => runs),
+    costMs: sumBy(tests, ({ costMs }) => costMs),
     tests,
     unknownMax: Math.min(...latest.files.map(({ goal }) => goal?.unknownMax ?? 0)),
     // A later attempt replaces an earlier one.
@@ -228,7 +229,7 @@ const blocksOf = ({ byPart, header }: Campaign, name: string): readonly Campaign
 };
 
 const sumOf = (blocks: readonly CampaignBlock[], field: keyof RunCounts): number =>
-  blocks.reduce((sum, block) => sum + block[field], 0);
+  sumBy(blocks, (block) => block[field]);
 
 function reportTest(
   test: CampaignHeader["tests"][number],
@@ -249,7 +250,7 @@ function reportTest(
   );
 
   const countRuns = (title: string, among: readonly CampaignBlock[]): number =>
-    among.reduce((sum, { refuted }) => sum + (refuted[title] ?? 0), 0);
+    sumBy(among, ({ refuted }) => refuted[title] ?? 0);
   const failures = blocks.flatMap((block) => block.failures);
   const reportViolation = (title: string, checker: CheckerName): ViolationReport => {
     const violated = countRuns(title, blocks);

@@ -6,6 +6,7 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
+import { sumBy } from "es-toolkit";
 import { listUnpromised } from "../../config/possible-faults.js";
 import { readRecordedTest } from "../../config/recorded.js";
 import { formatLikeCommand } from "../../harness/run-test.js";
@@ -248,7 +249,7 @@ class PartRun {
         unfinished: new Set(unfinished),
         toResume: [...unfinished],
         unwritten: [],
-        tookMs: own.reduce((sum, { tookMs }) => sum + tookMs, 0),
+        tookMs: sumBy(own, ({ tookMs }) => tookMs),
         failed: 0,
         failures: own.flatMap(({ failures }) => failures),
       };
@@ -262,10 +263,7 @@ class PartRun {
 
   /** The time that the part has spent, in all of its starts. */
   get #spentMs(): number {
-    const writtenMs = [...this.#progress, ...this.#repeats].reduce(
-      (sum, { tookMs }) => sum + tookMs,
-      0,
-    );
+    const writtenMs = sumBy([...this.#progress, ...this.#repeats], ({ tookMs }) => tookMs);
     return writtenMs + performance.now() - this.#writtenAt;
   }
 
@@ -570,7 +568,7 @@ class PartRun {
       unknown: countWith("unknown") - inconclusive,
       failed: ended.length - outcomes.length,
       error: failed === undefined ? null : `${failed.error}${failedIn}`,
-      costMs: Math.round(ended.reduce((sum, { costMs }) => sum + costMs, 0)),
+      costMs: Math.round(sumBy(ended, ({ costMs }) => costMs)),
       exercised: sumExercised(outcomes.map(({ exercised }) => exercised)),
       firstInconclusive: undecided?.result
         ? { because: undecided.result.because, command: undecided.command }

@@ -1,5 +1,6 @@
 /** Puts the results of a campaign into words, for the terminal and for the page of a search. Pure. */
 
+import { sum, sumBy } from "es-toolkit";
 import { formatCount } from "../../../checker/base/text.js";
 import { describeReached, listUnreached, sumReached } from "../../../checker/run/situations.js";
 import { toValidity } from "../../../checker/verdict.js";
@@ -91,7 +92,7 @@ function describeCampaign(report: CampaignReport): string {
   const recurred = listRepeated(report, "invalid").length;
   if (recurred > 0) sentences.push(`${formatCount(recurred, "known failure")} failed again.`);
 
-  const judged = expectedValid.reduce((sum, test) => sum + test.judged, 0);
+  const judged = sumBy(expectedValid, (test) => test.judged);
   if (status === "valid" && judged > 0) {
     const upperBound = Math.max(0, ...expectedValid.map(({ interval }) => interval?.[1] ?? 0));
     sentences.push(
@@ -103,13 +104,13 @@ function describeCampaign(report: CampaignReport): string {
   const untested = tests.filter((test) => test.judged === 0).map(({ name }) => name);
   if (untested.length > 0) sentences.push(`No run proved anything for ${listSome(untested)}.`);
 
-  const failed = tests.reduce((sum, test) => sum + (test.judged > 0 ? test.failed : 0), 0);
+  const failed = sumBy(tests, (test) => (test.judged > 0 ? test.failed : 0));
   if (failed > 0) sentences.push(`${formatCount(failed, "run")} ended without a result.`);
 
   const withBug = tests.filter((test) => test.expected === "invalid" && test.judged > 0);
   if (withBug.length > 0) sentences.push(describeKnownBugs(withBug));
 
-  const unknown = tests.reduce((sum, test) => sum + test.unknown + test.inconclusive, 0);
+  const unknown = sumBy(tests, (test) => test.unknown + test.inconclusive);
   if (unknown > 0 && unknownMax > 0) {
     sentences.push(
       `${formatCount(unknown, "run")} proved nothing; up to ${formatPercent(unknownMax)} of each test are accepted.`,
@@ -175,12 +176,12 @@ function describeRuns(tests: readonly TestReport[]): readonly Labelled[] {
   const failovers = describeFailovers(all);
   if (failovers !== "") rows.push(["failover", failovers]);
 
-  const minutes = tests.reduce((sum, { tookMs }) => sum + tookMs, 0) / 60_000;
+  const minutes = sumBy(tests, ({ tookMs }) => tookMs) / 60_000;
   const perMinute = (count: number, what: string): string => {
     const rate = count / minutes;
     return `${rate < 10 ? rate.toFixed(1) : formatNumber(Math.round(rate))} ${what}`;
   };
-  const faultCount = Object.values(faults).reduce((sum, count) => sum + count, 0);
+  const faultCount = sum(Object.values(faults));
   const rates = [perMinute(faultCount, "effective faults"), perMinute(operations, "operations")];
   if (all.failovers > 0) rates.unshift(perMinute(all.failovers, "takeovers"));
   rows.push(["per minute", rates.join(", ")]);

@@ -3,6 +3,7 @@
  * as a drawing.
  */
 
+import { sumBy } from "es-toolkit";
 import * as z from "zod";
 import { wrap } from "../../../checker/base/text.js";
 import { isObject, type Json } from "../../../checker/base/json.js";
@@ -70,7 +71,7 @@ export type Exercised = Readonly<z.output<typeof exercised>>;
 export function sumExercised(all: readonly Exercised[]): Exercised {
   const sum = (
     field: Exclude<keyof Exercised, "reached" | "workloads" | "nodes" | "faults" | "idle">,
-  ): number => all.reduce((total, one) => total + one[field], 0);
+  ): number => sumBy(all, (one) => one[field]);
   const merge = (field: "workloads" | "nodes" | "faults" | "idle"): Exercised["faults"] => {
     const merged = new Map<string, number>();
     for (const [name, count] of all.flatMap((one) => Object.entries(one[field]))) {

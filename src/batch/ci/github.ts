@@ -3,6 +3,7 @@
  * Markdown.
  */
 
+import { sumBy } from "es-toolkit";
 import type { SuiteTest } from "../../config/suite.js";
 import type { TestResult } from "./run-tests.js";
 
@@ -46,7 +47,7 @@ const CELL_MAX = 400;
 /** Formats the job summary: a table of the tests, and then the details of each. */
 export function formatSummary(suite: string, results: readonly TestResult[]): string {
   const rows = results.map(({ name, outcome, flaky, attempts, because }) => {
-    const seconds = attempts.reduce((sum, { tookMs }) => sum + tookMs, 0) / 1000;
+    const seconds = sumBy(attempts, ({ tookMs }) => tookMs) / 1000;
     const text = flaky ? `flaky: passed at attempt ${attempts.length}. ${because}` : because;
     const truncated = text.length > CELL_MAX ? `${text.slice(0, CELL_MAX)}...` : text;
     return `| ${escapeCell(name)} | ${flaky ? "flaky" : OUTCOME_LABELS[outcome]} | ${seconds.toFixed(1)} s | ${escapeCell(truncated)} |`;

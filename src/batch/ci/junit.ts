@@ -1,5 +1,6 @@
 /** Formats the results as JUnit XML for CI servers. */
 
+import { sumBy } from "es-toolkit";
 import { listSituationLines } from "../../../checker/run/situations.js";
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { type Attempt, listLogged } from "./policy.js";
@@ -74,7 +75,7 @@ function describeAttempt({ dir, otherDirs, seed, because, command }: Attempt): s
 }
 
 const formatSeconds = (attempts: readonly Attempt[]): string =>
-  (attempts.reduce((sum, { tookMs }) => sum + tookMs, 0) / 1000).toFixed(3);
+  (sumBy(attempts, ({ tookMs }) => tookMs) / 1000).toFixed(3);
 
 // XML cannot represent most control characters, so they are written as escape sequences.
 const escapeText = (text: string): string =>

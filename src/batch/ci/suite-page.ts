@@ -1,6 +1,7 @@
 /** Writes the page of a suite: a row for each test, and the evidence of each. */
 
 import { dirname, join, relative } from "node:path";
+import { sumBy } from "es-toolkit";
 import { errorMessage, formatCount } from "../../../checker/base/text.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
@@ -120,7 +121,7 @@ function describeTest(result: TestResult, suiteDir: string): SearchedTest {
         ? "a violation is expected"
         : `expected: ${expect.join(", ") || "nothing"}`,
     scorecard: attempts.at(-1)!.outline?.scorecard,
-    time: formatDuration(attempts.reduce((sum, { tookMs }) => sum + tookMs, 0)),
+    time: formatDuration(sumBy(attempts, ({ tookMs }) => tookMs)),
     reports: attempts.flatMap(({ dir }, i) =>
       linkTo(suiteDir, dir, attempts.length > 1 ? `attempt ${i + 1}` : "report"),
     ),

@@ -1,5 +1,6 @@
 /** Keeps track of which cluster has run which trial of a test, so that each runs once. Pure. */
 
+import { sumBy } from "es-toolkit";
 import { type Trial, estimateDuration } from "../../core/trial.js";
 
 export interface TrialProgress {
@@ -73,7 +74,7 @@ export class TrialQueue<Cluster> {
     const remaining = [...running, ...open];
 
     // Trials differ in length. Each takes its own time, and as much longer as those before did.
-    const tookMs = taken.reduce((sum, one) => sum + (one.tookMs ?? 0), 0);
+    const tookMs = sumBy(taken, (one) => one.tookMs ?? 0);
     const extraMs = Math.max(0, tookMs - estimateDuration(done)) / done.length;
 
     return {

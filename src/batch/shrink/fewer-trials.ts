@@ -1,5 +1,6 @@
 /** Proposes series of trials that are smaller than one which has shown a violation. Pure. */
 
+import { sum } from "es-toolkit";
 import { subarray } from "fast-check";
 import { findStatedFailover } from "../../core/database.js";
 import type { Action, Trial } from "../../core/trial.js";
@@ -94,7 +95,7 @@ export function measureSeries(series: Series, input: PlanInput) {
   );
   return {
     steps: listEpisodes(series, input).length,
-    requests: requests.reduce((sum, count) => sum + count, 0),
+    requests: sum(requests),
     actions: actions.length,
   };
 }
