@@ -1,4 +1,4 @@
-/** The names of the checkers, and the results of a history by those names, each with its type. */
+/** The results of a history by the names of their checkers, each with its type. */
 
 import type { CompletionDetails } from "./run/completion.js";
 import type { ConvergenceDetails } from "./run/convergence-details.js";
@@ -20,7 +20,7 @@ import type { TotalQueueDetails } from "./workload/total-queue.js";
 import type { FindingDetails } from "./workload/evidence.js";
 import type { KafkaDetails } from "./workload/kafka.js";
 import type { EventualCounterDetails } from "./workload/eventual-counter.js";
-import type { ConsistencyName } from "./consistency/models.js";
+import { isAmong, type BuiltInName } from "./checker-names.js";
 
 /** The checkers whose results always have details, unless they could not begin or have thrown. */
 const DETAILED = [
@@ -96,22 +96,6 @@ export interface DetailsByChecker {
 }
 
 /**
- * Stands for any name that the user chose, for a checker or as a limit. With `string` in its place,
- * the compiler would accept every misspelt name of a built-in checker.
- */
-type CustomName = "(a name of the user)";
-
-/** The name in a result. The results of limits and of your own checkers are in `customChecks`. */
-export type CheckerName = keyof DetailsByChecker | ConsistencyName | CustomName;
-
-/** Takes a text of the user, or of a file, as the name of a checker. */
-export const toCheckerName = (text: string): CheckerName => text as CheckerName;
-
-/** Like `names.includes(checker)`, but the compiler checks the spelling of the names. */
-export const isAmong = (checker: CheckerName, names: readonly CheckerName[]): boolean =>
-  names.includes(checker);
-
-/**
  * The result of each built-in checker by its name. A checker is absent if it does not apply, or if
  * it gave up before it had the details that its type promises.
  */
@@ -140,7 +124,7 @@ export function nameResults(results: readonly CheckResult[]): NamedResults {
 }
 
 /** The details of a built-in checker; null if it did not run, has thrown or was replaced. */
-export function findDetails<Name extends keyof DetailsByChecker>(
+export function findDetails<Name extends BuiltInName>(
   results: readonly (CheckResult | null)[],
   name: Name,
 ): DetailsByChecker[Name] | null {

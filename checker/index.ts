@@ -9,7 +9,8 @@ export {
 } from "./check-history.js";
 export { checkIsolation, type IsolationOptions } from "./check-isolation.js";
 export { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
-export type { CheckerName, Checks } from "./checks.js";
+export type { CheckerName } from "./checker-names.js";
+export type { Checks } from "./checks.js";
 export { checkConsistency } from "./consistency/check.js";
 export {
   CONSISTENCY_NAMES,

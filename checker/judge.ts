@@ -50,15 +50,8 @@ import { nameFaults } from "./run/fault-names.js";
 import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
 import { fieldsOf, isReadAtRest, readRunRecord, textOf } from "./run/run-record.js";
 import { checkRobustness, checkSurvival } from "./run/survival.js";
-import {
-  findDetails,
-  hasAllowedExits,
-  hasComparedDumps,
-  type DetailsByChecker,
-  toCheckerName,
-  isAmong,
-  type CheckerName,
-} from "./checks.js";
+import { findDetails, hasAllowedExits, hasComparedDumps, type DetailsByChecker } from "./checks.js";
+import { toCheckerName, isAmong, type CheckerName } from "./checker-names.js";
 
 export { checkerForWorkload };
 

@@ -3,7 +3,7 @@
 import type { ProofExtent } from "./history/proof-extent.js";
 import { formatNumber } from "./base/text.js";
 import type { Row } from "./row.js";
-import type { CheckerName } from "./checks.js";
+import type { CheckerName } from "./checker-names.js";
 
 /**
  * Combined verdicts take the highest severity: unknown never hides invalid and never counts as

@@ -25,7 +25,7 @@ import {
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
-import type { CheckerName } from "../checks.js";
+import type { CheckerName } from "../checker-names.js";
 
 /** The one write of a key. */
 export interface KeyWrite {

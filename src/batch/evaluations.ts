@@ -10,8 +10,8 @@ import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { hideSecrets } from "../core/secrets.js";
-import type { CheckerName } from "../../checker/checks.js";
 import type { PlannedTest } from "../core/resolved-test.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
 export const EVALUATIONS = {

@@ -31,7 +31,8 @@ import {
   type CheckFlags,
 } from "./check-options.js";
 import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./check-subject.js";
-import { findDetails, type CheckerName } from "../../checker/checks.js";
+import { findDetails } from "../../checker/checks.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 export interface CheckedPath {
   readonly config: RunConfig | null;

@@ -13,7 +13,7 @@ import { SEVERITY } from "../../checker/verdict.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
 import { hideAroundNames, hideAroundWords, hideSecrets, replaceTexts } from "../core/secrets.js";
-import type { CheckerName } from "../../checker/checks.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 export interface CheckOptions {
   readonly allowUntested: boolean;

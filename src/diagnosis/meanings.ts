@@ -2,7 +2,7 @@
 
 import type { ConsistencyName } from "../../checker/consistency/models.js";
 import { LEVELS, REPEATABLE_READ, type Rule } from "../../checker/isolation/levels.js";
-import type { CheckerName } from "../../checker/checks.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 export const MODEL_MEANINGS: { readonly [name in ConsistencyName]: string } = {
   linearizable: "the data behaves like a single copy",

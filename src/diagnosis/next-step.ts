@@ -2,7 +2,8 @@
 
 import { isEvidence, type RunVerdict } from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
-import { findDetails, type CheckerName } from "../../checker/checks.js";
+import { findDetails } from "../../checker/checks.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 /** The advice, by the name of the section of src/docs/unknown.md that says more. */
 export const ADVICE = {

@@ -19,7 +19,8 @@ import { describeSubject, formatSubject } from "./describe.js";
 import { findNextStep, type NextStep } from "./next-step.js";
 import { type Scorecard, scoreVerdict } from "./scorecard.js";
 import type { Diagnosis } from "./violations.js";
-import { findDetails, type CheckerName } from "../../checker/checks.js";
+import { findDetails } from "../../checker/checks.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 /** A verdict with its diagnosis. `config` is null if kvtest did not record the history. */
 export interface Diagnosed extends Diagnosis {

@@ -5,7 +5,7 @@
 
 import * as z from "zod";
 import { rowSchema } from "../../checker/row.js";
-import type { CheckerName } from "../../checker/checks.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 export const validity = z.enum(["valid", "unknown", "invalid"]);
 

@@ -12,9 +12,10 @@ import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { truncate } from "./format.js";
 import { explainProperty } from "./meanings.js";
 import { explainPattern } from "./patterns.js";
-import { findDetails, type CheckerName, isAmong } from "../../checker/checks.js";
+import { findDetails } from "../../checker/checks.js";
 import { scoreLostWrites } from "../../checker/run/lost-writes.js";
 import type { scoreSchema } from "./result-schemas.js";
+import { type CheckerName, isAmong } from "../../checker/checker-names.js";
 
 export const STALE = "stale reads";
 export const LOST = "lost writes";

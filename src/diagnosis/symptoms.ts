@@ -61,9 +61,10 @@ import type { Recording, Scene } from "./causes.js";
 import { toShownOperation, truncate } from "./format.js";
 import { endOfHistory, type RecordedFault } from "./spans.js";
 import { findPattern } from "./patterns.js";
-import { findDetails, hasComparedDumps, type CheckerName, isAmong } from "../../checker/checks.js";
+import { findDetails, hasComparedDumps } from "../../checker/checks.js";
 import type { Disagreement, Phantom } from "../../checker/run/convergence-details.js";
 import { completionOf } from "../../checker/workload/evidence.js";
+import { type CheckerName, isAmong } from "../../checker/checker-names.js";
 
 /** One kind of violation, as often as it occurred. */
 export interface Symptom {

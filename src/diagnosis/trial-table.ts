@@ -23,9 +23,10 @@ import {
 } from "../../checker/verdict.js";
 import { LOST, STALE, isIdle } from "./scorecard.js";
 import type { Evidence, PlacedSymptom } from "./symptoms.js";
-import { findDetails, isAmong, type CheckerName } from "../../checker/checks.js";
+import { findDetails } from "../../checker/checks.js";
 import { READS_AGREE } from "../../checker/run/convergence.js";
 import type { tableSchema } from "./result-schemas.js";
+import { isAmong, type CheckerName } from "../../checker/checker-names.js";
 
 export type TrialTable = Readonly<z.output<typeof tableSchema>>;
 

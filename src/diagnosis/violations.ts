@@ -50,11 +50,12 @@ import {
 } from "./symptoms.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
 import { listOutages, findTakeover } from "../../checker/run/outages.js";
-import { findDetails, hasComparedDumps, isAmong } from "../../checker/checks.js";
+import { findDetails, hasComparedDumps } from "../../checker/checks.js";
 import { listSplits } from "../../checker/run/situations.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
 import { sameJson } from "../../checker/base/json.js";
 import { checkerName } from "./result-schemas.js";
+import { isAmong } from "../../checker/checker-names.js";
 
 export type { Picture };
 

@@ -58,8 +58,9 @@ function upgradeAction(action: unknown): unknown {
 
   for (const [kind, field] of Object.entries(FIELD_OF_VERB)) {
     const { [kind]: value, ...rest } = fields;
-    if (value !== undefined)
+    if (value !== undefined) {
       return { kind, [field]: value, ...(id !== undefined && { id }), ...rest };
+    }
   }
   return action;
 }

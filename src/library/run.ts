@@ -20,7 +20,7 @@ import { RUN_FILES } from "../directory/files.js";
 import { scoreVerdict } from "../diagnosis/scorecard.js";
 
 /** What is known about a run that has been checked. */
-export interface CheckedRun extends NamedResults, Scored, Diagnosis {
+interface CheckedRun extends NamedResults, Scored, Diagnosis {
   /** Valid is a pass, invalid has a proof against the database, and unknown lacks evidence. */
   readonly status: Validity;
   /** The reason for the status, for people. */

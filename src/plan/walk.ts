@@ -432,8 +432,9 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
 
     // The first election may end in a tie, so there is time for a second.
     const limitMs = way.isPartial || !mayFailOver(failover) ? holdMs : 2 * holdMs;
-    if (step.absentWrites > 0)
+    if (step.absentWrites > 0) {
       actions.push({ kind: "send", request: "write", to: away, count: step.absentWrites });
+    }
     actions.push(...end.actions(step, { holdMs, limitMs }));
 
     operate("during");

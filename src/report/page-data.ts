@@ -44,9 +44,10 @@ import type { TrialTable } from "../diagnosis/trial-table.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
 import { findReached, outlineVerdict } from "../diagnosis/outline.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
-import { findDetails, type CheckerName } from "../../checker/checks.js";
+import { findDetails } from "../../checker/checks.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { StalenessDetails } from "../../checker/staleness/details.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 export interface PageContent {
   readonly payload: Payload;

@@ -2,7 +2,7 @@
 
 import type { RunVerdict } from "../../checker/judge.js";
 import type { Validity } from "../../checker/verdict.js";
-import type { CheckerName } from "../../checker/checks.js";
+import type { CheckerName } from "../../checker/checker-names.js";
 
 export type Check = RunVerdict["verdicts"][number];
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { Row, Validity } from "../../checker/verdict.js";
 import { joinScorecards, joinScores, scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { type Check, check, toVerdict } from "./literal-verdict.js";
-import { toCheckerName } from "../../checker/checks.js";
+import { toCheckerName } from "../../checker/checker-names.js";
 
 const score = (...verdict: Parameters<typeof toVerdict>) => scoreVerdict(toVerdict(...verdict));
 const answer = (...verdict: Parameters<typeof toVerdict>) =>

@@ -13,7 +13,7 @@ import {
 } from "../../src/diagnosis/trial-table.js";
 import { call, inject, type Line, note, toHistory } from "../checker/run/complete-run.js";
 import { type Check, check, toVerdict } from "./literal-verdict.js";
-import { type CheckerName, toCheckerName } from "../../checker/checks.js";
+import { type CheckerName, toCheckerName } from "../../checker/checker-names.js";
 
 interface Run extends Partial<RunVerdict> {
   /** One letter for each trial. Their writes are the events 2, 5, 8 and so on. Default: "ab". */

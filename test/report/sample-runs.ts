@@ -15,7 +15,7 @@ import { describeReferenceStore } from "../../src/reference/reference.js";
 import { configureStore } from "../../src/reference/settings.js";
 import type { ReportInput, RunVerdict } from "../../src/report/report.js";
 import { workloads } from "../../src/workload/presets.js";
-import { type CheckerName, toCheckerName } from "../../checker/checks.js";
+import { type CheckerName, toCheckerName } from "../../checker/checker-names.js";
 
 /** Creates a random number generator: mulberry32. */
 const createRandom = (seed: number): (() => number) => {

@@ -16,7 +16,7 @@ import type {
   RepeatedFailure,
   PartFile,
 } from "./campaign-file.js";
-import type { CheckerName } from "../../../checker/checks.js";
+import type { CheckerName } from "../../../checker/checker-names.js";
 
 export interface CampaignReport {
   readonly header: CampaignHeader;

@@ -21,8 +21,9 @@ import { explainPattern } from "../../diagnosis/patterns.js";
 import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
-import { findDetails, type CheckerName } from "../../../checker/checks.js";
+import { findDetails } from "../../../checker/checks.js";
 import { checkerName } from "../../diagnosis/result-schemas.js";
+import type { CheckerName } from "../../../checker/checker-names.js";
 
 export const violation = z.object({
   /** The checker that found it. */

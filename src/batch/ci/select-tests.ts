@@ -10,6 +10,7 @@ import { UsageError } from "../../core/usage-error.js";
 import { type SelectedTest, canShareTrials } from "./run-tests.js";
 import { divideScripts } from "./divide-scripts.js";
 import { createPlan } from "../../config/choose-plan.js";
+import { randomInt } from "node:crypto";
 
 /** The options of `kvtest ci` that say what runs. They have not been validated. */
 export interface SelectionOptions {
@@ -179,7 +180,7 @@ function parseSelection(flags: SelectionOptions) {
 }
 
 function parseSeed(text: SelectionOptions["seed"]): number {
-  const seed = text === undefined ? Math.floor(Math.random() * 2 ** 32) : Number(text);
+  const seed = text === undefined ? randomInt(2 ** 32) : Number(text);
   if (Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32 && text !== "") return seed;
   throw new UsageError("cannot run this suite:", [
     `--seed ${text}: expected an integer from 0 to ${2 ** 32 - 1}`,

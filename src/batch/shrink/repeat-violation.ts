@@ -34,9 +34,9 @@ import { measureSeries } from "./fewer-trials.js";
 import { readWalk } from "../../plan/walk.js";
 import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 import { arrangeCircumstances } from "./circumstances.js";
-import type { CheckerName } from "../../../checker/checks.js";
 import type { PlannedTest } from "../../core/resolved-test.js";
 import { withOptions } from "../../config/options.js";
+import type { CheckerName } from "../../../checker/checker-names.js";
 
 export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
   /** The folder of the invalid run. The measured rate is saved there. */

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { countLostWrites, scoreLostWrites } from "../../../checker/run/lost-writes.js";
 import { formatAnswer, type LostWrites, type CheckResult } from "../../../checker/verdict.js";
-import type { CheckerName } from "../../../checker/checks.js";
+import type { CheckerName } from "../../../checker/checker-names.js";
 
 const found = (checker: CheckerName, count?: number): CheckResult => ({
   checker,
