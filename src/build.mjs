@@ -72,6 +72,9 @@ const EXTERNAL = Object.keys({ ...manifest.dependencies, ...manifest.peerDepende
 const REQUIRE = {
   js: 'import { createRequire as requireFrom } from "node:module"; const require = requireFrom(import.meta.url);',
 };
+/** The same without an import, because the checkers share that chunk and must load in a browser. */
+const REQUIRE_IN_NODE =
+  'const require = globalThis.process?.getBuiltinModule?.("node:module").createRequire(import.meta.url);';
 
 const bundlePrograms = (names) =>
   build({
@@ -96,9 +99,10 @@ const programs = await bundlePrograms(ENTRY_POINTS);
 note(programs);
 const outputs = programs.outputFiles;
 for (const { path, text } of outputs) {
-  // Only where it is needed, because the checkers must also load in a browser.
   const lines = text.split("\n");
-  if (text.includes(" __require = ")) lines.splice(text.startsWith("#!") ? 1 : 0, 0, REQUIRE.js);
+  if (text.includes(" __require = ")) {
+    lines.splice(text.startsWith("#!") ? 1 : 0, 0, REQUIRE_IN_NODE);
+  }
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, lines.join("\n"));
 }

@@ -8,7 +8,8 @@ import { repoRoot } from "./cli/kvtest.js";
 
 test("the checkers can be bundled for browsers and check a history without Node", async () => {
   const { outputFiles } = await build({
-    entryPoints: [join(repoRoot, "checker/index.ts")],
+    entryPoints: [join(repoRoot, "dist/checker/index.js")],
+    logLevel: "error",
     bundle: true,
     minify: true,
     write: false,
