@@ -310,6 +310,7 @@ async function runAll(
       ...followRuns(plan, tasks.length, plan.settings.length * plan.repeat),
       plan,
       tasks,
+      summarize,
       onEnd: createRowPrinter(plan, { earlier, summarize, log }),
     });
 

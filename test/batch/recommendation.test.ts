@@ -4,6 +4,7 @@ import { requirePlan } from "../../src/config/resolve-test.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
 import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
+import { chooseWalks } from "../../src/batch/sweep/run-sweep.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
@@ -27,6 +28,10 @@ interface Row {
   readonly run?: Partial<MeasuredRun>;
   /** Its run ended with this error. */
   readonly error?: string;
+  /** It has the walks of the row with this index. */
+  readonly refutes?: number;
+  /** Its run has not ended yet. */
+  readonly isMissing?: boolean;
 }
 
 function countFindings(name: string, count: number | null): Score {
@@ -116,7 +121,12 @@ function sweep(fixed: Setting, rows: readonly Row[], source = REFERENCE_SOURCE) 
   const ended = rows.map(({ error }, i) =>
     error === undefined ? runs[i]! : { setting: i, error },
   );
-  const summary = summarizeSweep({ ...about, fixed, settings }, described, ended);
+  const refutes = rows.map((row) => row.refutes ?? null);
+  const summary = summarizeSweep(
+    { ...about, fixed, settings, refutes },
+    described,
+    ended.filter((_, i) => !rows[i]!.isMissing),
+  );
   const recommendation = recommendSetting(summary);
   const text = [`${recommendation.title}.`, ...recommendation.sentences]
     .join(" ")
@@ -461,4 +471,27 @@ test("no setting is called the closest of all while another has not finished", (
     { setting: { readQuorum: "2" }, ms: 2, error: "interrupted" },
   ]);
   expect(recommendation.sentences[0]).toMatch(/^Of the settings that have finished, R=1/);
+});
+
+/** Three measured settings. Only the walks of those with the indexes in `walked` have run. */
+function sweepWithWalks(walked: readonly number[]) {
+  const measured: Row[] = [
+    { setting: quorums(1, 1), ms: 1, stale: 9, scores: [expectThat("converges", false)] },
+    { setting: quorums(1, 2), ms: 2, stale: 9, scores: [expectThat("converges", true)] },
+    { setting: quorums(2, 2), ms: 3, scores: [expectThat("converges", false)] },
+  ];
+  const walks = measured.map((row, i) => ({ ...row, refutes: i, isMissing: !walked.includes(i) }));
+  return sweep(QUORUM, [...measured, ...walks]);
+}
+
+test("a candidate gets its walks first, and a refuted setting only if it has a yes left", () => {
+  const tasks = [3, 4, 5].map((setting) => ({ setting, repeat: 0 }));
+  const chosen = chooseWalks(tasks, sweepWithWalks([]).settings);
+  expect(chosen.map(({ setting }) => setting)).toEqual([5, 4]);
+});
+
+test("a sweep is complete without the walks that it leaves out", () => {
+  const { finished, planned, recommendation } = sweepWithWalks([1, 2]);
+  expect([finished, planned, recommendation.status]).toEqual([5, 5, "valid"]);
+  expect(sweepWithWalks([2]).recommendation.status).toBe("unknown");
 });

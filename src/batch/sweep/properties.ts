@@ -103,6 +103,15 @@ function judgeProperty(name: string, { runs }: SettingRuns, guarantee: string | 
   return { ...score, state, guarantee, example: null };
 }
 
+/** Whether a setting has violated something that it needs to be recommended. */
+export const missesGoal = (properties: readonly Property[]): boolean =>
+  properties.some(({ isExpected, state }) => isExpected && state === "violated");
+
+/** Walks are worth their time while a setting may be recommended, or has a "yes" to refute. */
+export const needsWalks = (properties: readonly Property[]): boolean =>
+  !missesGoal(properties) ||
+  properties.some(({ status, count }) => status === "valid" && count === undefined);
+
 /**
  * What the runs showed. Stale reads are a share, because the settings may have answered different
  * numbers of reads. They stay a number if all of them came outside the trials.

@@ -3,18 +3,21 @@
  *
  * The runs that measure come first. Real ones take turns, so that no neighbour's load is in their
  * latencies, but one that waits for its replicas gives way to the next. The runs that only look for
- * violations follow side by side.
+ * violations follow side by side, first those of the settings that may still be recommended.
  */
 
 import { basename, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import { formatList } from "../../../checker/base/text.js";
 import { READS_AGREE } from "../../../checker/run/convergence.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { EvaluationResult } from "../evaluations.js";
 import { followMachine, watchRoom } from "../machine.js";
 import { runFigures } from "./figures.js";
+import { missesGoal } from "./properties.js";
 import { type Databases, planSetting } from "./settings.js";
+import type { SettingSummary, SweepSummary } from "./summary.js";
 import {
   type FinishedTask,
   SWEEP_FILES,
@@ -37,6 +40,9 @@ export interface RunSweepOptions {
   readonly plan: SweepPlan;
   readonly databases: Databases;
   readonly tasks: readonly SweepTask[];
+  /** Summarizes the runs so far, which decide the walks. Default: all tasks run, in their order. */
+  readonly summarize?: () => SweepSummary;
+  readonly log?: (line: string) => void;
   /** Whether simulated runs get a folder with a report too. Default: false. */
   readonly withReports?: boolean;
   /** Number of runs in parallel, or null for as many as disturb no measurement. */
@@ -59,10 +65,35 @@ interface SweepProgress {
 
 /** Resolves when all runs have finished or the signal was aborted. */
 export async function runSweep(options: RunSweepOptions): Promise<void> {
-  const { plan, tasks } = options;
+  const { plan, tasks, summarize, signal, log } = options;
   const sweep = new RunningSweep(options);
   await sweep.run(tasks.filter(({ setting }) => isMeasuring(plan, setting)));
-  await sweep.run(tasks.filter(({ setting }) => !isMeasuring(plan, setting)));
+  if (signal.aborted) return;
+
+  const planned = tasks.filter(({ setting }) => !isMeasuring(plan, setting));
+  if (summarize === undefined) return sweep.run(planned);
+
+  const { settings } = summarize();
+  const chosen = chooseWalks(planned, settings);
+  const leftOut = settings.filter(({ walks }) => walks === "left out").map(({ name }) => name);
+  if (chosen.length > 0)
+    log?.('walks, which are many outages in a row, now try to refute each "yes"');
+  if (leftOut.length > 0) log?.(`no "yes" is left to refute with ${formatList(leftOut)}`);
+  await sweep.run(chosen);
+}
+
+/** Keeps the walks that are due. Those of the settings that may be recommended come first. */
+export function chooseWalks(
+  tasks: readonly SweepTask[],
+  settings: readonly SettingSummary[],
+): readonly SweepTask[] {
+  const findRow = ({ setting }: SweepTask): SettingSummary =>
+    settings.find(({ indexes }) => indexes.includes(setting))!;
+  const rank = (task: SweepTask): number => {
+    const { properties, invalid } = findRow(task);
+    return missesGoal(properties) ? 2 : Number(invalid !== null);
+  };
+  return tasks.filter((task) => findRow(task).walks === "due").sort((a, b) => rank(a) - rank(b));
 }
 
 class RunningSweep {

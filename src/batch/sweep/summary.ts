@@ -13,7 +13,7 @@ import { sumReached } from "../../../checker/run/situations.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { truncate } from "../../diagnosis/format.js";
 import type { MeasuredRun, RunFigures } from "./figures.js";
-import { judgeProperties, type Property } from "./properties.js";
+import { judgeProperties, needsWalks, type Property } from "./properties.js";
 import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
 import { isMeasuring, type SweepPlan } from "./sweep-plan.js";
 import { hideInOptions } from "../../core/secrets.js";
@@ -61,8 +61,12 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly meaning: string;
   /** The number of runs with a result. */
   readonly runs: number;
-  /** The number of planned runs. */
+  /** The number of planned runs, without the walks that are left out. */
   readonly planned: number;
+  /** The indexes of the settings of the plan that this row joins. */
+  readonly indexes: readonly number[];
+  /** The state of the runs that try to refute its answers. It is "done" if the plan has none. */
+  readonly walks: "done" | "due" | "left out";
   readonly properties: readonly Property[];
   /** Why a run is no evidence, each reason once. */
   readonly problems: readonly string[];
@@ -160,7 +164,12 @@ export function summarizeSweep(
     const own = runsOf(group);
     const setting = hideInOptions(select(group[0]!, keys));
     const { meanings = {}, assumes = null } = described[group[0]!]!.guarantees;
-    const planned = group.length * plan.repeat;
+    const walking = group.filter((index) => !isMeasuring(plan, index));
+    const missingWalks = walking.length * plan.repeat - runsOf(walking).length;
+    let walks: SettingSummary["walks"] = "done";
+    if (missingWalks > 0) walks = needsWalks(properties[i]!) ? "due" : "left out";
+    const planned = group.length * plan.repeat - (walks === "left out" ? missingWalks : 0);
+
     const read = summarizeKind(measuredOf(group), "read");
     const write = summarizeKind(measuredOf(group), "write");
     const [unknown = null] = [
@@ -181,6 +190,8 @@ export function summarizeSweep(
         .join(", "),
       runs: own.length,
       planned,
+      indexes: group,
+      walks,
       read,
       write,
       properties: properties[i]!,
@@ -198,7 +209,7 @@ export function summarizeSweep(
     };
   });
 
-  const planned = plan.settings.length * plan.repeat;
+  const planned = settings.reduce((sum, one) => sum + one.planned, 0);
   const injected = runs.flatMap(({ faults, config: { nemesis } }) => {
     if (faults === 0) return [];
     return nemesis.faults.length === 0 ? "faults" : nemesis.faults;
