@@ -495,3 +495,13 @@ test("a sweep is complete without the walks that it leaves out", () => {
   expect([finished, planned, recommendation.status]).toEqual([5, 5, "valid"]);
   expect(sweepWithWalks([2]).recommendation.status).toBe("unknown");
 });
+
+test("an answer is marked until the walks of its setting have run", () => {
+  const { rows, marks } = tabulateSweep(sweepWithWalks([2]));
+  expect(rows.map((row) => row.slice(2, 4))).toEqual([
+    ["none so far", "no"],
+    ["none so far", "yes so far"],
+    ["none", "no"],
+  ]);
+  expect(marks.map(([words]) => words)).toEqual(["so far"]);
+});

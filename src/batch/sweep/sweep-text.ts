@@ -17,7 +17,7 @@ import {
   NOT_RETRIED,
   STALLED,
 } from "../../../checker/run/performance-text.js";
-import { formatGuarantees, formatProperty } from "./properties.js";
+import { formatGuarantees, formatProperty, type Property } from "./properties.js";
 import { isClosedLoop, isMeasuring } from "./sweep-plan.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
 
@@ -34,6 +34,7 @@ interface SweepTable {
 }
 
 const MISSING = "-";
+const SO_FAR = "so far";
 
 export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
   const failures = listFailures(settings, faults);
@@ -53,7 +54,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   ];
   const rows = settings.map((one) => [
     one.name,
-    ...one.properties.map(formatProperty),
+    ...one.properties.map((property) => formatAnswer(property, one)),
     ...(hasGuarantees ? [formatGuarantees(one.properties)] : []),
     ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
     ...[one.write, one.read].map(({ latency }) =>
@@ -83,10 +84,25 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   }
 
   const marks = explainOpenCells(settings, failures);
+  if (rows.flat().some((cell) => cell.endsWith(SO_FAR))) {
+    const why = settings.some(({ walks }) => walks === "left out")
+      ? '; a setting that misses the goal and has no "yes" left gets none'
+      : "";
+    marks.push([
+      SO_FAR,
+      `it held under load, but walks (many outages in a row) may refute it${why}`,
+    ]);
+  }
   if (rows.flat().some((cell) => cell.endsWith("s*"))) {
     marks.push(["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")]);
   }
   return { head, rows, marks, legend };
+}
+
+/** Marks an answer that the walks of its setting have not put to the test. */
+function formatAnswer(property: Property, { walks }: SettingSummary): string {
+  const answer = formatProperty(property);
+  return property.status === "valid" && walks !== "done" ? `${answer} ${SO_FAR}` : answer;
 }
 
 /** The row of one setting as a line that needs no head, for the time before the table. */
