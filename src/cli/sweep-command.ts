@@ -8,7 +8,7 @@
 
 import { join } from "node:path";
 import { Command } from "commander";
-import { formatCount, formatList, toKebabCase, wrap } from "../../checker/base/text.js";
+import { formatCount, toKebabCase, wrap } from "../../checker/base/text.js";
 import { type Runner, withRunner } from "../batch/runner.js";
 import { countCores } from "../batch/scheduler.js";
 import { HIDDEN, hideInOptions } from "../core/secrets.js";
@@ -63,7 +63,7 @@ import {
   isMeasuring,
   joinOptions,
 } from "../batch/sweep/sweep-plan.js";
-import { formatRow, formatSweepTable } from "../batch/sweep/sweep-text.js";
+import { describeSweep, formatRow, formatSweepTable } from "../batch/sweep/sweep-text.js";
 import { integer, parseValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
@@ -228,14 +228,9 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
 function formatResult(dir: string, plan: SweepPlan, report: SweepReport): string {
   const { title, sentences, caveat } = report.recommendation;
   const columns = Math.max(40, Math.min(100, readTerminalStyle().columns));
-  const faults =
-    report.faults.length === 0 ? "without faults" : `under ${formatList(report.faults)}`;
   const lines = [
     "",
-    ...wrap(
-      `Compared ${formatCount(report.settings.length, "setting")} of ${report.database}${report.finished === 0 ? "" : `, ${faults}`}:`,
-      columns,
-    ),
+    ...wrap(describeSweep(report), columns),
     "",
     ...formatSweepTable(report, columns),
     "",

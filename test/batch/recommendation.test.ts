@@ -8,7 +8,11 @@ import { chooseWalks } from "../../src/batch/sweep/run-sweep.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
-import { formatSweepTable, tabulateSweep } from "../../src/batch/sweep/sweep-text.js";
+import {
+  describeSweep,
+  formatSweepTable,
+  tabulateSweep,
+} from "../../src/batch/sweep/sweep-text.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
 import { linesWith } from "../wording.js";
 import type { LoadedTest } from "../../src/core/resolved-test.js";
@@ -504,4 +508,14 @@ test("an answer is marked until the walks of its setting have run", () => {
     ["none", "no"],
   ]);
   expect(marks.map(([words]) => words)).toEqual(["so far"]);
+});
+
+test("the heading names the shared settings, and counts only the rows that have a run", () => {
+  const summary = sweep({ ...QUORUM, "set read-repair": "off", "set workload.keys": "50" }, [
+    { setting: quorums(1, 1), ms: 1 },
+    { setting: quorums(2, 2), ms: 1, isMissing: true },
+  ]);
+  expect(describeSweep(summary)).toBe(
+    "Compared 1 of 2 settings of store, with read-repair=off, under kill:",
+  );
 });

@@ -2,6 +2,7 @@
 
 import { addTo } from "../../../checker/base/lists.js";
 import {
+  formatCount,
   formatDuration,
   formatList,
   formatRate,
@@ -18,6 +19,7 @@ import {
   STALLED,
 } from "../../../checker/run/performance-text.js";
 import { formatGuarantees, formatProperty, type Property } from "./properties.js";
+import { formatSettingShort } from "./settings.js";
 import { isClosedLoop, isMeasuring } from "./sweep-plan.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
 
@@ -35,6 +37,21 @@ interface SweepTable {
 
 const MISSING = "-";
 const SO_FAR = "so far";
+
+/** The sentence above the table. It names the values of `--set` that all rows share. */
+export function describeSweep({ settings, plan, database, faults }: SweepSummary): string {
+  const compared = settings.filter(({ runs }) => runs > 0).length;
+  const all = formatCount(settings.length, "setting");
+  const count = compared < settings.length ? `${compared} of ${all}` : all;
+
+  // A sweep chooses the settings of the workload itself, and only the page lists them.
+  const shared = Object.entries(plan.fixed).filter(([field]) => /^set (?!workload\.)/.test(field));
+  const parts = [`Compared ${count} of ${database}`];
+  if (shared.length > 0) parts.push(`with ${formatSettingShort(Object.fromEntries(shared))}`);
+  if (compared > 0)
+    parts.push(faults.length === 0 ? "without faults" : `under ${formatList(faults)}`);
+  return `${parts.join(", ")}:`;
+}
 
 export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
   const failures = listFailures(settings, faults);
