@@ -149,11 +149,14 @@ export function describeUnsent({ read, write }: PerformanceDetails): string {
  */
 const LATE_SHARE_MIN = 0.01;
 
+/** Whether kvtest's timers were overdue for long enough to distort the latencies. */
+export const wasMachineBusy = ({ read, write, lateMs }: PerformanceDetails): boolean =>
+  lateMs > LATE_SHARE_MIN * ((read ?? write)?.durationMs ?? 0);
+
 /** Warns if a busy machine has distorted the latencies. Returns an empty text otherwise. */
-export function describeLateness({ read, write, lateMs }: PerformanceDetails): string {
-  const measuredMs = (read ?? write)?.durationMs ?? 0;
-  if (lateMs <= LATE_SHARE_MIN * measuredMs) return "";
-  return `This machine was too busy to run kvtest for ${formatDuration(lateMs)}, which adds to the latencies. Lower --rate, or stop other programs.`;
+export function describeLateness(details: PerformanceDetails): string {
+  if (!wasMachineBusy(details)) return "";
+  return `This machine was too busy to run kvtest for ${formatDuration(details.lateMs)}, which adds to the latencies. Lower --rate, or stop other programs.`;
 }
 
 /** What the runs of one trial show of reads or of writes. */

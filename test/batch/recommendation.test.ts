@@ -519,3 +519,12 @@ test("the heading names the shared settings, and counts only the rows that have 
     "Compared 1 of 2 settings of store, with read-repair=off, under kill:",
   );
 });
+
+test("the table says whose times were measured on a busy machine, which walks do not measure", () => {
+  const summary = sweep(QUORUM, [
+    { setting: quorums(1, 1), ms: 1 },
+    { setting: quorums(2, 2), ms: 9, run: { wasBusy: true } },
+    { setting: quorums(1, 1), ms: 9, run: { wasBusy: true }, refutes: 0 },
+  ]);
+  expect(tabulateSweep(summary).marks.map(([words]) => words)).toEqual(["times of R=2 W=2"]);
+});

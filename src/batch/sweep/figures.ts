@@ -10,6 +10,7 @@ import { SERVED } from "../../../checker/run/latency.js";
 import { classifyOperations } from "../../../checker/run/samples.js";
 import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
+import { wasMachineBusy } from "../../../checker/run/performance-text.js";
 import { listTrials, type RecordedTrial } from "../../../checker/run/run-record.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { NO_FAULT } from "../../core/trial.js";
@@ -65,6 +66,8 @@ export const runFigures = z.object({
   faults: z.number(),
   /** How many such runs the median latency of writes needs. */
   neededRuns: z.number().optional(),
+  /** Whether the machine was too busy to run kvtest on time. */
+  wasBusy: z.boolean().optional(),
   /** Null if there were no faults. */
   reached: z.nullable(reachedSchema),
   /** The figures of reads. Within them too, null means "not measured". */
@@ -93,7 +96,8 @@ export function measureRun({
   history,
   verdict,
 }: Pick<JudgedHistory, "history" | "verdict">): RunFigures {
-  const { read, write, faults } = measurePerformance(history);
+  const details = measurePerformance(history);
+  const { read, write, faults } = details;
 
   // A database that promises nothing is compared like any other.
   const evidence = verdict.verdicts.filter(
@@ -118,6 +122,7 @@ export function measureRun({
     advice: nextStep === null ? undefined : ADVICE[nextStep],
     faults: faults.length,
     neededRuns: countNeededRuns(listCalmWrites(history)),
+    wasBusy: wasMachineBusy(details),
     reached: findReached([verdict]),
     read: read && selectFigures(read, listTrials(history)),
     write: write && selectFigures(write, listTrials(history)),

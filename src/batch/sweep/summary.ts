@@ -74,6 +74,8 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly unknown: string | null;
   /** Whether all its runs have ended with successful reads and writes, and without a crash. */
   readonly works: boolean;
+  /** Whether the machine was too busy in a run that measured its latencies. */
+  readonly wasBusy: boolean;
   /** Its results in the trials that all settings had. Each setting lists them in the same order. */
   readonly trials: readonly TrialSummary[];
   /** A sentence on what its guarantees rest on, if they need anything special. */
@@ -198,6 +200,7 @@ export function summarizeSweep(
       problems: [...new Set(own.flatMap(({ problem }) => problem?.because ?? []))],
       unknown,
       works,
+      wasBusy: measuredOf(group).some(({ wasBusy }) => wasBusy),
       trials: trials[i]!,
       assumes,
       invalid:

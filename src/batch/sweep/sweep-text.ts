@@ -113,6 +113,13 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   if (rows.flat().some((cell) => cell.endsWith("s*"))) {
     marks.push(["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")]);
   }
+  const busy = settings.filter(({ wasBusy }) => wasBusy).map(({ name }) => name);
+  if (busy.length > 0) {
+    marks.push([
+      `times of ${formatList(busy)}`,
+      "they may be too long, because this machine was at times too busy to run kvtest",
+    ]);
+  }
   return { head, rows, marks, legend };
 }
 
