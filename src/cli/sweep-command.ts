@@ -723,7 +723,7 @@ interface RowPrinting {
 function createRowPrinter(plan: SweepPlan, { earlier, summarize, log }: RowPrinting) {
   const total = plan.settings.length * plan.repeat;
   const todo = remainingTasks(plan, earlier).length;
-  const beganMs = performance.now();
+  const hasWalks = plan.settings.some((_, i) => !isMeasuring(plan, i));
   const ended: Finished[] = [];
   const findMeasured = ({ setting }: SweepTask): number => plan.refutes?.[setting] ?? setting;
 
@@ -734,12 +734,12 @@ function createRowPrinter(plan: SweepPlan, { earlier, summarize, log }: RowPrint
     return formatRow(report, report.settings.find(({ runs }) => runs > 0)!);
   };
 
-  return (done: Finished): void => {
+  return (done: Finished, leftMs: number | null): void => {
     ended.push(done);
     const left = todo - ended.length;
-    const leftMs = (left * (performance.now() - beganMs)) / ended.length;
     const count = `${String(total - left).padStart(String(total).length)}/${total}`;
-    const time = left === 0 ? "" : ` (about ${formatRoughly(leftMs)} left)`;
+    const until = hasWalks && isMeasuring(plan, done.setting) ? "until all are measured" : "left";
+    const time = leftMs === null ? "" : ` (about ${formatRoughly(leftMs)} ${until})`;
     log(escapeInvisible(`${count}  ${nameTask(plan, done)}: ${describe(done)}${time}`));
   };
 }

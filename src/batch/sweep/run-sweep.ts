@@ -53,7 +53,11 @@ export interface RunSweepOptions {
   readonly observer?: Partial<RunObserver>;
   /** Called whenever the runs in progress change. */
   readonly onRunning?: (progress: SweepProgress) => void;
-  readonly onEnd: (done: FinishedTask<EvaluationResult<"figures">>) => void;
+  /**
+   * `leftMs` estimates the time until the other runs of the same kind have ended: those that measure,
+   * or the walks. One kind says nothing about the time of the other.
+   */
+  readonly onEnd: (done: FinishedTask<EvaluationResult<"figures">>, leftMs: number | null) => void;
 }
 
 interface SweepProgress {
@@ -96,6 +100,28 @@ export function chooseWalks(
   return tasks.filter((task) => findRow(task).walks === "due").sort((a, b) => rank(a) - rank(b));
 }
 
+/** For how long a run has had a place, which it lacks while it gives way. */
+interface Effort {
+  ms: number;
+  hasEnded: boolean;
+}
+
+/**
+ * Expects each run to need its place for as long as those that have ended did. Returns null if no run
+ * is left, or if all that are left have taken longer already.
+ */
+export function estimateTimeLeft(efforts: readonly Effort[], places: number): number | null {
+  const ended = efforts.filter(({ hasEnded }) => hasEnded);
+  const meanMs = ended.reduce((sum, { ms }) => sum + ms, 0) / ended.length;
+  const restsMs = efforts
+    .filter(({ hasEnded, ms }) => !hasEnded && ms < meanMs)
+    .map(({ ms }) => meanMs - ms);
+  if (restsMs.length === 0) return null;
+
+  const longestMs = restsMs.reduce((a, b) => Math.max(a, b));
+  return Math.max(longestMs, restsMs.reduce((a, b) => a + b) / places);
+}
+
 class RunningSweep {
   readonly #options: RunSweepOptions;
   readonly #append: (line: object) => void;
@@ -104,6 +130,9 @@ class RunningSweep {
   readonly #waiting = new Set<SweepTask>();
   /** What the runs of each setting have shown, so that its walks need not wait for it again. */
   readonly #learned = new Map<number, Learned>();
+  #efforts = new Map<SweepTask, Effort>();
+  /** The runs that had a place at the last report, and its time. */
+  #reported: { running: readonly SweepTask[]; atMs: number } = { running: [], atMs: 0 };
   #ended = 0;
 
   constructor(options: RunSweepOptions) {
@@ -123,6 +152,7 @@ class RunningSweep {
 
     const scheduler = new Scheduler(jobs ?? 1, signal);
     const queue = [...tasks];
+    this.#efforts = new Map(tasks.map((task) => [task, { ms: 0, hasEnded: false }]));
     const hasRoom = watchRoom(dir);
     const takeTask = (): SweepTask | undefined =>
       this.#waiting.size === 0 || hasRoom(this.#lateMs.size) ? queue.shift() : undefined;
@@ -143,12 +173,16 @@ class RunningSweep {
           this.#waiting.delete(task);
           this.#report();
         };
-        return this.#runTask(task, mayOverlap && measures ? giveWay : undefined);
+        return this.#runTask(task, scheduler, mayOverlap && measures ? giveWay : undefined);
       })
       .finally(() => stopFollowing?.());
   }
 
-  async #runTask(task: SweepTask, giveWay: RunRequest["giveWay"]): Promise<void> {
+  async #runTask(
+    task: SweepTask,
+    scheduler: Scheduler,
+    giveWay: RunRequest["giveWay"],
+  ): Promise<void> {
     const { signal, withReports, observer, onEnd } = this.#options;
     const began = performance.now();
     const learned: Learned = {};
@@ -174,6 +208,7 @@ class RunningSweep {
     this.#lateMs.delete(task);
     this.#waiting.delete(task);
     this.#ended++;
+    this.#efforts.get(task)!.hasEnded = true;
     this.#report();
 
     // A run that was cut short has a result if it has found a violation. Its figures lack the
@@ -192,11 +227,16 @@ class RunningSweep {
       error: ended.error ?? ended.brokeOff,
     };
     this.#append(done);
-    onEnd(done);
+    onEnd(done, estimateTimeLeft([...this.#efforts.values()], scheduler.places));
   }
 
   #report(): void {
+    const atMs = performance.now();
+    for (const task of this.#reported.running)
+      this.#efforts.get(task)!.ms += atMs - this.#reported.atMs;
+
     const running = [...this.#lateMs.keys()].filter((task) => !this.#waiting.has(task));
+    this.#reported = { running, atMs };
     this.#options.onRunning?.({ running, waiting: [...this.#waiting], ended: this.#ended });
   }
 
