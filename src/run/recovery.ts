@@ -14,6 +14,7 @@ import {
   describeFailure,
   listDueServices,
 } from "../../checker/run/services.js";
+import { homeOfThread } from "../core/client.js";
 import { countMissing, type WaitState } from "../core/log.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
 import {
@@ -158,13 +159,26 @@ async function awaitClientsServed(
   services: readonly Service[],
   clientsEnded: AbortSignal,
 ): Promise<boolean> {
+  const { tracker, time } = run;
+  let askedMs = time.nowMs();
+  const look = (): boolean => {
+    const unserved = services.filter((service) => !tracker.sinceReverted.serves(service));
+    if (clientsEnded.aborted || unserved.length === 0) return true;
+
+    // Once the rate has fallen, a node whose clients mostly write at the leader may get no request
+    // for a long time. Until a write succeeds, the database may be overloaded, and is left alone.
+    if (time.nowMs() - askedMs >= BACK_OFF_MS && !unserved.includes(ANY_WRITE)) {
+      askedMs = time.nowMs();
+      for (const service of unserved) requestRead(run, service);
+    }
+    return false;
+  };
+
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the clients to be served again",
     describe: () => countMissing(services.length, listUnserved(run, services)),
     patienceMs: () => chooseRecoveryPatience(run, listLost(run, services).length > 0),
-    look: () =>
-      clientsEnded.aborted ||
-      services.every((service) => run.tracker.sinceReverted.serves(service)),
+    look,
   });
   if (isDone) return true;
 
@@ -172,6 +186,15 @@ async function awaitClientsServed(
   const isMisrouted = lacksWrites && (await hasOtherWriter(run));
   if (!isMisrouted) recordLost(run, listLost(run, services), waitedMs);
   return false;
+}
+
+/** Has a client of the node read now, if one is free and the workload has reads. */
+function requestRead({ pacer, threads, clients, tracker }: Run, { node }: Service): void {
+  if (!tracker.inTrials.kinds.includes("read")) return;
+
+  const all = [...Array(threads.count).keys()];
+  const own = all.filter((client) => homeOfThread(clients.homes, client) === node);
+  void pacer.request("read", own);
 }
 
 /** Each kind of operation of the run, at each node that served it before the first fault. */

@@ -224,3 +224,18 @@ test.each([
 
   expect(start?.value).toMatchObject({ kind: "load", load: { threads: hasSessions ? 3 : 24 } });
 });
+
+test("after a slow recovery, each node is asked at once, although its clients rarely read", async () => {
+  const backMs = 12_000;
+  // Only n1 answers writes, so only a read shows that another node serves.
+  const serve: Serve = async (op, node, send, time) => {
+    const isAway = time.nowMs() > 2000 && time.nowMs() < backMs;
+    const answering = op.f === "read" ? node : "n1";
+    return isAway ? refuse(op, answering) : { ...(await send()), node: answering };
+  };
+  const options = { trials: "n3 isolated", set: "workload.mix=read:1,write:20" };
+  const { history } = await runStore(serve, options);
+
+  const recoveredMs = history.run!.find(({ f }) => f === "final")!.time / 1e6;
+  expect(Math.abs(recoveredMs - backMs)).toBeLessThan(2000);
+});
