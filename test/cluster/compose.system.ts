@@ -52,7 +52,7 @@ test.runIf(HAS_NAMESPACES)(
     const { exitCode, stdout, stderr } = await runIn(dir, KILL);
     expect(exitCode, stdout + stderr).toBe(0);
     expect(linesWith(stderr, "node:20-slim")).toMatchInlineSnapshot(
-      `"store, init, gateway: the programs of this machine stand in for node:20-slim"`,
+      `"store, init, gateway: kvtest runs the programs that are installed on this machine instead of the image node:20-slim"`,
     );
     expect(stderr).toContain("tests: left out");
     expect(readOwn()).toEqual(before);

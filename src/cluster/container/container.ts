@@ -88,14 +88,6 @@ export async function prepareContainers<Definition extends ClusterDefinition>(
   return { definition: { ...definition, nodes }, notes };
 }
 
-/** How much of the reason why an image is not used fits into a note. */
-const REASON_LENGTH_MAX = 120;
-
-function shortenReason(text: string): string {
-  if (text.length <= REASON_LENGTH_MAX) return text;
-  return `${text.slice(0, REASON_LENGTH_MAX).replace(/\s\S*$/, "")} ...`;
-}
-
 /** Prefers the image, then the fallback Dockerfile, then the programs of this machine. */
 async function findPrograms(
   { image: name = "", build, fallback, programs }: Container,
@@ -110,7 +102,7 @@ async function findPrograms(
     } catch (error) {
       const hasNoAlternative = programs === "image" && fallback === undefined;
       if (hasNoAlternative || !(error instanceof ProgramError)) throw error;
-      why = ` (${shortenReason(error.message)})`;
+      why = ` (${error.message})`;
     }
   }
 
@@ -124,7 +116,8 @@ async function findPrograms(
     return { ...built, notes: [note, ...built.notes] };
   }
 
-  const note = (base: string): string => `the programs of this machine stand in for ${base}${why}`;
+  const note = (base: string): string =>
+    `kvtest runs the programs that are installed on this machine instead of the image ${base}${why}`;
   if (build === undefined) {
     return { config: guessConfig(name), image: null, layers: [], notes: [note(name)] };
   }
