@@ -155,8 +155,9 @@ export const buildImage = (build: Build, say: (text: string) => void): Promise<C
     ]);
 
     const problems: string[] = [];
-    for (const engine of requireEngines(file)) {
-      say(`building ${file} with ${engine}`);
+    const engines = requireEngines(file);
+    say(`trying to build ${file} with ${engines.join(" or ")}`);
+    for (const engine of engines) {
       const words = [
         "build",
         "--force-rm",
