@@ -110,7 +110,11 @@ export function expandDefinition(
     ...new Set([...Object.keys({ ...declared, ...variables }), ...inEnv, ...imageVariables]),
   ];
   const expected =
-    known.length === 0 ? "this database has no settings" : `expected one of ${known.join(", ")}`;
+    known.length === 0 ? "the definition has no settings" : `expected one of ${known.join(", ")}`;
+  const orVariable =
+    definition.attach === undefined
+      ? "; a name in capitals sets an environment variable of the nodes"
+      : "";
   const undeclared = unused.flatMap(([name]) => (known.includes(name) ? [] : name));
   const problems = undeclared
     .filter((name) => definition.attach !== undefined || !/^[A-Z][A-Z\d_]*$/.test(name))
@@ -118,7 +122,7 @@ export function expandDefinition(
       invalidValue(
         "--set",
         `${name}=${settings[name]}`,
-        `${expected}; a definition declares others in "settings", and nodes that kvtest starts take any variable in capitals`,
+        `${expected}; to add one, list it under "settings" and write {${name}} where its value belongs${orVariable}`,
       ),
     );
   if (problems.length > 0) return { ok: false, problems };
