@@ -215,12 +215,15 @@ function joinCells(cells: readonly Cell[]): Cell {
 }
 
 /** Names the node that a trial hit, as in `n2` or `leader n2`. */
-function describeCast({ cast }: RecordedTrial): readonly string[] {
+function describeCast({ name, cast }: RecordedTrial): readonly string[] {
   if (cast === undefined) return [];
 
   const { node, role, isConfirmed } = cast;
   if (!isConfirmed) return ["no leader was found"];
-  return [role === undefined ? node : `${role} ${node}`];
+  if (role !== undefined && role !== node) return [`${role} ${node}`];
+
+  // A node may be named after its role, and "leader down (leader)" would say nothing more.
+  return name.split(" ").includes(node) ? [] : [node];
 }
 
 function nameColumn(checker: CheckerName, { verdict: { verdicts } }: Evidence): string {
@@ -296,7 +299,9 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
     notes.push("? the checks do not decide it for this trial");
   }
   if (showsAvailable && rows.some(({ available }) => /after|stop/.test(available))) {
-    notes.push('available: a time is the longest outage, and "stop" means until the fault ended');
+    notes.push(
+      'available: "after" gives the longest outage; "stop" is one that lasted until the fault ended',
+    );
   }
   if (rows.some(({ name }) => name === WALK)) {
     notes.push("walk: many outages in a row, with few requests");

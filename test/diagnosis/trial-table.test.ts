@@ -55,3 +55,7 @@ test("a row names each node that had the role, and says so if none was found", (
     `"leader down (n2, n3, no leader was found)"`,
   );
 });
+
+test("a row does not repeat a node that is named after its role", () => {
+  expect(tabulate([{ node: "leader", isConfirmed: true }], [])?.trial).toBe("leader down");
+});
