@@ -32,8 +32,8 @@ export const nameFaultByTime = (kind: string, ms: number): string =>
 
 /**
  * The name of each fault that began, by its id. A fault is named after its trial if it is the only
- * fault of its kind in a script, as in `the partition "leader isolated"`. Otherwise it is named by
- * its time.
+ * fault of its kind in a script, as in `the partition in the trial "leader isolated"`. Otherwise it
+ * is named by its time.
  */
 export const nameFaults = memoize((history: History): ReadonlyMap<string, string> => {
   const trials = listTrials(history);
@@ -62,7 +62,7 @@ export const nameFaults = memoize((history: History): ReadonlyMap<string, string
     for (const [kind, ofKind] of byKind) {
       // A randomly drawn trial is named after its kind of fault, which would add nothing.
       const isNamedByTrial = ofKind.length === 1 && name !== "" && name !== ofKind[0]!.f;
-      if (isNamedByTrial) names.set(ofKind[0]!.fault, `${nameKind(kind)} "${name}"`);
+      if (isNamedByTrial) names.set(ofKind[0]!.fault, `${nameKind(kind)} in the trial "${name}"`);
     }
   }
   return names;

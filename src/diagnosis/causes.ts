@@ -58,7 +58,7 @@ export function describeCauses(scene: Scene, recording: Recording): Sentence {
   return ["Faults in that time: ", ...listed, "."];
 }
 
-/** Such as `the partition "leader isolated" (n1 cut off)`. */
+/** Such as `the partition in the trial "leader isolated" (n1 cut off)`. */
 function describeCause(fault: RecordedFault): Sentence {
   const { nodes = readTargets(fault.done), how = "hit" } = fault.away ?? {};
   const { clients = null } = fieldsOf(fault.done);

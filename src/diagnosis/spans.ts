@@ -10,7 +10,7 @@ import { listOutages, type Outage } from "../../checker/run/outages.js";
 export interface RecordedFault {
   readonly id: string;
   readonly kind: string;
-  /** Such as `the partition "leader isolated"`. */
+  /** Such as `the partition in the trial "leader isolated"`. */
   readonly name: string;
   readonly begin: FaultEvent;
   /** The event that ended the fault, or null if it never ended. */

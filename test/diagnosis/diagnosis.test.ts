@@ -199,7 +199,7 @@ test("a race is said to come before any fault only if it did, since a fault may 
     read("n2", "y", 1),
   ).found;
   expect(alone!.example).toMatchInlineSnapshot(
-    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the partition "n2 isolated" (n2 cut off)."`,
+    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the partition in the trial "n2 isolated" (n2 cut off)."`,
   );
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
@@ -222,10 +222,10 @@ test("a proof that spans several trials blames none of them, and names their fau
   const overlap = [trial("n1 down"), hit("kill", "f1", "n1"), acquire!(1), acquire!(2)];
   const later = [trial("n1 paused"), hit("pause", "f2", "n1")];
   expect(tell(...overlap, release!(1), ...later)).toMatchInlineSnapshot(
-    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. This was after the end of the kill "n1 down". It was seen at 8.0 ms in the trial "n1 down"."`,
+    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. This was after the end of the kill in the trial "n1 down". It was seen at 8.0 ms in the trial "n1 down"."`,
   );
   expect(tell(...overlap, ...later, release!(1))).toMatchInlineSnapshot(
-    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. Faults in that time: the pause "n1 paused". "`,
+    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. Faults in that time: the pause in the trial "n1 paused". "`,
   );
 });
 
@@ -258,7 +258,7 @@ test("a transaction that misses a write from many faults ago names the faults of
   );
   expect(found).toHaveLength(1);
   expect(found[0]!.example).toMatchInlineSnapshot(
-    `"Client 0 read key x without 1, which it had written itself in an earlier transaction. Faults in that time: the kill "n1 down" 3 times, the pause "n1 paused"."`,
+    `"Client 0 read key x without 1, which it had written itself in an earlier transaction. Faults in that time: the kill in the trial "n1 down" 3 times, the pause in the trial "n1 paused"."`,
   );
 });
 

@@ -26,10 +26,10 @@ test("a fault has the name of its trial, unless another fault of its kind would 
   expect(
     listNames(["trial leader isolated", "partition", "trial outages", "kill", "kill", "clock"]),
   ).toEqual([
-    'the partition "leader isolated"',
+    'the partition in the trial "leader isolated"',
     "the kill at 3.000 s",
     "the kill at 4.000 s",
-    'the clock fault "outages"',
+    'the clock fault in the trial "outages"',
   ]);
 });
 
