@@ -225,7 +225,7 @@ const compareStates = (
     : `within ${time} of the last fault and write; there is no dump request`;
   const differed =
     settled && differing.length > 0
-      ? `the nodes still differed in ${formatCount(differing.length, "key")} after ${formatDuration(waitedMs)}`
+      ? `the nodes still differed in ${formatCount(differing.length, "key")} after ${formatDuration(wait?.waitedMs ?? waitedMs)}`
       : undefined;
   const detail = status === "valid" ? agreed : differed;
   return {

@@ -172,3 +172,9 @@ test("the replicas of Maelstrom's nodes are not compared", () => {
     "unknown",
   );
 });
+
+test("the scorecard and the explanation give the same time for the wait", () => {
+  const { row, because } = check(FINAL, compare([NEW, OLD], { ...STALLED, waitedMs: 18_800 }));
+  expect(row?.detail).toMatch(/after 18\.8\ss/);
+  expect(because).toMatch(/within 18\.8\ss/);
+});
