@@ -83,6 +83,10 @@ export const describeAvailability = (details: PerformanceDetails): string =>
 
 /** Like `describeAvailability`, with only the longest outages, so that it fits into a line. */
 export function summarizeAvailability(details: PerformanceDetails): string {
+  if ([details.write, details.read].every((figures) => figures && hidesOutage([figures]))) {
+    return `The longest outage is unknown, because ${STALLED}.${describeSlowest(details)}`;
+  }
+
   const outages = (["write", "read"] as const).flatMap((kind) => {
     const figures = details[kind];
     if (figures && hidesOutage([figures])) return `${kind}s ? (${STALLED})`;

@@ -46,7 +46,10 @@ export function* auditAvailability(
     if (figures.isPartial) yield state("availability: some keys", partial.length > 0, { kind });
 
     const saidMs = figures.longestOutageMs;
-    if (saidMs !== null && !availability.includes(`${kind}s ?`)) {
+    const isUnknown = [`${kind}s ?`, "outage is unknown"].some((words) =>
+      availability.includes(words),
+    );
+    if (saidMs !== null && !isUnknown) {
       const { leastMs, mostMs } = boundOutage(truth, truth.trials, requests);
       const isLowerBound = new RegExp(`${kind}s( of some keys)? at least`).test(availability);
       const isTrue = (isLowerBound || leastMs <= saidMs) && saidMs <= mostMs;

@@ -5,6 +5,7 @@ import { quantile, sortNumbers } from "../../../checker/quantile.js";
 import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
 import {
   describeAvailability,
+  summarizeAvailability,
   describeLateness,
   describeUnsent,
   formatLatency,
@@ -398,4 +399,12 @@ test("an error named __proto__ is counted like any other, and the number of name
   expect(Object.keys(errors)).toHaveLength(101);
   expect(Object.keys(errors)).toContain("__proto__");
   expect(errors["(other)"]).toBe(400);
+});
+
+test("a stall that hides the outages of both reads and writes is named once", () => {
+  const details = measurePerformance(history(steady(0, 1000)));
+  const stalled = { ...details.write!, stall: { availability: 0.1, longestOutageMs: 900 } };
+  expect(summarizeAvailability({ ...details, read: stalled, write: stalled })).toBe(
+    "The longest outage is unknown, because kvtest itself was stalled.",
+  );
 });
