@@ -156,7 +156,9 @@ function scoreStaleReads({ found, reads, compares, readBacks }: Tally): Row {
   const ageMs = found[0]?.stale.staleForMs;
   const age = ageMs ? `, up to ${formatDuration(ageMs)} out of date` : "";
   detail =
-    readBacks > 0 ? `in all${age}; under load, ${formatNumber(among)} ${detail}` : detail + age;
+    readBacks > 0
+      ? `under load ${formatNumber(among)} ${detail}, and ${formatNumber(readBacks)} afterwards${age}`
+      : detail + age;
   return { detail, count: found.length, among, total: reads };
 }
 
