@@ -43,7 +43,7 @@ import {
   SOURCE_VARIABLE,
   chooseRunDefaults,
 } from "../setup/init/files.js";
-import { learnReplies } from "../setup/init/learn.js";
+import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
 import { findNpmSource, SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
 import { EXIT, UsageError } from "./exit.js";
@@ -306,7 +306,16 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const { learned, survey, facts, open } = await tryDraft().catch((error: unknown) => {
     // The flags cannot say everything, and the message names fields of the file.
     if (error instanceof UsageError) {
-      error.message += `\n\nNo file was written. Change the flags, or save this as ${SUITE}, correct it and run npx kvtest doctor.\nA configuration file for each node goes into start.files.\n\n${formatOwnSuite({ ...draft, ...tried }, { nodes: countNodes(), slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
+      const correct = `save this as ${SUITE}, correct it and run npx kvtest doctor.`;
+      const advice =
+        error instanceof UnacknowledgedWrites
+          ? `The logs of the nodes may say why the writes fail.\nIf the cause is in how the nodes are started, ${correct}`
+          : `Change the flags, or ${correct}`;
+      const files =
+        draft.compose === undefined
+          ? "\nA configuration file for each node goes into start.files."
+          : "";
+      error.message += `\n\nNo file was written. ${advice}${files}\n\n${formatOwnSuite({ ...draft, ...tried }, { nodes: countNodes(), slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
     }
     throw error;
   });

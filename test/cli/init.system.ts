@@ -309,3 +309,22 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null).co
     check((readDefinition(dir) as { failover?: string }).failover).toBe(failover);
   },
 );
+
+test("if the store keeps each write and answers 500, init points to its logs", async () => {
+  const dir = freshDir();
+  const store = `
+    const data = new Map();
+    require("node:http").createServer(async (request, reply) => {
+      const { method, url } = request;
+      if (method === "GET") return reply.writeHead(data.has(url) ? 200 : 404).end(data.get(url));
+      data.set(url, Buffer.concat(await request.toArray()));
+      reply.writeHead(500).end("no quorum");
+    }).listen(process.argv[3], process.argv[2]);`;
+  writeFileSync(join(dir, "store.cjs"), store);
+
+  const start = ["--nodes", "1", "--start", "node store.cjs {host} {port}"];
+  const requests = ["--write", "curl -X PUT localhost/foo -d bar", "--read", "curl localhost/foo"];
+  const { exitCode, stderr } = await kvtest(["init", ...start, ...requests], dir);
+  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("may say why the writes fail")]);
+  expect(stderr).not.toContain("Change the flags");
+});

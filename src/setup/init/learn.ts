@@ -33,6 +33,9 @@ interface Lesson {
   readonly open: Mistake | null;
 }
 
+/** No write has succeeded, although the smoke test has found no mistake in the requests. */
+export class UnacknowledgedWrites extends UsageError {}
+
 /** No definition needs more corrections than this. More would mean that they undo each other. */
 const CORRECTIONS_MAX = 16;
 
@@ -40,7 +43,7 @@ const CORRECTIONS_MAX = 16;
  * Applies the corrections of the smoke test until it passes. The nodes that `first` names are the
  * user's choice.
  * @throws DefinitionError for a mistake without a correction, unless a value was written and read;
- * UsageError if no write succeeds
+ * UnacknowledgedWrites if no write succeeds
  */
 export async function learnReplies(
   smokeTest: TriedCluster["smokeTest"],
@@ -88,7 +91,7 @@ export async function learnReplies(
 
     const lines = warnings.map(({ warning }) => warning);
     if (survey.writers.length === 0) {
-      throw new UsageError(`${definition.name} acknowledges no write:`, lines);
+      throw new UnacknowledgedWrites(`${definition.name} acknowledges no write:`, lines);
     }
 
     // The smoke test passes. A node that fails or lags may only have been joining the others.
