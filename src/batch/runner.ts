@@ -70,6 +70,8 @@ interface RunnerOptions {
   readonly output?: "inherit" | "ignore";
   /** Receives the progress of the runs of `evaluate`. */
   readonly observer?: Partial<RunObserver>;
+  /** Gets each note about the programs and settings once, if the command has not printed them. */
+  readonly onNote?: (text: string) => void;
 }
 
 /** Calls `work` with a new runner. No worker process is left when the promise settles. */
@@ -118,6 +120,7 @@ export class Runner {
   /** The seats without a job, each with the cluster that it keeps (see `identifyCluster`). */
   readonly #idle = new Map<Seat, string>();
   readonly #shared = new Set<SharedWorker>();
+  readonly #notes = new Set<string>();
   #seats = 0;
 
   /** The failover that runs have measured for each database (see `identifyDatabase`). */
@@ -333,9 +336,11 @@ export class Runner {
   }
 
   async #start(test: PlannedTest): Promise<TestWorker> {
-    const { label, output = "ignore" } = this.#options;
-    // Notes are dropped here, because each command has printed them before its first run.
-    const programs = await requireResources(test, () => undefined);
+    const { label, output = "ignore", onNote } = this.#options;
+    const programs = await requireResources(test, (note) => {
+      if (!this.#notes.has(note)) onNote?.(note);
+      this.#notes.add(note);
+    });
     const worker = new TestWorker({
       privateNetwork: (await isPrivate(test)) ? (programs?.env ?? {}) : null,
       output,

@@ -206,7 +206,8 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     mayRepeat: prepared.mayRepeat,
     databases: prepared.databases,
   };
-  const report = await withRunner({ label: dir, signal: shutdown.signal }, (runner) =>
+  const onNote = (note: string): void => log(escapeInvisible(note));
+  const report = await withRunner({ label: dir, signal: shutdown.signal, onNote }, (runner) =>
     runAll(plan, prepared.tests, { ...control, runner }),
   ).finally(() => shutdown.release());
 

@@ -116,3 +116,9 @@ test("a run whose worker dies after a violation keeps that violation, and is sti
   expect([report.finished, report.settings[0]!.properties[0]!.state]).toEqual([0, "violated"]);
   expect(remainingTasks(report.plan, readFinished(report.dir, runFigures))).toHaveLength(1);
 });
+
+test("a sweep says once that the nodes may not read the variable that it varies", async () => {
+  const words = "sweep --nemesis none --set QUORUN=1,2 --time-limit 1";
+  const { stderr } = await kvtest(words.split(" "), createQuirkyProject(""));
+  expect(stderr.match(/QUORUN is not in the definition/g), stderr).toHaveLength(1);
+});
