@@ -553,6 +553,9 @@ async function planSweep(
   if (Object.keys(usual).length > 0) {
     log(`no setting has several values, so adding ${formatArguments(usual)}`);
   }
+  if (axes.length === 0) {
+    log("there is only one setting; to compare several, add a range such as --set NAME=1..3");
+  }
   if ("nemesis" in faults) {
     log(`no fault is named, so adding --nemesis ${faults["nemesis"].replaceAll(",", "+")}`);
   }

@@ -204,3 +204,8 @@ test("all invalid settings are reported before anything runs", async () => {
   ]);
   expect(existsSync(join(dir, "runs"))).toBe(false);
 });
+
+test("a sweep with a single setting says how to compare several", async () => {
+  const { stderr } = await kvtestHere("sweep --list --mode quorum --write-quorum 2".split(" "));
+  expect(stderr).toContain("only one setting");
+});
