@@ -528,3 +528,9 @@ test("the table says whose times were measured on a busy machine, which walks do
   ]);
   expect(tabulateSweep(summary).marks.map(([words]) => words)).toEqual(["times of R=2 W=2"]);
 });
+
+test("the example of a violation is the shortest run that has it", () => {
+  const row = { setting: quorums(1, 1), ms: 1, stale: 9 };
+  const short = { ...row, refutes: 0, run: { read: { ...kindOf(1)!, ok: 20 } } };
+  expect(sweep(QUORUM, [row, short]).settings[0]!.properties[0]!.example?.dir).toBe("run-1");
+});

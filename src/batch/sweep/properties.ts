@@ -82,13 +82,19 @@ function listExpected(plan: SweepPlan, rows: readonly Score[]): readonly string[
 const violates = ({ scorecard }: MeasuredRun, name: string): boolean =>
   scorecard.some((row) => row.name === name && row.status === "invalid");
 
+const countOperations = ({ read, write }: MeasuredRun): number =>
+  (read?.ok ?? 0) + (write?.ok ?? 0);
+
 function judgeProperty(name: string, { runs }: SettingRuns, guarantee: string | null): Property {
   const score = joinScores(
     name,
     runs.filter((run) => !run.isPartial || violates(run, name)).map(({ scorecard }) => scorecard),
   );
 
-  const violating = runs.filter((run) => violates(run, name));
+  // The report of the shortest run is the easiest to read, and the quickest to write.
+  const violating = runs
+    .filter((run) => violates(run, name))
+    .sort((a, b) => countOperations(a) - countOperations(b));
   const run = violating.find(({ dir }) => dir !== null) ?? violating[0];
   if (run !== undefined) {
     const example = { setting: run.setting, repeat: run.repeat, dir: run.dir };
