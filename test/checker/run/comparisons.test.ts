@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
 import { judgeHistory } from "../../../checker/judge.js";
 import { checkConvergence } from "../../../checker/run/convergence.js";
+import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { call, type Line, note, toHistory } from "./complete-run.js";
 
 const withKey = (key: string | null, lines: readonly Line[]) =>
@@ -177,4 +178,10 @@ test("the scorecard and the explanation give the same time for the wait", () => 
   const { row, because } = check(FINAL, compare([NEW, OLD], { ...STALLED, waitedMs: 18_800 }));
   expect(row?.detail).toMatch(/after 18\.8\ss/);
   expect(because).toMatch(/within 18\.8\ss/);
+});
+
+test("the scorecard tells stale reads under load from those of the final reads", () => {
+  const stale = call("n2", "read", 1);
+  const { row } = checkStaleness(toHistory(WRITES, stale, FINAL, stale, stale));
+  expect(row?.detail).toMatch(/^under load 1 of .*, and 2 afterwards, up to /);
 });
