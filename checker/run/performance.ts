@@ -408,9 +408,9 @@ class Selection {
     const ofKeys = waits.map((wait) => wait.hasStopped);
     const haveSomeStopped = ofKeys.includes(true);
     const hasStopped = haveAllStopped || haveSomeStopped;
-    const isUndecided = !hasStopped && (stops(seen) || stops(possible) || ofKeys.includes(null));
 
-    // At a low rate, no outage may show although nothing was served while the nodes were away.
+    // At a low rate, or in a slow database, no outage may show although nothing was served while the
+    // nodes were away.
     const { startMs, endMs } = this.#samples;
     const { type } = columnsOf(this.#history);
     const away = intersectRanges(mergeRanges(listOutages(this.#history)), [trial]);
@@ -421,11 +421,16 @@ class Selection {
     const hasServedProbes =
       this.#kind === "write" &&
       absences.some((one) => one.keys.served.length > 0 && !hasFailedOver(one));
-    const isMeasured =
+    const wasServed =
       away.length === 0 ||
       hasServedProbes ||
-      possible.length + outages.length > 0 ||
+      (outages.length > 0 && absences.some(hasFailedOver)) ||
       rows.some(isServedMeanwhile);
+
+    const mayHaveStopped =
+      stops(seen) || stops(possible) || ofKeys.includes(null) || (!wasServed && possible !== seen);
+    const isUndecided = !hasStopped && mayHaveStopped;
+    const isMeasured = wasServed || hasStopped || isUndecided;
     const service = this.#measureService(isMeasured ? rows.filter(counts) : [], outages, periods);
     return {
       name: trial.name,
