@@ -166,6 +166,6 @@ export function abbreviateUntested(
   const lines =
     others.length < 2
       ? [first, ...others].map(explain)
-      : [explain(first), abbreviateList(rest, columns)];
+      : [explain(first), `also ${abbreviateList(rest, columns - "also ".length)}`];
   return lines.map((line) => truncate(line, columns));
 }

@@ -172,7 +172,7 @@ test("a long list of what was not tested takes two lines, and begins with what c
   }));
   expect(abbreviateUntested([...edgeCases, trials], 22)).toEqual([
     "a and 4 more (no time)",
-    "s1, s2, s3 and 4 more",
+    "also s1, s2 and 5 more",
   ]);
 });
 
