@@ -4,10 +4,11 @@
  */
 
 import { type Command, Help, type Option } from "commander";
-import { formatList, toKebabCase } from "../../checker/base/text.js";
+import { toKebabCase } from "../../checker/base/text.js";
 import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
 import type { LoadedTest } from "../core/resolved-test.js";
+import { describeUnusedFields } from "../config/load.js";
 
 /** Parses a flag that may be given several times, by collecting its values in an array. */
 export const collectValues = (
@@ -129,12 +130,10 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
 }
 
 /** Says which fields of a suite have no effect on a command that tests its database. */
-export function warnOfUnusedFields({ origin, unusedFields = [] }: LoadedTest): void {
+export function warnOfUnusedFields(loaded: LoadedTest): void {
+  const warning = describeUnusedFields(loaded);
   // Outside of the container, this has been printed already.
-  if (unusedFields.length === 0 || OUTSIDE !== null) return;
-  warn(
-    `this command ignores ${formatList(unusedFields)} in ${String(origin?.database)} (kvtest ci does not)`,
-  );
+  if (warning !== null && OUTSIDE === null) warn(warning);
 }
 
 /**

@@ -4,7 +4,7 @@ import { existsSync } from "node:fs";
 import { resolve, extname, dirname } from "node:path";
 import { omit } from "es-toolkit";
 import * as z from "zod";
-import { invalidValue } from "../../checker/base/text.js";
+import { invalidValue, formatList } from "../../checker/base/text.js";
 import type { DefinitionSource } from "../database/configure.js";
 import { parseDefinition } from "../database/definition-schema.js";
 import { createDatabase } from "../database/create-database.js";
@@ -248,6 +248,12 @@ async function loadFile(
       unusedFields: suite?.tests === undefined ? unusedFields : [...unusedFields, "tests"],
     },
   };
+}
+
+/** Says which fields of a suite have no effect on a test of its database, or null if all have. */
+export function describeUnusedFields({ origin, unusedFields = [] }: LoadedTest): string | null {
+  if (unusedFields.length === 0) return null;
+  return `this command ignores ${formatList(unusedFields)} in ${String(origin?.database)} (kvtest ci does not)`;
 }
 
 /** Runs, sweeps and campaigns choose their own faults, seeds and machines. */

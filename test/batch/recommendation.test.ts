@@ -4,7 +4,7 @@ import { requirePlan } from "../../src/config/resolve-test.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
 import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
-import { chooseWalks } from "../../src/batch/sweep/run-sweep.js";
+import { chooseWalks } from "../../src/batch/sweep/run-tasks.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";

@@ -1,286 +1,183 @@
-/**
- * Executes the remaining runs of a sweep.
- *
- * The runs that measure come first. Real ones take turns, so that no neighbour's load is in their
- * latencies, but one that waits for its replicas gives way to the next. The runs that only look for
- * violations follow side by side, first those of the settings that may still be recommended.
- */
+/** Runs a sweep to its end and writes its page, for `kvtest sweep` and for the library. */
 
-import { basename, join } from "node:path";
-import { setTimeout } from "node:timers/promises";
-import { formatList } from "../../../checker/base/text.js";
-import { READS_AGREE } from "../../../checker/run/convergence.js";
-import type { Learned, RunObserver } from "../../core/observer.js";
-import { UsageError } from "../../core/usage-error.js";
+import { join } from "node:path";
+import { formatCount } from "../../../checker/base/text.js";
+import { type Runner, withRunner } from "../runner.js";
+import { countCores } from "../scheduler.js";
 import type { EvaluationResult } from "../evaluations.js";
-import { followMachine, watchRoom } from "../machine.js";
-import { runFigures } from "./figures.js";
-import { missesGoal } from "./properties.js";
-import { type Databases, planSetting } from "./settings.js";
-import type { SettingSummary, SweepSummary } from "./summary.js";
+import { type MeasuredRun, runFigures } from "./figures.js";
+import { recommendSetting, type SweepReport } from "./recommendation.js";
+import { runTasks, type RunTasksOptions } from "./run-tasks.js";
+import type { Databases } from "./settings.js";
+import { type FailedRun, summarizeSweep } from "./summary.js";
+import { listSweepCharts } from "./sweep-charts.js";
+import { renderSweep } from "./sweep-page.js";
 import {
+  createSweep,
   type FinishedTask,
+  readFinished,
   SWEEP_FILES,
   type SweepPlan,
-  type SweepTask,
-  findTaskSeed,
-  formatTaskCommand,
+  remainingTasks,
+  writePlan,
   isMeasuring,
-  joinOptions,
-  readFinished,
 } from "./sweep-plan.js";
-import { openResults } from "../results-file.js";
-import { limitJobs, type Runner, type RunRequest } from "../runner.js";
-import { Scheduler } from "../scheduler.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import { escapeInvisible } from "../../diagnosis/format.js";
+import { renderSvgFile } from "../../report/chart/svg-chart.js";
+import { writeFileAtomically, writeJson } from "../../directory/create-run.js";
+import { updateIndex, updateIndexAbove } from "../../directory/update-index.js";
+import { requireLinux } from "../../harness/requirements.js";
+import { JOBS_MAX, type PreparedSweep, type PlannedSetting } from "./plan-sweep.js";
 
-export interface RunSweepOptions {
-  readonly runner: Runner;
-  readonly dir: string;
+/** Without `--runs`, a simulated setting runs at most this often for the sake of its median. */
+const REPEAT_MAX = 5;
+/**
+ * Simulated runs have no folder. At most this many runs with a violation are repeated to get a
+ * report.
+ */
+const REPORTS_MAX = 20;
+
+/** A series of runs that is about to begin. */
+export interface Round {
   readonly plan: SweepPlan;
-  readonly databases: Databases;
-  readonly tasks: readonly SweepTask[];
-  /** Summarizes the runs so far, which decide the walks. Default: all tasks run, in their order. */
-  readonly summarize?: () => SweepSummary;
-  readonly log?: (line: string) => void;
-  /** Whether simulated runs get a folder with a report too. Default: false. */
-  readonly withReports?: boolean;
-  /** Number of runs in parallel, or null for as many as disturb no measurement. */
-  readonly jobs: number | null;
-  /** If aborted, runs in progress are stopped and not recorded. */
-  readonly signal: AbortSignal;
-  /** Receives the progress of the runs that have not given way. */
-  readonly observer?: Partial<RunObserver>;
-  /** Called whenever the runs in progress change. */
-  readonly onRunning?: (progress: SweepProgress) => void;
-  /**
-   * `leftMs` estimates the time until the other runs of the same kind have ended: those that measure,
-   * or the walks. One kind says nothing about the time of the other.
-   */
-  readonly onEnd: (done: FinishedTask<EvaluationResult<"figures">>, leftMs: number | null) => void;
-}
-
-interface SweepProgress {
-  readonly running: readonly SweepTask[];
-  /** The runs that have given way while they wait for their replicas. */
-  readonly waiting: readonly SweepTask[];
-  readonly ended: number;
-}
-
-/** Resolves when all runs have finished or the signal was aborted. */
-export async function runSweep(options: RunSweepOptions): Promise<void> {
-  const { plan, tasks, summarize, signal, log } = options;
-  const sweep = new RunningSweep(options);
-  await sweep.run(tasks.filter(({ setting }) => isMeasuring(plan, setting)));
-  if (signal.aborted) return;
-
-  const planned = tasks.filter(({ setting }) => !isMeasuring(plan, setting));
-  if (summarize === undefined) return sweep.run(planned);
-
-  const { settings } = summarize();
-  const chosen = chooseWalks(planned, settings);
-  const leftOut = settings.filter(({ walks }) => walks === "left out").map(({ name }) => name);
-  if (chosen.length > 0)
-    log?.('walks, which are many outages in a row, now try to refute each "yes"');
-  if (leftOut.length > 0) log?.(`no "yes" is left to refute with ${formatList(leftOut)}`);
-  await sweep.run(chosen);
-}
-
-/** Keeps the walks that are due. Those of the settings that may be recommended come first. */
-export function chooseWalks(
-  tasks: readonly SweepTask[],
-  settings: readonly SettingSummary[],
-): readonly SweepTask[] {
-  const findRow = ({ setting }: SweepTask): SettingSummary =>
-    settings.find(({ indexes }) => indexes.includes(setting))!;
-  const rank = (task: SweepTask): number => {
-    const { properties, invalid } = findRow(task);
-    return missesGoal(properties) ? 2 : Number(invalid !== null);
+  readonly dir: string;
+  readonly count: number;
+  /** Absent if the runs only write reports. */
+  readonly rows?: {
+    /** The runs that had ended before. */
+    readonly earlier: readonly FinishedFigures[];
+    readonly summarize: (finished: readonly FinishedFigures[]) => SweepReport;
   };
-  return tasks.filter((task) => findRow(task).walks === "due").sort((a, b) => rank(a) - rank(b));
 }
 
-/** For how long a run has had a place, which it lacks while it gives way. */
-interface Effort {
-  ms: number;
-  hasEnded: boolean;
+export type FinishedFigures = FinishedTask<EvaluationResult<"figures">>;
+
+interface SweepControls {
+  /** The directory that gets the folder of a new sweep. */
+  readonly out: string;
+  /** The folder of the sweep, if it is resumed. */
+  readonly resume?: string;
+  /** The number of runs in parallel, or null for the default. */
+  readonly jobs: number | null;
+  readonly signal: AbortSignal;
+  readonly log: (line: string) => void;
+  readonly warn: (text: string) => void;
+  /** Returns what follows the progress of a round. */
+  readonly follow: (round: Round) => Pick<RunTasksOptions, "observer" | "onRunning" | "onEnd">;
+  /** Called when the runs have ended, before the page is written. */
+  readonly onRunsEnded?: () => void;
+}
+
+/** @throws UsageError if this machine cannot run the tests, or one turns out to have a mistake */
+export async function runPreparedSweep(prepared: PreparedSweep, controls: SweepControls) {
+  const { out, resume, signal, log, warn } = controls;
+  requireLinux(prepared.tests.map(({ planned }) => planned));
+  const { dir, plan } =
+    "id" in prepared.plan ? { dir: resume!, plan: prepared.plan } : createSweep(out, prepared.plan);
+
+  const isSimulated = plan.fixed["simulate"] !== undefined;
+  const jobs = controls.jobs ?? (isSimulated ? Math.min(JOBS_MAX, Math.ceil(countCores())) : null);
+  const control = {
+    ...controls,
+    dir,
+    jobs,
+    mayRepeat: prepared.mayRepeat,
+    databases: prepared.databases,
+  };
+  const onNote = (note: string): void => log(escapeInvisible(note));
+  const report = await withRunner({ label: dir, signal, onNote }, (runner) =>
+    runAll(plan, prepared.tests, { ...control, runner }),
+  );
+
+  controls.onRunsEnded?.();
+  writeJson(join(dir, SWEEP_FILES.summary), report);
+  writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report));
+  const [chart] = listSweepCharts(report);
+  if (chart !== undefined) {
+    writeFileAtomically(join(dir, SWEEP_FILES.chart), await renderSvgFile(chart));
+  }
+  if (resume === undefined) updateIndex(out, { warning: warn });
+  else updateIndexAbove(dir, { warning: warn });
+  return { dir, plan, report };
+}
+
+interface SweepContext extends SweepControls {
+  readonly runner: Runner;
+  readonly databases: Databases;
+  readonly dir: string;
+  /** Whether simulated runs may be added for more samples. */
+  readonly mayRepeat: boolean;
 }
 
 /**
- * Expects each run to need its place for as long as those that have ended did. Returns null if no run
- * is left, or if all that are left have taken longer already.
+ * Runs what is left of the plan, adds repetitions if writes are too few, and summarizes all runs.
  */
-export function estimateTimeLeft(efforts: readonly Effort[], places: number): number | null {
-  const ended = efforts.filter(({ hasEnded }) => hasEnded);
-  const meanMs = ended.reduce((sum, { ms }) => sum + ms, 0) / ended.length;
-  const restsMs = efforts
-    .filter(({ hasEnded, ms }) => !hasEnded && ms < meanMs)
-    .map(({ ms }) => meanMs - ms);
-  if (restsMs.length === 0) return null;
+async function runAll(
+  initialPlan: SweepPlan,
+  tests: readonly PlannedSetting[],
+  control: SweepContext,
+): Promise<SweepReport> {
+  const { dir, mayRepeat, signal, log, follow } = control;
+  let plan = initialPlan;
 
-  const longestMs = restsMs.reduce((a, b) => Math.max(a, b));
-  return Math.max(longestMs, restsMs.reduce((a, b) => a + b) / places);
-}
-
-class RunningSweep {
-  readonly #options: RunSweepOptions;
-  readonly #append: (line: object) => void;
-  /** How late the timers of each run in progress are, or null while its cluster starts. */
-  readonly #lateMs = new Map<SweepTask, number | null>();
-  readonly #waiting = new Set<SweepTask>();
-  /** What the runs of each setting have shown, so that its walks need not wait for it again. */
-  readonly #learned = new Map<number, Learned>();
-  #efforts = new Map<SweepTask, Effort>();
-  /** The runs that had a place at the last report, and its time. */
-  #reported: { running: readonly SweepTask[]; atMs: number } = { running: [], atMs: 0 };
-  #ended = 0;
-
-  constructor(options: RunSweepOptions) {
-    this.#options = options;
-    this.#append = openResults(join(options.dir, SWEEP_FILES.done));
-  }
-
-  /** Either all of the tasks measure, or none does. */
-  async run(tasks: readonly SweepTask[]): Promise<void> {
-    const { dir, plan, jobs, signal } = this.#options;
-    let mayOverlap = jobs === null;
-    for (const task of tasks) {
-      const planned = mayOverlap && this.#plan(task);
-      mayOverlap = planned && !planned.test.simulated && (await limitJobs(planned, null)) === null;
-    }
-    const measures = tasks.every(({ setting }) => isMeasuring(plan, setting));
-
-    const scheduler = new Scheduler(jobs ?? 1, signal);
-    const queue = [...tasks];
-    this.#efforts = new Map(tasks.map((task) => [task, { ms: 0, hasEnded: false }]));
-    const hasRoom = watchRoom(dir);
-    const takeTask = (): SweepTask | undefined =>
-      this.#waiting.size === 0 || hasRoom(this.#lateMs.size) ? queue.shift() : undefined;
-
-    const listLateness = () =>
-      this.#lateMs.size === scheduler.places ? [...this.#lateMs.values()] : null;
-    const stopFollowing =
-      mayOverlap && !measures ? followMachine(scheduler, { dir, listLateness }) : null;
-
-    await scheduler
-      .run(takeTask, (task, stepAside, comeBack) => {
-        const giveWay = async (ms: number): Promise<void> => {
-          this.#waiting.add(task);
-          this.#report();
-          stepAside();
-          await setTimeout(ms);
-          await comeBack();
-          this.#waiting.delete(task);
-          this.#report();
-        };
-        return this.#runTask(task, scheduler, mayOverlap && measures ? giveWay : undefined);
-      })
-      .finally(() => stopFollowing?.());
-  }
-
-  async #runTask(
-    task: SweepTask,
-    scheduler: Scheduler,
-    giveWay: RunRequest["giveWay"],
-  ): Promise<void> {
-    const { signal, withReports, observer, onEnd } = this.#options;
-    const began = performance.now();
-    const learned: Learned = {};
-    const request: RunRequest = {
-      ...this.#toRequest(task),
-      giveWay,
-      observer: {
-        ...observer,
-        progress: (counts) => {
-          if (!this.#waiting.has(task)) observer?.progress?.(counts);
-        },
-        waitContinues: (what, timeoutMs) => {
-          if (!this.#waiting.has(task)) observer?.waitContinues?.(what, timeoutMs);
-        },
+  const summarize = (finished = readFinished(dir, runFigures)): SweepReport => {
+    // Parallel runs end in any order, which must not change the examples.
+    const ended = finished.toSorted((a, b) => a.repeat - b.repeat || a.setting - b.setting);
+    const runs = ended.flatMap(
+      ({ result, error = "", setting, repeat, dir: folder }): MeasuredRun | FailedRun | [] => {
+        const config = tests[setting]?.config;
+        if (config === undefined) return [];
+        return result === null
+          ? { setting, error }
+          : { ...result, config, setting, repeat, dir: folder, isPartial: error !== "" };
       },
-      onLateness: (ms) => this.#lateMs.set(task, ms),
-      onLearned: (facts) => Object.assign(learned, facts),
-    };
-
-    this.#lateMs.set(task, null);
-    this.#report();
-    const ended = await this.#options.runner.evaluate(request, "figures");
-    this.#lateMs.delete(task);
-    this.#waiting.delete(task);
-    this.#ended++;
-    this.#efforts.get(task)!.hasEnded = true;
-    this.#report();
-
-    // A run that was cut short has a result if it has found a violation. Its figures lack the
-    // later trials, so they cannot be compared with those of other settings.
-    if (ended === null || signal.aborted) return;
-    // A repetition for its report has a result already, which a failure must not replace.
-    if (withReports === true && (ended.error ?? ended.brokeOff) !== undefined) return;
-
-    if (ended.result !== null) this.#learned.set(task.setting, learned);
-
-    const done = {
-      ...task,
-      tookMs: Math.round(performance.now() - began),
-      dir: ended.dir === null ? null : basename(ended.dir),
-      result: ended.result,
-      error: ended.error ?? ended.brokeOff,
-    };
-    this.#append(done);
-    onEnd(done, estimateTimeLeft([...this.#efforts.values()], scheduler.places));
-  }
-
-  #report(): void {
-    const atMs = performance.now();
-    for (const task of this.#reported.running)
-      this.#efforts.get(task)!.ms += atMs - this.#reported.atMs;
-
-    const running = [...this.#lateMs.keys()].filter((task) => !this.#waiting.has(task));
-    this.#reported = { running, atMs };
-    this.#options.onRunning?.({ running, waiting: [...this.#waiting], ended: this.#ended });
-  }
-
-  #plan(task: SweepTask): PlannedTest {
-    const { plan, databases } = this.#options;
-    const planned = planSetting(
-      databases,
-      joinOptions(plan, task.setting),
-      findTaskSeed(plan, task),
     );
-    if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
-    return planned.value;
+    const summary = summarizeSweep(plan, tests, runs);
+    return { ...summary, recommendation: recommendSetting(summary) };
+  };
+
+  while (true) {
+    const earlier = readFinished(dir, runFigures);
+    const tasks = remainingTasks(plan, earlier);
+    await runTasks({
+      ...control,
+      ...follow({ plan, dir, count: tasks.length, rows: { earlier, summarize } }),
+      plan,
+      tasks,
+      summarize,
+    });
+
+    // Add repetitions until each setting has enough writes for its median.
+    const { finished, planned } = summarize();
+    const needed = readFinished(dir, runFigures)
+      .filter((run) => run.repeat === 0 && isMeasuring(plan, run.setting))
+      .map(({ result }) => result?.neededRuns ?? 1);
+    const repeat = Math.min(REPEAT_MAX, Math.max(...needed));
+    const isSimulated = plan.fixed["simulate"] !== undefined;
+    const isComplete = !signal.aborted && finished >= planned;
+    if (!mayRepeat || !isSimulated || !isComplete || repeat <= plan.repeat) break;
+    plan = { ...plan, repeat };
+    writePlan(dir, plan);
   }
 
-  /** What the measuring runs have shown about the setting that this task tries to refute. */
-  #recall(task: SweepTask): RunRequest["kept"] {
-    const { dir, plan } = this.#options;
-    const measured = plan.refutes?.[task.setting] ?? null;
-    if (measured === null) return null;
-
-    const hasDiverged = readFinished(dir, runFigures)
-      .filter(({ setting }) => setting === measured)
-      .flatMap(({ result }) => result?.scorecard ?? [])
-      .some(
-        ({ name, status }) => ["converges", READS_AGREE].includes(name) && status === "invalid",
-      );
-    return { learned: this.#learned.get(measured), hasDiverged };
+  // A simulated run with a violation has no folder, so it runs again to write its report.
+  const examples = summarize().settings.flatMap(({ properties }) =>
+    properties.flatMap(({ example }) => example ?? []),
+  );
+  const missing = examples
+    .filter((example) => example.dir === null)
+    .map(({ setting, repeat }) => ({ setting, repeat }));
+  const distinct = new Map(missing.map((task) => [JSON.stringify(task), task]));
+  const tasks = [...distinct.values()].slice(0, REPORTS_MAX);
+  if (tasks.length > 0 && !signal.aborted) {
+    log(`writing the reports of ${formatCount(tasks.length, "run")} with a violation`);
   }
-
-  #toRequest(task: SweepTask): RunRequest {
-    const { dir, plan, withReports = false } = this.#options;
-    const test = this.#plan(task);
-    if (test.test.simulated === true && !withReports) return { test, kept: null };
-
-    // Recording messages would distort the latencies that a sweep measures.
-    return {
-      test,
-      kept: {
-        // A simulation depends only on its seed, so that its command repeats it exactly.
-        ...(!test.test.simulated && this.#recall(task)),
-        out: join(dir, SWEEP_FILES.runs),
-        command: formatTaskCommand(plan, task),
-        messages: "none",
-      },
-    };
-  }
+  await runTasks({
+    ...control,
+    ...follow({ plan, dir, count: tasks.length }),
+    plan,
+    tasks,
+    withReports: true,
+  });
+  return summarize();
 }

@@ -48,8 +48,9 @@ export function describeSweep({ settings, plan, database, faults }: SweepSummary
   const shared = Object.entries(plan.fixed).filter(([field]) => /^set (?!workload\.)/.test(field));
   const parts = [`Compared ${count} of ${database}`];
   if (shared.length > 0) parts.push(`with ${formatSettingShort(Object.fromEntries(shared))}`);
-  if (compared > 0)
+  if (compared > 0) {
     parts.push(faults.length === 0 ? "without faults" : `under ${formatList(faults)}`);
+  }
   return `${parts.join(", ")}:`;
 }
 

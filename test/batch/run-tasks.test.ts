@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { estimateTimeLeft } from "../../src/batch/sweep/run-sweep.js";
+import { estimateTimeLeft } from "../../src/batch/sweep/run-tasks.js";
 
 test.each([
   ["two have not begun", [0, 0], 1, 120],
