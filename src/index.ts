@@ -64,6 +64,13 @@ export {
   type SuiteResult,
   type SuiteTestResult,
 } from "./library/suite.js";
+export {
+  runSweep,
+  type RunSweepOptions,
+  type SettingResult,
+  type Sweep,
+  type SweepResult,
+} from "./library/sweep.js";
 export { defineTest, type Test } from "./config/test.js";
 export type { Workload } from "./workload/workload.js";
 export { workloads } from "./workload/presets.js";

@@ -121,6 +121,7 @@ export function joinScorecards(scorecards: readonly Scorecard[]): Scorecard {
 export function joinScores(name: string, scorecards: readonly Scorecard[]): Score {
   const unmeasured = {
     name,
+    checker: scorecards.flat().find((row) => row.name === name)?.checker,
     ...leaveOpen("a run did not check it"),
     answer: "?",
     isExpected: false,

@@ -156,7 +156,8 @@ async function runWithDirectory(planned: PlannedTest, options: RunControls): Pro
  */
 const loadRunner = () => import("../run/run.js");
 
-async function loadAndPlan(test: Test<string, string>): Promise<PlannedTest> {
+/** @throws UsageError with all problems of the test */
+export async function loadAndPlan(test: Test<string, string>): Promise<PlannedTest> {
   const loaded = await loadTest(test, ".");
   const seed = process.env[SEED_VARIABLE];
   const planned = loaded.ok

@@ -2,6 +2,8 @@
 
 import { completeObserver, type ProgressObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
+import type { LoadedTest } from "../core/resolved-test.js";
+import { describeUnusedFields } from "../config/load.js";
 
 /** Follows a run. Every method is optional. */
 export type Observer = Partial<ProgressObserver>;
@@ -38,12 +40,18 @@ export function requireObject(test: unknown): void {
   ]);
 }
 
-/** Returns an observer that also keeps each warning, because a library prints nothing. */
-export function collectWarnings(given: Observer | undefined) {
+/**
+ * Returns an observer that also keeps each warning, because a library prints nothing. The first ones
+ * are about the fields of these sources that have no effect.
+ */
+export function collectWarnings(given: Observer | undefined, sources: readonly LoadedTest[] = []) {
   const warnings = new Set<string>();
   const warning = (text: string): void => {
     warnings.add(text);
     given?.warning?.(text);
   };
+  for (const text of sources.flatMap((source) => describeUnusedFields(source) ?? [])) {
+    warning(text);
+  }
   return { observer: { ...completeObserver(given), warning }, warnings };
 }

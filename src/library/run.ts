@@ -4,14 +4,19 @@ import { join } from "node:path";
 import type { History } from "../../checker/history/operation.js";
 import type { Test } from "../config/test.js";
 import { diagnose, type Diagnosis } from "../diagnosis/violations.js";
-import { runTest as runInHarness } from "../harness/run-test.js";
+import { runTest as runInHarness, loadAndPlan } from "../harness/run-test.js";
 import { type NamedResults, nameResults } from "../../checker/checks.js";
 import { type Scored, nameScores } from "./scores.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RunConfig } from "../core/test-spec.js";
 import type { FinishedRun } from "../run/result.js";
-import { type CallOptions, requireKnownOptions, requireObject } from "./options.js";
+import {
+  type CallOptions,
+  requireKnownOptions,
+  requireObject,
+  collectWarnings,
+} from "./options.js";
 import type { DatabaseName } from "../config/names.js";
 import { requireValue } from "../core/usage-error.js";
 import { readConfig, readMessages } from "../directory/run-directory.js";
@@ -72,8 +77,10 @@ export async function runTest<
   requireKnownOptions(options, ["failFast", "messages"]);
   requireObject(test);
   // The names of the test are validated again, so their types no longer matter.
-  const run = await runInHarness(test as Test<F, string>, options);
-  return { ...run, ...describeVerdict(run) };
+  const planned = await loadAndPlan(test as Test<string, string>);
+  const { observer, warnings } = collectWarnings(options.observer, [planned.loaded]);
+  const run = await runInHarness(planned, { ...options, observer });
+  return { ...run, ...describeVerdict(run), warnings: [...warnings] };
 }
 
 /** The result of `inspectRun`. */

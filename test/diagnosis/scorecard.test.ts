@@ -141,8 +141,8 @@ test("a property that one run did not check is open, and expected if any run exp
   const open = { status: "unknown", answer: "?", detail: "a run did not check it" };
 
   expect(joinScorecards([scoreSet("valid"), expecting])).toEqual([
-    { name: "set", ...open, isExpected: false },
-    { name: "linearizable", ...open, isExpected: true },
+    { name: "set", checker: "set", ...open, isExpected: false },
+    { name: "linearizable", checker: "linearizable", ...open, isExpected: true },
   ]);
 });
 

@@ -1,0 +1,171 @@
+/** The four uses from a program, on simulated clusters. The compiler checks the function at the end. */
+
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { split } from "shlex";
+import { expect, test } from "vitest";
+import {
+  defineTest,
+  gen,
+  inspectRun,
+  listRuns,
+  type RunResult,
+  runSuite,
+  runSweep,
+  runTest,
+  type Sweep,
+  UsageError,
+} from "../../src/index.js";
+import "../../src/vitest.js";
+import { freshDir, kvtestHere } from "../cli/kvtest.js";
+
+const RUN = {
+  mode: "quorum",
+  nodes: 3,
+  simulate: true,
+  rate: 100,
+  timeLimit: "2s",
+  nemesis: "partition",
+  workload: "unique-register",
+  seed: 1,
+} as const;
+const STORE = { database: "reference", ...RUN } as const;
+
+test("a run has its results by name, and its directory gives the same ones", async () => {
+  const out = freshDir();
+  const mine = { name: "mine", check: () => ({ status: "valid", because: "It holds." }) as const };
+  const result = await runTest(
+    { ...STORE, readQuorum: 1, expect: ["fresh", "p99 < 10s"], checkers: [mine] },
+    { out },
+  );
+
+  expect(result.status).toBe("invalid");
+  expect(result.checks.fresh?.details.stale).toBeGreaterThan(0);
+  expect(result.scores.fresh?.count).toBe(result.checks.fresh?.details.stale);
+  expect(Object.keys(result.customChecks).toSorted()).toEqual(["mine", "p99 < 10s"]);
+  expect(existsSync(result.page)).toBe(true);
+
+  expect(listRuns(out)).toMatchObject([{ dir: result.dir, verdict: { status: "invalid" } }]);
+  const again = await inspectRun(result.dir);
+  expect([again.checks.fresh, again.violations]).toEqual([result.checks.fresh, result.violations]);
+  expect(again.customChecks["mine"]?.status).toBe("unknown");
+  await expect(inspectRun(out)).rejects.toThrow(UsageError);
+});
+
+function writeSuite(): string {
+  const file = join(freshDir(), "kvtest.config.yaml");
+  const tests = [2, 1].map((readQuorum) => ({
+    name: `R=${readQuorum}`,
+    run: { readQuorum },
+    expect: "fresh",
+  }));
+  writeFileSync(file, JSON.stringify({ run: RUN, tests }));
+  return file;
+}
+
+test("a suite is valid only if all its tests have run and passed", async () => {
+  const file = writeSuite();
+  const out = freshDir();
+  const both = await runSuite(file, { out });
+
+  expect(both.tests.map(({ outcome, scores }) => [outcome, scores.fresh?.status])).toEqual([
+    ["pass", "valid"],
+    ["fail", "invalid"],
+  ]);
+  expect(() => expect(both).toBeValid()).toThrow(both.tests[1]!.command);
+  expect(await runSuite(file, { out, only: "R=2" })).toBeValid();
+  expect((await runSuite(file, { out, signal: AbortSignal.abort() })).status).toBe("unknown");
+});
+
+test("a run of the database of a suite warns of the fields that it ignores", async () => {
+  const { warnings } = await runTest({ database: writeSuite() }, { out: freshDir() });
+  expect(warnings).toEqual([expect.stringContaining("run.nemesis")]);
+});
+
+test("a sweep returns the values as they were given, and records a command with the same settings", async () => {
+  const sweep = { ...STORE, nemesis: ["partition", "kill"], trials: "n1 isolated" } as const;
+  const result = await runSweep(
+    { ...sweep, compare: { readQuorum: [1, 2] } },
+    { out: freshDir(), runs: 1, jobs: 1 },
+  );
+
+  expect(result.settings.map(({ values, scores }) => [values, scores.fresh?.status])).toEqual([
+    [{ readQuorum: 1 }, "invalid"],
+    [{ readQuorum: 2 }, "valid"],
+  ]);
+  expect(result).toMatchObject({
+    status: "valid",
+    recommended: result.settings[1],
+    isGuaranteed: true,
+  });
+  expect((await inspectRun(result.settings[0]!.dirs[0])).scores.fresh?.count).toBe(
+    result.settings[0]!.scores.fresh?.count,
+  );
+
+  const { command } = JSON.parse(readFileSync(join(result.dir, "plan.json"), "utf8"));
+  const listed = await kvtestHere([...split(command).slice(2), "--list"]);
+  expect(listed.stdout.trim().split("\n")).toEqual(["read-quorum 1", "read-quorum 2"]);
+});
+
+test("a sweep from JavaScript is refused with all its mistakes", async () => {
+  const compare = {
+    nodes: [3, 5],
+    readQuorum: 2,
+    expect: ["fresh"],
+    set: { NAME: ["a+b"] },
+    rat: [1],
+  };
+  const sweep = { database: {}, nodes: 3, endpoints: "a:1", compare } as unknown as Sweep;
+  const error: UsageError = await runSweep(sweep).catch((thrown) => thrown);
+  expect(error.problems.map((problem) => problem.slice(0, 80))).toMatchInlineSnapshot(`
+    [
+      "rat: unknown option (expected one of workload, time-limit, operations, concurren",
+      "database: expected a name, or the path of a file",
+      "endpoints: a sweep does not have this option",
+      "compare.expect: it applies to all settings (expected it beside compare)",
+      "nodes: is given both in compare and beside it",
+      "compare: readQuorum is 2 (expected a list of values)",
+      "invalid value for NAME: "a+b" (a sweep reads "+" as a comma)",
+    ]
+  `);
+});
+
+test("the time of a generator needs a unit", () => {
+  // @ts-expect-error A number has no unit.
+  expect(() => gen.timeLimit(5, gen.once({ f: "read" }))).toThrow(RangeError);
+});
+
+/** This is never called. The build fails if a marked line compiles, or another one does not. */
+export function misspell(result: RunResult, path: string): unknown {
+  return [
+    // @ts-expect-error
+    result.checks.frseh,
+    // @ts-expect-error
+    result.checks.fresh?.details.raeds,
+    // @ts-expect-error
+    result.verdict.verdicts.find(({ checker }) => checker === "frseh"),
+    // @ts-expect-error
+    defineTest({ database: "etdc" }),
+    // @ts-expect-error
+    defineTest({ database: "etcd", timeLimit: 5 }),
+    // @ts-expect-error
+    defineTest({ database: "etcd", faults: "partition" }),
+    // @ts-expect-error
+    defineTest({ database: "etcd", set: { raeds: "serializable" } }),
+    // @ts-expect-error
+    defineTest({ database: "etcd", set: { reads: "serialisable" } }),
+    // @ts-expect-error
+    defineTest({ database: "reference", set: { "workload.kyes": 1 } }),
+    // @ts-expect-error
+    runSweep({ database: "redis", compare: { set: { wiat: [0, 1] } } }),
+    // @ts-expect-error
+    runSweep({ database: path, compare: { readQourum: [1, 2] } }),
+    // @ts-expect-error
+    runTest({ database: "etcd" }, { keeper: undefined }),
+
+    defineTest({ database: "etcd", set: { reads: "serializable", "delay.latency": "5..50ms" } }),
+    defineTest({ database: path, faults: path, set: { WRITE_QUORUM: 2 } }),
+    runSweep({ database: "redis", compare: { set: { wait: [0, 2] } } }),
+    runSweep({ database: "./store.yaml", compare: { set: { WRITE_QUORUM: [1, 2] } } }),
+  ];
+}
