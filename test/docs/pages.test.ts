@@ -67,14 +67,17 @@ test("the messages of unknown verdicts point to exactly the sections of their pa
   );
 });
 
-test("the guide quotes its example as it is", () => {
-  const quotes = listBlocks(readPage("src/docs/guide/6-own-workload.md")).filter(
+test.each([
+  ["6-own-workload", "lease", 4],
+  ["10-library", "library", 1],
+])("the guide %s quotes its example as it is", (page, folder, count) => {
+  const quotes = listBlocks(readPage(`src/docs/guide/${page}.md`)).filter(
     ({ language }) => language === "ts",
   );
   const squeeze = (text: string): string => text.replaceAll(/\s+/g, " ").trim();
-  expect(quotes.length).toBeGreaterThan(3);
+  expect(quotes.length).toBeGreaterThanOrEqual(count);
   for (const { note, text } of quotes) {
-    expect(squeeze(readPage(`src/docs/examples/lease/${note}`))).toContain(squeeze(text));
+    expect(squeeze(readPage(`src/docs/examples/${folder}/${note}`))).toContain(squeeze(text));
   }
 });
 

@@ -88,3 +88,17 @@ export async function createProject(archive: string): Promise<string> {
   writeFileSync(join(project, "package.json"), "{}");
   return project;
 }
+
+export type Row = readonly string[];
+
+/** Outside of code, Markdown would take angle brackets for HTML. */
+const escapeCell = (cell: string): string =>
+  cell
+    .replaceAll(/\s+/g, " ")
+    .replaceAll("|", "\\|")
+    .replaceAll(/`[^`]*`|</g, (found) => (found === "<" ? "&lt;" : found));
+
+export const formatTable = (head: Row, rows: readonly Row[]): string =>
+  [head, head.map(() => "---"), ...rows]
+    .map((row) => `| ${row.map(escapeCell).join(" | ")} |`)
+    .join("\n");

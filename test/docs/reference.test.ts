@@ -16,20 +16,7 @@ import { MODE_NAMES, MODES } from "../../src/reference/modes/modes.js";
 import { SHARED_SETTINGS } from "../../src/reference/settings.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { repoRoot } from "../cli/kvtest.js";
-
-type Row = readonly string[];
-
-/** Outside of code, Markdown would take angle brackets for HTML. */
-const escapeCell = (cell: string): string =>
-  cell
-    .replaceAll(/\s+/g, " ")
-    .replaceAll("|", "\\|")
-    .replaceAll(/`[^`]*`|</g, (found) => (found === "<" ? "&lt;" : found));
-
-const formatTable = (head: Row, rows: readonly Row[]): string =>
-  [head, head.map(() => "---"), ...rows]
-    .map((row) => `| ${row.map(escapeCell).join(" | ")} |`)
-    .join("\n");
+import { formatTable, type Row } from "./pages.js";
 
 async function expectPage(name: string, parts: readonly string[]): Promise<void> {
   const page = `src/docs/reference/${name}`;
