@@ -82,7 +82,7 @@ async function work(
   const giveWay = (ms: number): Promise<void> => caller.giveWay(id, ms);
   const control = { signal, observer, giveWay: givesWay ? giveWay : undefined };
 
-  const planned = await unpackTest(test);
+  const resolved = await unpackTest(test);
   const keeper = seat === undefined ? undefined : (keepers.get(seat) ?? new ClusterKeeper());
   if (seat !== undefined) keepers.set(seat, keeper!);
   if (needsNewCluster === true) await keeper?.release();
@@ -90,11 +90,11 @@ async function work(
   let result;
   if (evaluation === undefined) {
     const picking = picksTrials && { pickTrial };
-    result = await runTest(planned, { ...options, ...control, ...picking });
+    result = await runTest(resolved, { ...options, ...control, ...picking });
   } else {
     const { evaluateTest } = await import("./batch/evaluations.js");
     const runOptions = options && { ...options, ...control, keeper };
-    result = await evaluateTest(planned, runOptions, evaluation);
+    result = await evaluateTest(resolved, runOptions, evaluation);
   }
 
   const takesMore = sharesWorker || test.test.simulated === true || keeper?.hasCluster === true;

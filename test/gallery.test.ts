@@ -13,7 +13,7 @@ import type { LinearizabilityDetails } from "../checker/linearizability/details.
 import { runCommand } from "../src/cli/run-command.js";
 import { readTestFlags } from "../src/cli/test-options.js";
 import { requireDatabase } from "../src/config/load.js";
-import { requirePlan } from "../src/config/resolve-test.js";
+import { requireResolved } from "../src/config/resolve-test.js";
 import { repoRoot, kvtestHere } from "./cli/kvtest.js";
 import { withOptions } from "../src/config/options.js";
 
@@ -79,6 +79,6 @@ test.each(names.filter((name) => !UNREPEATABLE.includes(name)))(
     const parser = runCommand();
     expect(parser.parseOptions(split(command).slice(3)).unknown).toEqual([]);
     const flags = parser.opts<{ db?: string }>();
-    requirePlan(withOptions(await requireDatabase(flags.db), readTestFlags(flags)));
+    requireResolved(withOptions(await requireDatabase(flags.db), readTestFlags(flags)));
   },
 );

@@ -10,7 +10,7 @@ import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { hideSecrets } from "../core/secrets.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import type { CheckerName } from "../../checker/checker-names.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
@@ -61,7 +61,7 @@ export const explainBreak = ({ interrupted, warnings }: FinishedRun): string | u
  * run was interrupted before it had proven a violation; nothing is left of it then.
  */
 export async function evaluateTest(
-  planned: PlannedTest,
+  resolved: ResolvedTest,
   options: RunControls | null,
   name: string,
 ): Promise<EndedRun<unknown> | null> {
@@ -69,7 +69,7 @@ export async function evaluateTest(
   const { evaluate, checkers } = EVALUATIONS[name as EvaluationName];
   if (options === null) {
     const before = process.cpuUsage();
-    const result = evaluate(await runTest(planned, { out: null, informational: checkers }));
+    const result = evaluate(await runTest(resolved, { out: null, informational: checkers }));
     const { user, system } = process.cpuUsage(before);
     return { result, error: null, dir: null, costMs: (user + system) / 1000 };
   }
@@ -84,7 +84,7 @@ export async function evaluateTest(
     },
   };
 
-  const ended = await runTest(planned, { ...options, observer });
+  const ended = await runTest(resolved, { ...options, observer });
   const { dir, interrupted, verdict } = ended;
   if (interrupted && judgeWithoutLimits(verdict) !== "invalid") {
     rmSync(dir, { recursive: true, force: true });

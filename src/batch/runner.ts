@@ -32,10 +32,10 @@ import {
   readRun,
   shortenError,
 } from "./evaluations.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 export interface RunRequest {
-  readonly test: PlannedTest;
+  readonly test: ResolvedTest;
   /** Where the run directory is written. With null, the test is simulated in memory. */
   readonly kept: WorkerJob["options"];
   /**
@@ -135,7 +135,7 @@ export class Runner {
 
   /** Does what `runTest` does, in a worker. */
   run(
-    test: PlannedTest,
+    test: ResolvedTest,
     { signal, observer, pickTrial, ...options }: RunControls,
   ): Promise<FinishedRun> {
     // A job without an evaluation returns the result of `runTest`.
@@ -255,7 +255,7 @@ export class Runner {
     await this.#guardian.close();
   }
 
-  async #send(test: PlannedTest, job: Job, controls: Controls): Promise<unknown> {
+  async #send(test: ResolvedTest, job: Job, controls: Controls): Promise<unknown> {
     const packed = { ...job, test: packTest(test) };
     const signal =
       controls.signal === undefined
@@ -300,7 +300,7 @@ export class Runner {
     return matching ?? null;
   }
 
-  async #addSeat(test: PlannedTest, { sharesWorker }: Job): Promise<Seat> {
+  async #addSeat(test: ResolvedTest, { sharesWorker }: Job): Promise<Seat> {
     const number = this.#seats++;
     if (sharesWorker !== true) {
       return { number, worker: await this.#start(test), shared: null, runs: 0 };
@@ -327,7 +327,7 @@ export class Runner {
     await worker.close();
   }
 
-  #startShared(test: PlannedTest, programs: string): SharedWorker {
+  #startShared(test: ResolvedTest, programs: string): SharedWorker {
     const shared = { programs, seats: 0, worker: this.#start(test) };
     const forget = (): void => void this.#shared.delete(shared);
     this.#shared.add(shared);
@@ -335,7 +335,7 @@ export class Runner {
     return shared;
   }
 
-  async #start(test: PlannedTest): Promise<TestWorker> {
+  async #start(test: ResolvedTest): Promise<TestWorker> {
     const { label, output = "ignore", onNote } = this.#options;
     const programs = await requireResources(test, (note) => {
       if (!this.#notes.has(note)) onNote?.(note);
@@ -362,7 +362,7 @@ export class Runner {
  * Code of the user may keep state in its module, which the clusters would then share. Disks for power
  * failures are mounted in the namespace of the worker, where they would disturb other sandboxes.
  */
-function canShareWorker({ test, database }: PlannedTest): boolean {
+function canShareWorker({ test, database }: ResolvedTest): boolean {
   const mountsDisks = test.nemesis.faults.includes("damage") && explainNoDataDisk() === null;
   return database.canShareProcess === true && !hasOwnCode(test) && !mountsDisks;
 }
@@ -371,33 +371,36 @@ function canShareWorker({ test, database }: PlannedTest): boolean {
  * Whether any number of clusters can run side by side. Without namespaces, two clusters of an unknown
  * store might find each other, or use the same files.
  */
-export const isContained = async (planned: PlannedTest): Promise<boolean> =>
-  planned.test.database.name === REFERENCE || isPrivate(planned);
+export const isContained = async (resolved: ResolvedTest): Promise<boolean> =>
+  resolved.test.database.name === REFERENCE || isPrivate(resolved);
 
 /** Returns how many clusters may run at once, or null for as many as the machine has room for. */
-export async function limitJobs(planned: PlannedTest, jobs: number | null): Promise<number | null> {
-  const { test } = planned;
+export async function limitJobs(
+  resolved: ResolvedTest,
+  jobs: number | null,
+): Promise<number | null> {
+  const { test } = resolved;
   if (test.database.isAttached === true || test.network === "hosts") return 1;
-  return jobs ?? ((await isContained(planned)) ? null : 1);
+  return jobs ?? ((await isContained(resolved)) ? null : 1);
 }
 
 /** Whether each cluster of the test has a network of its own. */
-const isPrivate = async ({ test }: PlannedTest): Promise<boolean> =>
+const isPrivate = async ({ test }: ResolvedTest): Promise<boolean> =>
   (await chooseNetwork(test, null, () => undefined)) === "outside";
 
 /**
  * Returns the same text for jobs that one seat can take in turn, and null for a job that needs a
  * seat of its own.
  */
-function identifyCluster(planned: PlannedTest, { keepsCluster }: Job): string | null {
-  if (planned.test.simulated === true) return "simulated";
-  return keepsCluster === true ? identifyDatabase(planned) : null;
+function identifyCluster(resolved: ResolvedTest, { keepsCluster }: Job): string | null {
+  if (resolved.test.simulated === true) return "simulated";
+  return keepsCluster === true ? identifyDatabase(resolved) : null;
 }
 
 /** Returns the same text for tests with the same programs and kind of network. */
-const identifyPrograms = ({ test, loaded: { origin, options } }: PlannedTest): string =>
+const identifyPrograms = ({ test, loaded: { origin, options } }: ResolvedTest): string =>
   JSON.stringify([origin, options["dbBin"], options["dbImage"], test.network]);
 
 /** Returns the same text for tests that also have the same settings and nodes. */
-const identifyDatabase = (planned: PlannedTest): string =>
-  JSON.stringify([identifyPrograms(planned), planned.test.database, planned.test.nodes]);
+const identifyDatabase = (resolved: ResolvedTest): string =>
+  JSON.stringify([identifyPrograms(resolved), resolved.test.database, resolved.test.nodes]);

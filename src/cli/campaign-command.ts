@@ -11,7 +11,7 @@ import { dirname, join } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
 import { countCores } from "../batch/scheduler.js";
-import { requirePlan } from "../config/resolve-test.js";
+import { requireResolved } from "../config/resolve-test.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { listsTests, loadSuite, formatSuiteCommand } from "../config/suite.js";
@@ -62,7 +62,7 @@ import { addHiddenOptions } from "./test-options.js";
 import { hideInOptions } from "../core/secrets.js";
 import { showStatus } from "./status.js";
 import { withOptions } from "../config/options.js";
-import type { LoadedTest } from "../core/resolved-test.js";
+import type { TestSource } from "../core/resolved-test.js";
 
 interface Flags extends Given {
   readonly for?: string;
@@ -148,7 +148,7 @@ const givenRunFlags = (command: Command): readonly string[] =>
   listGivenOptions(command).filter((name) => name in SWEPT_OPTIONS);
 
 /** Parses the options of a part. Throws a `UsageError` that lists every problem. */
-function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly string[]) {
+function parseFlags({ suite }: CampaignInput, flags: Flags, runFlags: readonly string[]) {
   const problems: string[] = [];
   const part = readPart(flags.shard, process.env, problems);
   const seed =
@@ -177,7 +177,7 @@ function parseFlags({ suite }: TestSource, flags: Flags, runFlags: readonly stri
 }
 
 /** Where the tests of a campaign come from. */
-interface TestSource {
+interface CampaignInput {
   readonly suite: string | undefined;
   /** Whether each seed draws a test, instead of running those of a suite. */
   readonly isDrawn: boolean;
@@ -187,7 +187,11 @@ interface TestSource {
  * Runs one part and returns the exit code. `runFlags` names the options of `kvtest run` that are
  * on the command line.
  */
-async function run(source: TestSource, flags: Flags, runFlags: readonly string[]): Promise<number> {
+async function run(
+  source: CampaignInput,
+  flags: Flags,
+  runFlags: readonly string[],
+): Promise<number> {
   const { suite, isDrawn } = source;
   const parsed = parseFlags(source, flags, runFlags);
   const { part, seed, runs, time, forMs, jobs, known } = parsed;
@@ -326,21 +330,21 @@ const say = (text: string): void => void process.stderr.write(`${text}\n`);
 async function readSuite(path: string | undefined): Promise<CampaignSubject> {
   const { file, tests: suiteTests } = await loadSuite(path, 0);
   await requireResourcesOfAll(
-    suiteTests.map(({ planned }) => planned),
+    suiteTests.map(({ resolved }) => resolved),
     say,
   );
 
-  const tests = suiteTests.map(({ name, planned, expected }): CampaignTest => {
+  const tests = suiteTests.map(({ name, resolved, expected }): CampaignTest => {
     const suite = { file, test: name };
     const command = formatSuiteCommand(suite);
     return {
       name,
       expected,
-      simulated: planned.test.simulated === true,
+      simulated: resolved.test.simulated === true,
       drawn: false,
       command,
       plan: ({ seed }) => ({
-        test: requirePlan(withOptions(planned.loaded, { seed })),
+        test: requireResolved(withOptions(resolved.loaded, { seed })),
         command: `${command} --seed ${seed}`,
         suite,
       }),
@@ -348,7 +352,7 @@ async function readSuite(path: string | undefined): Promise<CampaignSubject> {
   });
   return {
     tests,
-    databases: suiteTests.map(({ planned }) => planned.database),
+    databases: suiteTests.map(({ resolved }) => resolved.database),
     file,
     unknownMax: suiteTests.every(({ unknown }) => unknown === "pass") ? 1 : 0,
     followsMachine: false,
@@ -373,7 +377,7 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
   const firstTests = settings.flatMap(({ setting }) => {
     const drawn = drawTest(databases.get(setting.db)!, setting, { seed });
     if (!drawn.ok) problems.push(...drawn.problems);
-    return drawn.ok ? drawn.value.planned : [];
+    return drawn.ok ? drawn.value.resolved : [];
   });
   if (problems.length > 0) throw new UsageError("invalid options:", [...new Set(problems)]);
   await requireResourcesOfAll(firstTests, say);
@@ -403,13 +407,13 @@ async function readSettings(flags: Flags, seed: number): Promise<CampaignSubject
   };
 }
 
-function drawRun(loaded: LoadedTest, fixed: Setting, request: DrawRequest): CampaignRun {
+function drawRun(loaded: TestSource, fixed: Setting, request: DrawRequest): CampaignRun {
   const { seed } = request;
   const drawn = drawTest(loaded, fixed, request);
   if (!drawn.ok) throw new UsageError(`cannot draw a test for seed ${seed}:`, drawn.problems);
-  const { setting, planned } = drawn.value;
+  const { setting, resolved } = drawn.value;
   const command = `npx kvtest run ${formatArguments(setting)} --seed ${seed}`;
-  return { test: planned, command };
+  return { test: resolved, command };
 }
 
 const locateFailures = (html: string): string => join(dirname(html), "failures.jsonl");

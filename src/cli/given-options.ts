@@ -7,7 +7,7 @@ import { type Command, Help, type Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
 import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
-import type { LoadedTest } from "../core/resolved-test.js";
+import type { TestSource } from "../core/resolved-test.js";
 import { describeUnusedFields } from "../config/load.js";
 
 /** Parses a flag that may be given several times, by collecting its values in an array. */
@@ -130,7 +130,7 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
 }
 
 /** Says which fields of a suite have no effect on a command that tests its database. */
-export function warnOfUnusedFields(loaded: LoadedTest): void {
+export function warnOfUnusedFields(loaded: TestSource): void {
   const warning = describeUnusedFields(loaded);
   // Outside of the container, this has been printed already.
   if (warning !== null && OUTSIDE === null) warn(warning);

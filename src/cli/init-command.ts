@@ -7,7 +7,7 @@ import { existsSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { Command } from "commander";
 import { invalidValue, formatDuration } from "../../checker/base/text.js";
-import { planTest, requirePlan } from "../config/resolve-test.js";
+import { resolveTest, requireResolved } from "../config/resolve-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { describeRunError } from "../harness/worker.js";
 import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
@@ -163,7 +163,7 @@ async function chooseFirstFaults(dir: string): Promise<string> {
   const loaded = await loadDatabase(SUITE, dir);
   // A file that the user must complete cannot be loaded yet.
   const possible = ["partition", "kill"].filter(
-    (nemesis) => !loaded.ok || planTest(withOptions(loaded.value, { nemesis })).ok,
+    (nemesis) => !loaded.ok || resolveTest(withOptions(loaded.value, { nemesis })).ok,
   );
   return possible.join() || "none";
 }
@@ -379,7 +379,7 @@ async function learnFailover(
   const say = (text: string): undefined => void process.stdout.write(`failover: ${text}\n\n`);
   const shutdown = handleShutdown(() => undefined);
   try {
-    const { nodes, recoveryTimeoutMs = FAILOVER_PATIENCE_MS } = requirePlan(loaded.value).test;
+    const { nodes, recoveryTimeoutMs = FAILOVER_PATIENCE_MS } = requireResolved(loaded.value).test;
     if (nodes.length < 2) return undefined;
 
     const patience = formatDuration(recoveryTimeoutMs);

@@ -7,7 +7,7 @@ import { join, relative } from "node:path";
 import { Command, Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
 import { NodeStartError } from "../cluster/node.js";
-import { planTest, requirePlan } from "../config/resolve-test.js";
+import { resolveTest, requireResolved } from "../config/resolve-test.js";
 import { runTest } from "../harness/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSpec } from "../core/test-spec.js";
@@ -33,7 +33,7 @@ import { formatSummary } from "./summary.js";
 import { addOptions } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 import { findDetails } from "../../checker/checks.js";
-import type { LoadedTest, PlannedTest } from "../core/resolved-test.js";
+import type { TestSource, ResolvedTest } from "../core/resolved-test.js";
 
 interface Flags extends Given {
   readonly out: string;
@@ -142,11 +142,11 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
   const file = bin === undefined ? null : findNodeProgram(bin);
   if (bin !== undefined && file === null) problems.push(`--bin ${bin}: no such file`);
 
-  const load = (seed: unknown, observer?: ClusterObserver): LoadedTest => {
+  const load = (seed: unknown, observer?: ClusterObserver): TestSource => {
     const database = createMaelstromDatabase({ file: file ?? "", args }, observer);
     return { database, checkers: [], options: { ...options, seed }, origin: null };
   };
-  const first = planTest(load(options["seed"]));
+  const first = resolveTest(load(options["seed"]));
   if (!first.ok || problems.length > 0) {
     throw new UsageError("invalid options:", [...problems, ...(first.ok ? [] : first.problems)]);
   }
@@ -154,7 +154,7 @@ async function runTests(args: readonly string[], flags: Flags): Promise<number> 
   const verdicts: MaelstromResult["verdict"][] = [];
   for (let i = 0; i < testCount; i++) {
     const seed = (first.value.test.seed + (options["seed"] === undefined ? i : 0)) % 2 ** 32;
-    const result = await runOnce((observer) => requirePlan(load(seed, observer)), flags);
+    const result = await runOnce((observer) => requireResolved(load(seed, observer)), flags);
     if (result === null) return EXIT.usage;
     verdicts.push(result.verdict);
     if (result.interrupted) break;
@@ -173,7 +173,7 @@ type MaelstromResult = FinishedRun & { readonly measurements: Measurements };
 
 /** Runs one test and prints its result. Returns null if the nodes could not be started. */
 async function runOnce(
-  plan: (observer: ClusterObserver) => PlannedTest,
+  plan: (observer: ClusterObserver) => ResolvedTest,
   flags: Flags,
 ): Promise<MaelstromResult | null> {
   const quiet = flags.quiet === true || flags.json === true;
@@ -186,7 +186,7 @@ async function runOnce(
   const problems = new ProblemPrinter();
 
   try {
-    const planned = plan({
+    const resolved = plan({
       problem: (problem) => problems.print(problem),
       ...(flags.logStderr === true && {
         stderr: (node, text) => printError(text.trimEnd().replace(/^/gm, `${node}: `)),
@@ -197,9 +197,9 @@ async function runOnce(
 
     let countMessages = (): number => 0;
     let messagesPerOperation: number | null = null;
-    const finished = await runTest(planned, {
+    const finished = await runTest(resolved, {
       out: flags.out,
-      command: repeatCommand(planned.test.seed),
+      command: repeatCommand(resolved.test.seed),
       signal: shutdown.signal,
       observer: {
         ...progress.observe(shutdown),

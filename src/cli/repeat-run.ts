@@ -28,7 +28,7 @@ import { readWalk } from "../plan/walk.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 export interface RepeatFlags {
   readonly like: string;
@@ -42,7 +42,7 @@ export interface RepeatFlags {
 }
 
 /** Runs the reruns, prints how often the violation occurred, and returns the exit code. */
-export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promise<number> {
+export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Promise<number> {
   const refused = [
     flags.verbose &&
       "--verbose has no effect when --like repeats a violation (the report of a rerun has its trials, checks and faults)",
@@ -53,19 +53,19 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
 
   // A link such as runs/latest will point to another run by the time that a fix is ready.
   const dir = relative(".", realpathSync(flags.like)) || ".";
-  const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
+  const command = hideInCommand(`${formatLikeCommand(resolved)} ${quoteArgument(dir)}`);
   const isQuiet = flags.quiet === true || flags.json === true;
   const progress = new ProgressLine(isQuiet);
   const print = (text: string): void => {
     if (!isQuiet) progress.note(text);
   };
-  await requireResourcesOfAll([planned], print);
+  await requireResourcesOfAll([resolved], print);
 
   const shutdown = handleShutdown((name) => print(`${name}: stopping the reruns in progress`));
   let count = 0;
   const repetition = await repeatViolation({
     dir,
-    planned,
+    resolved,
     out: join(flags.out, "reruns"),
     command,
     failFast: flags.failFast === true,
@@ -73,7 +73,7 @@ export async function repeatRun(planned: PlannedTest, flags: RepeatFlags): Promi
     // Only a rerun that shows something new keeps its folder, and gets a line.
     onRerun(rerun, series) {
       count++;
-      if (rerun.dir !== null) print(formatRerun(count, rerun, nameSeries(series, planned)));
+      if (rerun.dir !== null) print(formatRerun(count, rerun, nameSeries(series, resolved)));
     },
     onProgress: (done) => progress.summarize(describeReruns(done)),
     observer: {
@@ -116,9 +116,9 @@ function formatRerun(number: number, { result, text, dir }: Rerun, series: strin
   return `rerun ${number} (${series}): ${what}${report}`;
 }
 
-function nameSeries(series: readonly Trial[], planned: PlannedTest): string {
+function nameSeries(series: readonly Trial[], resolved: ResolvedTest): string {
   const last = series.at(-1)!;
-  const walk = readWalk(last, planned);
+  const walk = readWalk(last, resolved);
   const again = walk?.isForEachNode ? ", for each node in turn" : "";
   const name = walk ? `a walk of ${formatCount(walk.steps.length, "step")}${again}` : last.name;
   return series.length === 1 ? name : `${formatCount(series.length, "trial")}, the last: ${name}`;
@@ -152,7 +152,7 @@ function formatResult(result: Result): string {
   return [
     `${paint(style, status, status.toUpperCase())}  ${same}${other}${earlier}`,
     ...(story.length === 0 ? [] : ["", ...story.map((line) => line && `  ${line}`)]),
-    ...field("repeated", nameSeries(series, result.planned)),
+    ...field("repeated", nameSeries(series, result.resolved)),
     ...(findHit(kept) ? describeKept("same", "violation") : field("looked for", title)),
     ...describeKept("other", "another"),
     ...(tally.missed === 0 ? [] : describeUncounted("missed", "left out")),
@@ -166,13 +166,13 @@ function formatResult(result: Result): string {
 }
 
 /** One defect often has several symptoms, and its fix is confirmed soonest by the commonest. */
-function formatLikelier({ tally, kept, planned }: Result, style: Style): readonly string[] {
+function formatLikelier({ tally, kept, resolved }: Result, style: Style): readonly string[] {
   const dir = kept.find(({ result }) => result === "other")?.dir;
   if (tally.other <= tally.same || !dir) return [];
 
   const advice =
     "Other violations were more frequent, and may have the same cause. This line goes on with the first:";
-  const command = hideInCommand(`${formatLikeCommand(planned)} ${quoteArgument(dir)}`);
+  const command = hideInCommand(`${formatLikeCommand(resolved)} ${quoteArgument(dir)}`);
   return [...formatField("or", [advice], style), `             ${command}`];
 }
 

@@ -5,7 +5,7 @@ import { Command, Option } from "commander";
 import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { DB_OPTION, TEST_OPTIONS, withOptions } from "../config/options.js";
-import { requirePlan } from "../config/resolve-test.js";
+import { requireResolved } from "../config/resolve-test.js";
 import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
 import { formatLikeCommand, runTest } from "../harness/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
@@ -32,7 +32,7 @@ import {
 } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 import type { GivenOptions } from "../option.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 interface Flags {
   readonly db?: string;
@@ -93,12 +93,12 @@ const OTHER_FLAGS: readonly string[] = [
   "verbose",
 ];
 
-/** Plans the test that is recorded in the run directory `dir`, for --like. */
+/** Resolves the test that is recorded in the run directory `dir`, for --like. */
 async function planRepetition(
   dir: string,
   db: string | undefined,
   options: GivenOptions,
-): Promise<PlannedTest> {
+): Promise<ResolvedTest> {
   const refuse = (problems: readonly string[]) =>
     new UsageError("cannot repeat this run:", problems);
   const recorded = readRecordedTest(dir);
@@ -110,16 +110,16 @@ async function planRepetition(
     throw refuse(unused.map((name) => `--${name} has no effect on the test in ${dir}`));
   }
 
-  const planned = await loadRecordedTest(recorded.value, db, options);
-  if (planned.ok) return planned.value;
-  throw refuse(planned.problems);
+  const resolved = await loadRecordedTest(recorded.value, db, options);
+  if (resolved.ok) return resolved.value;
+  throw refuse(resolved.problems);
 }
 
 /**
  * Whether --like should count how often the violation of the run recurs. Counting does not apply to
  * a simulation, which repeats itself exactly, or to a missed limit, which is about the whole run.
  */
-function hasViolationToCount({ test, written }: PlannedTest, dir: string): boolean {
+function hasViolationToCount({ test, written }: ResolvedTest, dir: string): boolean {
   const verdict = test.simulated === true || written === null ? null : readVerdict(dir);
   return verdict?.status === "invalid" && judgeWithoutLimits(verdict) === "invalid";
 }
@@ -146,15 +146,15 @@ export function repeatCommand(argv: readonly string[], seed: number): string {
 async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
   const { like, db, out, failFast } = flags;
   const options = readTestFlags(flags);
-  const planned =
+  const resolved =
     like === undefined
-      ? requirePlan(withOptions(await requireDatabase(db), options))
+      ? requireResolved(withOptions(await requireDatabase(db), options))
       : await planRepetition(like, db, options);
-  const { test } = planned;
-  if (like === undefined) warnOfUnusedFields(planned.loaded);
-  if (like !== undefined && hasViolationToCount(planned, like)) {
+  const { test } = resolved;
+  if (like === undefined) warnOfUnusedFields(resolved.loaded);
+  if (like !== undefined && hasViolationToCount(resolved, like)) {
     const { repeatRun } = await import("./repeat-run.js");
-    return repeatRun(planned, { ...flags, like });
+    return repeatRun(resolved, { ...flags, like });
   }
 
   const quiet = flags.quiet === true || flags.json === true;
@@ -172,8 +172,8 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
     const command =
       like === undefined
         ? repeatCommand(args, test.seed)
-        : `${formatLikeCommand(planned)} ${quoteArgument(like)}`;
-    const result = await runTest(planned, {
+        : `${formatLikeCommand(resolved)} ${quoteArgument(like)}`;
+    const result = await runTest(resolved, {
       out,
       command,
       failFast,

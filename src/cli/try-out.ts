@@ -7,7 +7,7 @@ import { constants } from "node:os";
 import type { ChosenDatabase } from "../database/configure.js";
 import type { DefinedDatabase } from "../database/create-database.js";
 import { HAS_PRIVATE_NETWORK, startInPrivateNetwork } from "../cluster/private-network.js";
-import { requirePlan } from "../config/resolve-test.js";
+import { requireResolved } from "../config/resolve-test.js";
 import { requireResources, chooseNetwork } from "../harness/requirements.js";
 import type { PreparedPrograms } from "../core/database.js";
 import { type TriedCluster, tryDatabase } from "../setup/doctor/try-database.js";
@@ -15,7 +15,7 @@ import { UsageError, AlreadyDone } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 import { hideStatus } from "./status.js";
 import { ProgressLine } from "./progress-line.js";
-import type { LoadedTest } from "../core/resolved-test.js";
+import type { TestSource } from "../core/resolved-test.js";
 
 /**
  * Starts the cluster of a definition and calls `work` with it. The command may start again in
@@ -23,11 +23,11 @@ import type { LoadedTest } from "../core/resolved-test.js";
  * @throws UsageError
  */
 export async function tryOut<T>(
-  loaded: LoadedTest,
+  loaded: TestSource,
   work: (started: TriedCluster, chosen: ChosenDatabase) => Promise<T>,
 ): Promise<T> {
-  const planned = requirePlan(loaded);
-  const { database } = planned;
+  const resolved = requireResolved(loaded);
+  const { database } = resolved;
   if (!("chosen" in database)) {
     throw new UsageError("invalid database:", [`${database.info.name} has no definition`]);
   }
@@ -38,13 +38,13 @@ export async function tryOut<T>(
   const say = (text: string): void => {
     if (!HAS_PRIVATE_NETWORK) process.stderr.write(`${text}\n`);
   };
-  const programs = await requireResources(planned, say);
-  const network = await chooseNetwork(planned.test, null, say);
+  const programs = await requireResources(resolved, say);
+  const network = await chooseNetwork(resolved.test, null, say);
   if (network === "outside") {
     throw new AlreadyDone(await continueInPrivateNetwork(programs?.env ?? {}));
   }
 
-  const test = { ...planned.test, network };
+  const test = { ...resolved.test, network };
   process.stderr.write(`starting ${test.nodes.join(", ")}\n`);
   const shutdown = handleShutdown(() => undefined);
   const progress = new ProgressLine(false);

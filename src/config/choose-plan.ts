@@ -27,7 +27,7 @@ import { describeDraws, listUsualPatterns, findKinds } from "../plan/drawn-fault
 import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
 import { listTurns } from "../plan/walk.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 /**
  * Reads the options about faults, and adds what is wrong with them to `problems`. `actions` are
@@ -119,7 +119,7 @@ const LINK_KINDS = DRAWN_KINDS.filter(
  * Creates the plan that the options ask for. `findPlanProblems` tells whether that plan can run.
  */
 export function createPlan(
-  input: PlanInput & Pick<PlannedTest, "test" | "written">,
+  input: PlanInput & Pick<ResolvedTest, "test" | "written">,
   problems: string[] = [],
 ): Plan {
   const { nemesis, timeLimitMs } = input.test;
@@ -135,7 +135,7 @@ export function createPlan(
 
 /** Why the plan of this test cannot run on its database and with its clients. */
 export function findPlanProblems(
-  input: PlanInput & Pick<PlannedTest, "test" | "written">,
+  input: PlanInput & Pick<ResolvedTest, "test" | "written">,
 ): readonly string[] {
   const { nemesis, concurrency } = input.test;
   const problems = input.written === null ? findUnsupportedKinds(input) : [];

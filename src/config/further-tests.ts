@@ -7,7 +7,7 @@ import { WALK } from "../../checker/run/run-record.js";
 import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
 import { isPromised, chooseExpectedChecks } from "./expected-checks.js";
 import { listWorkloads } from "./resolve-test.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import { listWalkKinds } from "../plan/walk.js";
 import type { ConfiguredDatabase } from "../core/database.js";
 import { WORKLOADS } from "../workload/presets.js";
@@ -31,7 +31,7 @@ export function listFurtherTests({
   loaded,
   test,
   database,
-}: PlannedTest): readonly { readonly name: string; readonly options: GivenOptions }[] {
+}: ResolvedTest): readonly { readonly name: string; readonly options: GivenOptions }[] {
   const { support } = database;
   const { trials = [], faults, omitted, selectedFrom = faults } = test.nemesis;
   const hasAllTrials = omitted !== undefined && trials.includes("all");

@@ -25,7 +25,7 @@ import {
 } from "./options.js";
 import { readConfigFile, locateIn, findSuiteFile } from "./read-file.js";
 import { type Test, splitTest, isTest } from "./test.js";
-import type { LoadedTest } from "../core/resolved-test.js";
+import type { TestSource } from "../core/resolved-test.js";
 
 type Locate = DefinitionSource["locate"];
 
@@ -58,7 +58,7 @@ export async function loadTest(
   { database, ...rest }: Test<string, string>,
   cwd: string,
   { outer }: Place = {},
-): Promise<ParseResult<LoadedTest>> {
+): Promise<ParseResult<TestSource>> {
   const problems: string[] = [];
   const own = splitTest(rest, problems);
   const loaded = await loadDatabase(database, cwd, { outer });
@@ -75,9 +75,9 @@ const hasCode = ({ workload, checkers }: ReturnType<typeof splitTest>): boolean 
   workload !== undefined || checkers.length > 0;
 
 export const addParts = (
-  base: LoadedTest,
+  base: TestSource,
   { workload = base.workload, checkers, options }: ReturnType<typeof splitTest>,
-): LoadedTest => ({
+): TestSource => ({
   ...withOptions(base, options),
   workload,
   checkers: [...base.checkers, ...checkers],
@@ -88,13 +88,13 @@ export async function loadDatabase(
   given: unknown,
   cwd: string,
   { locate, outer }: Place = {},
-): Promise<ParseResult<LoadedTest>> {
+): Promise<ParseResult<TestSource>> {
   // `portable` is what another process can load the database from, or null if there is nothing.
   const succeed = (
     database: Database,
     portable: unknown,
     set: Given = {},
-  ): ParseResult<LoadedTest> => ({
+  ): ParseResult<TestSource> => ({
     ok: true,
     value: {
       database,
@@ -152,7 +152,7 @@ export async function loadDatabase(
  * Loads the database with this name or in this file, by default the reference store.
  * @throws UsageError if it cannot be loaded
  */
-export async function requireDatabase(db: string = REFERENCE): Promise<LoadedTest> {
+export async function requireDatabase(db: string = REFERENCE): Promise<TestSource> {
   return requireValue(await loadDatabase(db, "."), "invalid database:");
 }
 
@@ -199,7 +199,7 @@ async function loadFile(
   name: string,
   cwd: string,
   outer: readonly string[] = [],
-): Promise<ParseResult<LoadedTest>> {
+): Promise<ParseResult<TestSource>> {
   const file = resolve(cwd, name);
   if (!existsSync(file) || extname(file) === "") {
     const expected = `expected one of ${NAMES}, or the file of a definition or test such as ./mydb.ts`;
@@ -251,7 +251,7 @@ async function loadFile(
 }
 
 /** Says which fields of a suite have no effect on a test of its database, or null if all have. */
-export function describeUnusedFields({ origin, unusedFields = [] }: LoadedTest): string | null {
+export function describeUnusedFields({ origin, unusedFields = [] }: TestSource): string | null {
   if (unusedFields.length === 0) return null;
   return `this command ignores ${formatList(unusedFields)} in ${String(origin?.database)} (kvtest ci does not)`;
 }
@@ -280,7 +280,7 @@ function readSharedOptions(run: Given, problems: string[]) {
  */
 export async function findProjectDatabase(): Promise<{
   readonly file: string;
-  readonly loaded: LoadedTest;
+  readonly loaded: TestSource;
 } | null> {
   const file = findSuiteFile(".");
   if (file === null) return null;

@@ -27,7 +27,7 @@ import {
 } from "../option.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
 import { isFaultSetting } from "./faults.js";
-import type { LoadedTest } from "../core/resolved-test.js";
+import type { TestSource } from "../core/resolved-test.js";
 
 type Limit = `${string}${"<" | ">" | "="}${string}` | `converges within ${string}`;
 /** A check, a consistency model, an isolation level, or a limit such as "p99 < 50ms". */
@@ -288,7 +288,7 @@ export function mergeOptions(base: GivenOptions, given: GivenOptions): GivenOpti
   };
 }
 
-export const withOptions = (loaded: LoadedTest, options: GivenOptions): LoadedTest => ({
+export const withOptions = (loaded: TestSource, options: GivenOptions): TestSource => ({
   ...loaded,
   options: mergeOptions(loaded.options, options),
 });

@@ -17,7 +17,7 @@ import { formatValue, type GivenOptions } from "../option.js";
 import { readNemesis, findUnsupportedKinds } from "./choose-plan.js";
 import { chooseExpectedChecks } from "./expected-checks.js";
 import type { PlanInput } from "../plan/cast.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 /**
  * The faults of each hazard. A hazard is something that a correct database need not survive. It
@@ -65,7 +65,7 @@ export const expectsSomething = ({
   workload.check === null;
 
 /** What decides which faults are possible. It is known before a test has any. */
-interface FaultTarget extends Pick<PlannedTest, "database" | "workload" | "loaded"> {
+interface FaultTarget extends Pick<ResolvedTest, "database" | "workload" | "loaded"> {
   readonly test: Omit<PlanInput["test"], "nemesis">;
 }
 
@@ -84,18 +84,20 @@ const isTolerated = ({ test, database }: FaultTarget, hazard: Hazard): boolean =
   (test.nodes.length > 2 || !["wipe", "file-damage"].includes(hazard));
 
 /** The hazards among the drawn faults of a test that its database does not promise to survive. */
-export const listUnpromised = (planned: PlannedTest): readonly Hazard[] =>
+export const listUnpromised = (resolved: ResolvedTest): readonly Hazard[] =>
   HAZARDS.filter((hazard) => {
     const { kind, param = "", values } = HAZARDOUS[hazard];
-    const { faults, params, script } = planned.test.nemesis;
+    const { faults, params, script } = resolved.test.nemesis;
     const words: readonly unknown[] | undefined = params?.[param];
     const isDrawn =
       faults.includes(kind) &&
       (words === undefined || values?.some((value) => words.includes(value)));
     // A database that can replace a member thereby promises to survive a wipe.
     const isReplaced =
-      hazard === "wipe" && planned.database.promises.unpromised?.includes(hazard) === false;
-    return script === undefined && isDrawn === true && !isTolerated(planned, hazard) && !isReplaced;
+      hazard === "wipe" && resolved.database.promises.unpromised?.includes(hazard) === false;
+    return (
+      script === undefined && isDrawn === true && !isTolerated(resolved, hazard) && !isReplaced
+    );
   });
 
 /** Lists the faults that a test can have. */

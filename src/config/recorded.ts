@@ -1,5 +1,5 @@
 /**
- * Plans the test of an earlier run again. A run directory is untrusted: it can only choose among
+ * Resolves the test of an earlier run again. A run directory is untrusted: it can only choose among
  * the built-in databases.
  */
 
@@ -13,11 +13,11 @@ import { readConfig, readTrials } from "../directory/run-directory.js";
 import { isBuiltIn, loadDatabase, refuse } from "./load.js";
 import { hasOwnCode, restoreTest } from "./resolve-test.js";
 import { loadSuite } from "./suite.js";
-import type { LoadedTest, PlannedTest } from "../core/resolved-test.js";
+import type { TestSource, ResolvedTest } from "../core/resolved-test.js";
 import { withOptions } from "./options.js";
 
 /** What a run directory says about its test. */
-type Recording = Pick<PlannedTest, "test" | "written"> & Pick<RunConfig, "suite">;
+type Recording = Pick<ResolvedTest, "test" | "written"> & Pick<RunConfig, "suite">;
 
 /**
  * The test and the trials of the run in `dir`, with its seed. A run that began no trial is planned
@@ -57,7 +57,7 @@ export async function loadRecordedTest(
   recorded: Recording,
   db: string | undefined,
   options: GivenOptions,
-): Promise<ParseResult<PlannedTest>> {
+): Promise<ParseResult<ResolvedTest>> {
   const { test, suite } = recorded;
   const { name, isAttached, image, messages } = test.database;
   if (isAttached === true) {
@@ -106,18 +106,21 @@ async function loadFromSuite(
   file: string,
   test: TestSpec,
   was: SuiteTestReference,
-): Promise<ParseResult<LoadedTest>> {
+): Promise<ParseResult<TestSource>> {
   const tests = (await loadSuite(file, 0)).tests.filter(
-    ({ planned }) => findMismatch(test, planned.loaded) === null,
+    ({ resolved }) => findMismatch(test, resolved.loaded) === null,
   );
   const match = tests.find(({ name }) => name === was.test) ?? tests[0];
   return match === undefined
     ? refuse(`${resolve(file)}: no test uses the database ${test.database.name}`)
-    : { ok: true, value: match.planned.loaded };
+    : { ok: true, value: match.resolved.loaded };
 }
 
-/** Plans the recorded test, with its settings, on the code of `loaded`. */
-export function restoreRecorded(loaded: LoadedTest, recorded: Recording): ParseResult<PlannedTest> {
+/** Resolves the recorded test, with its settings, on the code of `loaded`. */
+export function restoreRecorded(
+  loaded: TestSource,
+  recorded: Recording,
+): ParseResult<ResolvedTest> {
   // Secrets were not recorded. Other values may end up in a command, so they must be plain words or
   // numbers, unless the user gave the same value.
   const settings = Object.entries(recorded.test.database.settings).filter(
@@ -151,7 +154,7 @@ export function restoreRecorded(loaded: LoadedTest, recorded: Recording): ParseR
 }
 
 /** Why the loaded test is not the code of the recorded test, or null if the two match. */
-function findMismatch(test: TestSpec, { database, workload, checkers }: LoadedTest): string | null {
+function findMismatch(test: TestSpec, { database, workload, checkers }: TestSource): string | null {
   if (database.name !== test.database.name) {
     return `defines ${database.name}, but the run tests ${test.database.name}`;
   }

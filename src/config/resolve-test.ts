@@ -30,40 +30,40 @@ import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js"
 import { createStandardPlan } from "../plan/standard-plan.js";
 import type { PlanInput } from "../plan/cast.js";
 import { limitTime } from "../plan/written-plan.js";
-import type { PlannedTest, LoadedTest } from "../core/resolved-test.js";
+import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 
 /** Resolves a test. `freshSeed` is used if the test has no seed of its own. */
-export function planTest(
-  loaded: LoadedTest,
+export function resolveTest(
+  loaded: TestSource,
   freshSeed = randomInt(2 ** 32),
-): ParseResult<PlannedTest> {
+): ParseResult<ResolvedTest> {
   const problems: string[] = [];
   const cluster = configureCluster(loaded, freshSeed, problems);
   if (cluster === null) return { ok: false, problems };
-  return planOnCluster(loaded, cluster, problems);
+  return resolveOnCluster(loaded, cluster, problems);
 }
 
 /** @throws UsageError with all problems */
-export function requirePlan(loaded: LoadedTest, freshSeed?: number): PlannedTest {
-  return requireValue(planTest(loaded, freshSeed), "invalid options:");
+export function requireResolved(loaded: TestSource, freshSeed?: number): ResolvedTest {
+  return requireValue(resolveTest(loaded, freshSeed), "invalid options:");
 }
 
 /** The test with another seed, which may give it other faults. What it leaves out stays the same. */
-export function withSeed(planned: PlannedTest, seed: number): PlannedTest {
-  if (seed === planned.test.seed) return planned;
+export function withSeed(resolved: ResolvedTest, seed: number): ResolvedTest {
+  if (seed === resolved.test.seed) return resolved;
 
-  const other = requirePlan(withOptions(planned.loaded, { seed }));
-  const { omitted } = planned.test.nemesis;
+  const other = requireResolved(withOptions(resolved.loaded, { seed }));
+  const { omitted } = resolved.test.nemesis;
   const nemesis = { ...other.test.nemesis, ...(omitted && { omitted }) };
   return { ...other, test: { ...other.test, nemesis } };
 }
 
-/** Configures the database, which is the first half of `planTest`. Returns null if that fails. */
+/** Configures the database, which is the first half of `resolveTest`. Returns null if that fails. */
 export function configureCluster(
-  loaded: LoadedTest,
+  loaded: TestSource,
   freshSeed: number,
   problems: string[],
-): PlanContext | null {
+): ClusterContext | null {
   const placement = readPlacement(loaded.options, problems);
   const database = loaded.database.configure(
     readDatabaseSettings(loaded.database, loaded.options, problems),
@@ -73,7 +73,7 @@ export function configureCluster(
   return database && { database, placement, freshSeed };
 }
 
-export interface PlanContext {
+export interface ClusterContext {
   readonly database: ConfiguredDatabase;
   readonly placement: Pick<Placement, "simulated">;
   readonly freshSeed: number;
@@ -82,12 +82,12 @@ export interface PlanContext {
 /** The `deleteRate` of a register workload, unless the test sets one or cannot have deletes. */
 const DELETE_RATE = 0.15;
 
-/** The second half of `planTest`: chooses the workload, the faults and the expectations. */
-export function planOnCluster(
-  loaded: LoadedTest,
-  { database, placement, freshSeed }: PlanContext,
+/** The second half of `resolveTest`: chooses the workload, the faults and the expectations. */
+export function resolveOnCluster(
+  loaded: TestSource,
+  { database, placement, freshSeed }: ClusterContext,
   problems: string[] = [],
-): ParseResult<PlannedTest> {
+): ParseResult<ResolvedTest> {
   const { info, nodes, network, support } = database;
   const { simulated } = placement;
   const defaults = normalizeOptions(database.defaults, (problem) =>
@@ -213,7 +213,7 @@ export function planOnCluster(
 
 /** Reads the trials of `--faults`. Returns null without that option, or after adding a problem. */
 function readWritten(
-  { scheduleFolder = ".", options }: LoadedTest,
+  { scheduleFolder = ".", options }: TestSource,
   input: PlanInput,
   problems: string[],
 ): readonly Trial[] | null {
@@ -229,8 +229,8 @@ function readWritten(
   return options["timeLimit"] === undefined ? read.value : limitTime(read.value, test.timeLimitMs);
 }
 
-/** Completes a planned test, unless its plan cannot run on its database. */
-function checkPlan(parts: Omit<PlannedTest, "checkers">): ParseResult<PlannedTest> {
+/** Completes a resolved test, unless its plan cannot run on its database. */
+function checkPlan(parts: Omit<ResolvedTest, "checkers">): ParseResult<ResolvedTest> {
   const { checkers } = parts.loaded;
   const problems = findPlanProblems(parts);
   return problems.length > 0
@@ -243,7 +243,7 @@ function checkPlan(parts: Omit<PlannedTest, "checkers">): ParseResult<PlannedTes
  * unknown.
  */
 function chooseWorkload(
-  { workload: own, options }: LoadedTest,
+  { workload: own, options }: TestSource,
   database: ConfiguredDatabase,
   name: string,
   problems: string[],
@@ -352,13 +352,13 @@ export const hasOwnCode = ({ workload, checkers }: TestSpec): boolean =>
   !workload.isBuiltIn || checkers !== undefined;
 
 /**
- * Joins a test that was planned earlier with its code, which `loaded` has. The settings of the
+ * Joins a test that was resolved earlier with its code, which `loaded` has. The settings of the
  * database are also those of `loaded`.
  */
 export function restoreTest(
-  loaded: LoadedTest,
-  { test, written }: Pick<PlannedTest, "test" | "written">,
-): ParseResult<PlannedTest> {
+  loaded: TestSource,
+  { test, written }: Pick<ResolvedTest, "test" | "written">,
+): ParseResult<ResolvedTest> {
   const problems: string[] = [];
   const { nodes, network, simulated } = test;
   const placement = {

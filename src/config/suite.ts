@@ -14,10 +14,10 @@ import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { loadDatabase, addParts, isSingleTest } from "./load.js";
 import { type Expect, mergeOptions, PLAN_OPTIONS, withOptions } from "./options.js";
-import { planTest } from "./resolve-test.js";
+import { resolveTest } from "./resolve-test.js";
 import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
 import { type Test, splitTest } from "./test.js";
-import type { Origin, PlannedTest, LoadedTest } from "../core/resolved-test.js";
+import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { listFurtherTests } from "./further-tests.js";
 
 const UNKNOWN_POLICIES = ["fail", "retry", "pass"] as const;
@@ -104,7 +104,7 @@ export const defineConfig = (suite: SuiteDefinition): SuiteDefinition => suite;
 
 export interface SuiteTest {
   readonly name: string;
-  readonly planned: PlannedTest;
+  readonly resolved: ResolvedTest;
   /** The expected checks and limits of the test. */
   readonly expect: readonly string[];
   readonly expected: "valid" | "invalid";
@@ -133,7 +133,7 @@ type Report = (path: Path, message: string) => void;
 const SEEDS_APART = 1009;
 
 /**
- * Reads a suite and plans its tests. `given` is a file, or a directory to search, by default the
+ * Reads a suite and resolves its tests. `given` is a file, or a directory to search, by default the
  * current one. Tests without a seed get one that derives from `seed`. Code in the file is executed.
  * @throws UsageError with all problems
  */
@@ -142,7 +142,7 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
   const planned = tests.flatMap(({ loaded, definition, ...test }, i): SuiteTest | [] => {
     if (loaded === null) return [];
 
-    const plan = planTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
+    const plan = resolveTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
     if (!plan.ok) {
       for (const problem of plan.problems) {
         // Some mistakes in a definition show only once the options have decided on its nodes.
@@ -157,7 +157,7 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
     }
     return {
       ...test,
-      planned: plan.value,
+      resolved: plan.value,
       expect: test.expect ?? plan.value.test.expectedChecks,
       isSeeded: plan.value.loaded.options["seed"] !== undefined,
     };
@@ -168,30 +168,30 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
 
 /** A further test that does not fit the options of the first one is listed there as not tested. */
 function addFurtherTests(first: SuiteTest): readonly SuiteTest[] {
-  const { loaded, test } = first.planned;
+  const { loaded, test } = first.resolved;
   const further: SuiteTest[] = [];
   let { nemesis } = test;
 
   for (const { name, options } of first.expected === "valid"
-    ? listFurtherTests(first.planned)
+    ? listFurtherTests(first.resolved)
     : []) {
-    const other = planTest(withOptions(loaded, options), test.seed);
+    const other = resolveTest(withOptions(loaded, options), test.seed);
     if (other.ok) {
       const expect = other.value.test.expectedChecks;
-      further.push({ ...first, name: `${first.name}: ${name}`, planned: other.value, expect });
+      further.push({ ...first, name: `${first.name}: ${name}`, resolved: other.value, expect });
     } else {
       const remark = { what: name, why: other.problems.join("; ") };
       nemesis = { ...nemesis, omitted: [...(nemesis.omitted ?? []), remark] };
     }
   }
-  return [{ ...first, planned: { ...first.planned, test: { ...test, nemesis } } }, ...further];
+  return [{ ...first, resolved: { ...first.resolved, test: { ...test, nemesis } } }, ...further];
 }
 
 /**
  * Loads the code that a test of this or another process was loaded from.
  * @throws UsageError if that is no longer possible
  */
-export async function loadOrigin({ database, cwd, test }: Origin): Promise<LoadedTest> {
+export async function loadOrigin({ database, cwd, test }: Origin): Promise<TestSource> {
   if (test === undefined) {
     return requireValue(await loadDatabase(database, cwd), "invalid database:");
   }
@@ -207,7 +207,7 @@ export async function loadOrigin({ database, cwd, test }: Origin): Promise<Loade
 /** Whether the suite in the current directory has `tests`, and does not only define a database. */
 export const listsTests = async (): Promise<boolean> => (await readSuite(undefined)).hasList;
 
-/** Reads a suite and loads its tests, without planning them. `report` adds to its `problems`. */
+/** Reads a suite and loads its tests, without resolving them. `report` adds to its `problems`. */
 async function readSuite(given = ".") {
   const file = findSuiteFile(given);
   if (file === null) {
@@ -246,7 +246,7 @@ async function readSuite(given = ".") {
   const load = async (
     database: unknown,
     path: readonly (string | number)[],
-  ): Promise<LoadedTest | null> => {
+  ): Promise<TestSource | null> => {
     const loaded = await loadDatabase(database, cwd, { locate: locateIn(file, read, path) });
     for (const problem of loaded.ok ? [] : loaded.problems) {
       const field = splitField(problem);

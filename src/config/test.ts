@@ -13,7 +13,7 @@ import { findPresetCall, formatValue } from "../option.js";
 import type { Workload } from "../workload/workload.js";
 import type { FaultSource } from "./faults.js";
 import { type TestOptions, WORKLOAD_PREFIX, normalizeOptions, mergeOptions } from "./options.js";
-import type { LoadedTest } from "../core/resolved-test.js";
+import type { TestSource } from "../core/resolved-test.js";
 import type {
   WorkloadName,
   SettingsOf,
@@ -137,7 +137,7 @@ const ownParts = z.object({
 export function splitTest(
   test: Omit<Test, "database">,
   problems: string[],
-): Pick<LoadedTest, "workload" | "checkers" | "options"> {
+): Pick<TestSource, "workload" | "checkers" | "options"> {
   const { workload, nemesis, faults: given, checkers: added, ...rest } = test;
   for (const preset of [workload, nemesis, given].flat()) {
     if (typeof preset === "function") {

@@ -1,6 +1,6 @@
 /**
  * A test has three forms. `Test` is what the user gave, `TestSpec` is its data with every default
- * filled in, and `PlannedTest` is that data with its code.
+ * filled in, and `ResolvedTest` is that data with its code.
  */
 
 import type { Checker } from "../../checker/judge.js";
@@ -11,7 +11,7 @@ import type { TestSpec } from "./test-spec.js";
 import type { Trial } from "./trial.js";
 
 /** What a run executes. `config.json` has only `test`, because a run directory never loads code. */
-export interface PlannedTest {
+export interface ResolvedTest {
   readonly test: TestSpec;
   /** The trials of `--faults` or of an earlier run. Null: they follow from `test.nemesis`. */
   readonly written: readonly Trial[] | null;
@@ -19,14 +19,14 @@ export interface PlannedTest {
   readonly workload: Workload;
   readonly checkers: readonly Checker[];
   /** What this test was resolved from. */
-  readonly loaded: LoadedTest;
+  readonly loaded: TestSource;
 }
 
 /**
  * The code and the options that a `Test`, a name or a file has brought. Loading executes the user's
  * files, so it happens once, and a sweep or a campaign resolves all its tests from one source.
  */
-export interface LoadedTest {
+export interface TestSource {
   readonly database: Database;
   /** The user's own workload. Without one, the options name one of kvtest or of the database. */
   readonly workload?: Workload;

@@ -5,7 +5,7 @@ import { UsageError } from "../core/usage-error.js";
 import type { FinishedRun } from "../run/result.js";
 import type { RunControls } from "./run-controls.js";
 import { describeRunError } from "./worker.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 /**
  * Resolves like `run`. If `run` rejects, for example because the process of the run was killed, the
@@ -13,7 +13,7 @@ import type { PlannedTest } from "../core/resolved-test.js";
  * @throws the error of `run`, unless the history proves a violation
  */
 export async function keepProof<Result>(
-  { checkers }: PlannedTest,
+  { checkers }: ResolvedTest,
   options: Pick<RunControls, "observer" | "keeper">,
   run: (observer: RunObserver) => Promise<Result>,
 ): Promise<Result | FinishedRun> {

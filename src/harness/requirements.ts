@@ -15,7 +15,7 @@ import { readOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { HOST_OPTIONS } from "../config/options.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** The open files of kvtest itself, including the connections that slow clients open in addition. */
 const OWN_FILES = 250;
@@ -29,12 +29,12 @@ const FILES_PER_PAIR = 4;
  * @throws UsageError with what is missing
  */
 export async function requireResources(
-  planned: PlannedTest,
+  resolved: ResolvedTest,
   say: (text: string) => void,
 ): Promise<PreparedPrograms | undefined> {
-  const { test, database, loaded } = planned;
+  const { test, database, loaded } = resolved;
   if (test.simulated === true) return undefined;
-  requireLinux([planned]);
+  requireLinux([resolved]);
   const { nodes, concurrency, network } = test;
 
   // Without enough file descriptors connections fail, which would look like a fault of the
@@ -68,13 +68,13 @@ export async function requireResources(
  * @throws UsageError with what is missing
  */
 export async function requireResourcesOfAll(
-  tests: readonly PlannedTest[],
+  tests: readonly ResolvedTest[],
   say: (text: string) => void,
 ): Promise<void> {
   requireLinux(tests);
-  for (const planned of tests) {
-    await requireResources(planned, say);
-    await chooseNetwork(planned.test, null, say);
+  for (const resolved of tests) {
+    await requireResources(resolved, say);
+    await chooseNetwork(resolved.test, null, say);
   }
 }
 
@@ -82,9 +82,9 @@ export const CANNOT_RUN = "this machine cannot run the test:";
 
 /** The command line answers this error by offering to run all `tests` in a container. */
 export class NeedsLinux extends UsageError {
-  readonly tests: readonly PlannedTest[];
+  readonly tests: readonly ResolvedTest[];
 
-  constructor(problem: string, tests: readonly PlannedTest[]) {
+  constructor(problem: string, tests: readonly ResolvedTest[]) {
     super(CANNOT_RUN, [problem]);
     this.name = "NeedsLinux";
     this.tests = tests;
@@ -92,7 +92,7 @@ export class NeedsLinux extends UsageError {
 }
 
 /** @throws NeedsLinux if one of the tests cannot run on this operating system */
-export function requireLinux(tests: readonly PlannedTest[]): void {
+export function requireLinux(tests: readonly ResolvedTest[]): void {
   if (process.platform === "linux") return;
 
   for (const { test } of tests) {

@@ -13,14 +13,14 @@ import type { FinishedRun, JudgedHistory } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
 import { loadTest } from "../config/load.js";
 import { HOST_OPTIONS, formatOptions, withOptions } from "../config/options.js";
-import { planTest } from "../config/resolve-test.js";
+import { resolveTest } from "../config/resolve-test.js";
 import { needsUserCode } from "../config/recorded.js";
 import { requireResources, chooseNetwork } from "./requirements.js";
 import { createPlan } from "../config/choose-plan.js";
 import type { RunControls } from "./run-controls.js";
 import type { Test } from "../config/test.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** For a simulated test, of which only the verdict is wanted. */
 export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {
@@ -33,42 +33,45 @@ export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {
  * @throws UsageError with all problems of the test or of this machine; NodeStartError
  */
 export function runTest<F extends string = never>(
-  test: Test<F, string> | PlannedTest,
+  test: Test<F, string> | ResolvedTest,
   options?: RunControls,
 ): Promise<FinishedRun>;
 export function runTest<F extends string = never>(
-  test: Test<F, string> | PlannedTest,
+  test: Test<F, string> | ResolvedTest,
   options: InMemoryOptions,
 ): Promise<JudgedHistory>;
 export async function runTest(
-  test: Test<string, string> | PlannedTest,
+  test: Test<string, string> | ResolvedTest,
   options: RunControls | InMemoryOptions = {},
 ): Promise<FinishedRun | JudgedHistory> {
-  const planned = "loaded" in test ? test : await loadAndPlan(test);
+  const resolved = "loaded" in test ? test : await loadAndResolve(test);
   if (options.out === null) {
     const { runInMemory } = await loadRunner();
     return runInMemory(
-      { ...planned, plan: createPlan(planned) },
-      { allowUntested: allowsUntested(planned), informational: options.informational },
+      { ...resolved, plan: createPlan(resolved) },
+      { allowUntested: allowsUntested(resolved), informational: options.informational },
     );
   }
 
   // If the run breaks off, a violation that its history already proves is still reported.
-  const result = await keepProof(planned, options, (observer) =>
-    runWithDirectory(planned, { ...options, observer }),
+  const result = await keepProof(resolved, options, (observer) =>
+    runWithDirectory(resolved, { ...options, observer }),
   );
-  return { ...result, rerun: formatRerun(planned) };
+  return { ...result, rerun: formatRerun(resolved) };
 }
 
-const allowsUntested = ({ loaded }: PlannedTest): boolean =>
+const allowsUntested = ({ loaded }: ResolvedTest): boolean =>
   loaded.options["allowUntested"] === true;
 
-async function runWithDirectory(planned: PlannedTest, options: RunControls): Promise<FinishedRun> {
+async function runWithDirectory(
+  resolved: ResolvedTest,
+  options: RunControls,
+): Promise<FinishedRun> {
   const {
     out = "runs",
     signal = new AbortController().signal,
     observer: given,
-    command = formatLikeCommand(planned),
+    command = formatLikeCommand(resolved),
     pickTrial,
     giveWay,
     ...rest
@@ -88,24 +91,24 @@ async function runWithDirectory(planned: PlannedTest, options: RunControls): Pro
   // A process with a private network is the child that is started below. Its parent has already
   // printed these notes.
   const note = HAS_PRIVATE_NETWORK ? () => undefined : observer.note;
-  const programs = await collectCommands(earlierCommands, () => requireResources(planned, note));
+  const programs = await collectCommands(earlierCommands, () => requireResources(resolved, note));
   // Without an origin, the test has functions that a child process could not load.
-  const obstacle = planned.loaded.origin === null ? CANNOT_MOVE : null;
+  const obstacle = resolved.loaded.origin === null ? CANNOT_MOVE : null;
   const place = await collectCommands(earlierCommands, () =>
-    chooseNetwork(planned.test, obstacle, observer.warning),
+    chooseNetwork(resolved.test, obstacle, observer.warning),
   );
 
   // To get its private network, the test runs in a child process.
   if (place === "outside") {
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
-    const job = { test: packTest(planned), options: { ...rest, out, command, earlierCommands } };
+    const job = { test: packTest(resolved), options: { ...rest, out, command, earlierCommands } };
     // The cast is safe, because the child runs this same function and sends back its result.
     const result = (await worker.run(job, { signal, observer, pickTrial, giveWay })) as FinishedRun;
     return { ...result, warnings };
   }
 
   const { run } = await loadRunner();
-  const { hosts: names, via } = readOptions(HOST_OPTIONS, planned.loaded.options, []);
+  const { hosts: names, via } = readOptions(HOST_OPTIONS, resolved.loaded.options, []);
   const hosts =
     place === "hosts"
       ? await collectCommands(earlierCommands, () => openHosts(names ?? [], via))
@@ -114,25 +117,25 @@ async function runWithDirectory(planned: PlannedTest, options: RunControls): Pro
     for (const [i, host] of (hosts ?? []).entries()) {
       observer.phase(
         "start",
-        `${planned.test.nodes[i]} runs on ${host.name} (${host.address}), ${describeClock(host)}`,
+        `${resolved.test.nodes[i]} runs on ${host.name} (${host.address}), ${describeClock(host)}`,
       );
     }
 
     const spec = {
-      ...planned.test,
+      ...resolved.test,
       network: place,
-      database: { ...planned.test.database, ...programs?.info },
+      database: { ...resolved.test.database, ...programs?.info },
     };
-    const plan = createPlan(planned);
+    const plan = createPlan(resolved);
     const result = await run(
-      { ...planned, test: spec, plan, pickTrial },
+      { ...resolved, test: spec, plan, pickTrial },
       {
         ...rest,
         out,
         command,
         // The start of the command that repeats a trial of this run, for the advice in its report.
-        like: canRepeatTrials(planned) ? formatLikeCommand(planned) : undefined,
-        allowUntested: allowsUntested(planned),
+        like: canRepeatTrials(resolved) ? formatLikeCommand(resolved) : undefined,
+        allowUntested: allowsUntested(resolved),
         observer,
         giveWay,
         hosts,
@@ -157,43 +160,43 @@ async function runWithDirectory(planned: PlannedTest, options: RunControls): Pro
 const loadRunner = () => import("../run/run.js");
 
 /** @throws UsageError with all problems of the test */
-export async function loadAndPlan(test: Test<string, string>): Promise<PlannedTest> {
+export async function loadAndResolve(test: Test<string, string>): Promise<ResolvedTest> {
   const loaded = await loadTest(test, ".");
   const seed = process.env[SEED_VARIABLE];
-  const planned = loaded.ok
-    ? planTest(seed === undefined ? loaded.value : withOptions(loaded.value, { seed }))
+  const resolved = loaded.ok
+    ? resolveTest(seed === undefined ? loaded.value : withOptions(loaded.value, { seed }))
     : loaded;
-  return requireValue(planned, "invalid test:");
+  return requireValue(resolved, "invalid test:");
 }
 
 /** Replaces the seed of every test that a program runs. */
 const SEED_VARIABLE = "KVTEST_SEED";
 
 /** Whether the command line can load the test. It cannot load code that no file exports. */
-const isLoadable = ({ test, loaded }: PlannedTest): boolean =>
+const isLoadable = ({ test, loaded }: ResolvedTest): boolean =>
   !needsUserCode(test) || typeof loaded.origin?.database === "string";
 
-const canRepeatTrials = (planned: PlannedTest): boolean =>
-  isLoadable(planned) &&
-  planned.test.simulated !== true &&
-  planned.test.database.isAttached !== true;
+const canRepeatTrials = (resolved: ResolvedTest): boolean =>
+  isLoadable(resolved) &&
+  resolved.test.simulated !== true &&
+  resolved.test.database.isAttached !== true;
 
 /**
  * The command that runs the user's program again with the same seed. It is needed only for a test
  * that no file exports, which the command line cannot repeat.
  */
-function formatRerun(planned: PlannedTest): string | undefined {
-  if (isLoadable(planned)) return undefined;
+function formatRerun(resolved: ResolvedTest): string | undefined {
+  if (isLoadable(resolved)) return undefined;
 
   const words =
     process.env["VITEST"] === undefined
       ? ["node", ...process.execArgv, ...process.argv.slice(1)]
       : ["npx", "vitest", "run"];
-  return `${SEED_VARIABLE}=${planned.test.seed} ${words.map(quoteArgument).join(" ")}`;
+  return `${SEED_VARIABLE}=${resolved.test.seed} ${words.map(quoteArgument).join(" ")}`;
 }
 
 /** The beginning of the command that repeats a run. The run adds its directory. */
-export function formatLikeCommand({ test, loaded: { origin, options } }: PlannedTest): string {
+export function formatLikeCommand({ test, loaded: { origin, options } }: ResolvedTest): string {
   const file = typeof origin?.database === "string" ? origin.database : undefined;
   const { dbBin, dbImage, hosts, via } = options;
   const words = formatOptions({

@@ -18,7 +18,7 @@ import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import { restoreTest } from "../config/resolve-test.js";
 import type { RunControls } from "./run-controls.js";
 import { loadOrigin } from "../config/suite.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
 export type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial" | "giveWay">;
@@ -184,7 +184,7 @@ function readOutcome(outcome: JobOutcome): unknown {
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";
 
 /** Leaves out the code of a test, which another process loads again from its origin. */
-export function packTest({ test, written, loaded: { origin, options } }: PlannedTest) {
+export function packTest({ test, written, loaded: { origin, options } }: ResolvedTest) {
   if (origin === null) throw new Error(HAS_FUNCTIONS);
   return { test, written, origin, options };
 }
@@ -197,7 +197,7 @@ export async function unpackTest({
   origin,
   options,
   ...scheduled
-}: WorkerJob["test"]): Promise<PlannedTest> {
+}: WorkerJob["test"]): Promise<ResolvedTest> {
   const restored = restoreTest({ ...(await loadOrigin(origin)), options }, scheduled);
   return requireValue(restored, "invalid test:");
 }

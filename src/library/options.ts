@@ -2,7 +2,7 @@
 
 import { completeObserver, type ProgressObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
-import type { LoadedTest } from "../core/resolved-test.js";
+import type { TestSource } from "../core/resolved-test.js";
 import { describeUnusedFields } from "../config/load.js";
 
 /** Follows a run. Every method is optional. */
@@ -44,7 +44,7 @@ export function requireObject(test: unknown): void {
  * Returns an observer that also keeps each warning, because a library prints nothing. The first ones
  * are about the fields of these sources that have no effect.
  */
-export function collectWarnings(given: Observer | undefined, sources: readonly LoadedTest[] = []) {
+export function collectWarnings(given: Observer | undefined, sources: readonly TestSource[] = []) {
   const warnings = new Set<string>();
   const warning = (text: string): void => {
     warnings.add(text);

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { History } from "../../checker/history/operation.js";
 import type { Test } from "../config/test.js";
 import { diagnose, type Diagnosis } from "../diagnosis/violations.js";
-import { runTest as runInHarness, loadAndPlan } from "../harness/run-test.js";
+import { runTest as runInHarness, loadAndResolve } from "../harness/run-test.js";
 import { type NamedResults, nameResults } from "../../checker/checks.js";
 import { type Scored, nameScores } from "./scores.js";
 import type { Validity } from "../../checker/verdict.js";
@@ -77,9 +77,9 @@ export async function runTest<
   requireKnownOptions(options, ["failFast", "messages"]);
   requireObject(test);
   // The names of the test are validated again, so their types no longer matter.
-  const planned = await loadAndPlan(test as Test<string, string>);
-  const { observer, warnings } = collectWarnings(options.observer, [planned.loaded]);
-  const run = await runInHarness(planned, { ...options, observer });
+  const resolved = await loadAndResolve(test as Test<string, string>);
+  const { observer, warnings } = collectWarnings(options.observer, [resolved.loaded]);
+  const run = await runInHarness(resolved, { ...options, observer });
   return { ...run, ...describeVerdict(run), warnings: [...warnings] };
 }
 

@@ -25,10 +25,10 @@ import { Prober, type ProbeKind } from "./prober.js";
 import { RunTracker } from "./run-tracker.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { History } from "../../checker/history/operation.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** What the caller of `runTrials` provides. */
-export interface RunInput extends Omit<PlannedTest, "loaded">, StartedDatabase {
+export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase {
   readonly plan: Plan;
   /** Present if several clusters share the trials of the plan. */
   readonly pickTrial?: PickTrial;

@@ -40,9 +40,9 @@ import { runTrials } from "./run-trials.js";
 import { checkDisk } from "./watches.js";
 import { ActivityRecorder, type RecordedActivity } from "../directory/activity.js";
 import { updateIndex } from "../directory/update-index.js";
-import type { PlannedTest } from "../core/resolved-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 
-type Runnable = PlannedTest & Pick<RunInput, "plan" | "pickTrial">;
+type Runnable = ResolvedTest & Pick<RunInput, "plan" | "pickTrial">;
 
 /**
  * Runs a test in a new run directory. Only `runTest` calls this, which provides network and hosts.

@@ -10,7 +10,7 @@ import { WORKLOADS } from "../../src/workload/presets.js";
 import { listProblems, planReference } from "../config/plan-test.js";
 import { between, type Draw, drawn, oneOf } from "../drawn.js";
 import { MATRIX_ROWS } from "../reference/server/matrix/rows.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 export interface Scenario {
   /** The options of the test and the settings of the store, in camel case. */
@@ -138,16 +138,16 @@ function listOptions({ options }: Scenario): object {
 /** A trial goes on for this long after its last fault. */
 const CALM_MS = 300;
 
-export function planScenario(scenario: Scenario): PlannedTest {
-  const planned = planReference(listOptions(scenario));
-  if (scenario.schedules.length === 0) return planned;
+export function planScenario(scenario: Scenario): ResolvedTest {
+  const resolved = planReference(listOptions(scenario));
+  if (scenario.schedules.length === 0) return resolved;
 
   const trials = scenario.schedules.map((text, i) => {
-    const script = readScript(text, { nodes: planned.test.nodes });
+    const script = readScript(text, { nodes: resolved.test.nodes });
     if (!script.ok) throw new Error(`${text}: ${JSON.stringify(script)}`);
 
     const endMs = Math.max(...script.faults.map(({ atMs, forMs }) => atMs + forMs));
     return { ...wrapSchedule(script.faults, endMs + CALM_MS), name: `trial ${i + 1}` };
   });
-  return { ...planned, written: trials.map(createNumbering()) };
+  return { ...resolved, written: trials.map(createNumbering()) };
 }

@@ -82,8 +82,8 @@ export const contains = ({ from, to }: Span, index: number): boolean => from <= 
 export const overlap = (a: Span, b: Span): boolean => a.from < b.to && b.from < a.to;
 
 export async function observeRun(scenario: Scenario): Promise<Truth> {
-  const planned = planScenario(scenario);
-  const { protocol, bug } = storeOf(planned.test);
+  const resolved = planScenario(scenario);
+  const { protocol, bug } = storeOf(resolved.test);
   const stall = { fromMs: Infinity, toMs: Infinity };
   const seen: Observations = {
     periods: [],
@@ -99,10 +99,10 @@ export async function observeRun(scenario: Scenario): Promise<Truth> {
     cores.set(members.self, createCore(protocol, { ...members, bug }));
     return cores.get(members.self)!;
   };
-  const events = await simulateEvents(planned, {
+  const events = await simulateEvents(resolved, {
     network: { createCore: keepCore },
     wrap(clients, history, _, cluster) {
-      const run = { scenario, cluster, history, seen, nodes: planned.test.nodes };
+      const run = { scenario, cluster, history, seen, nodes: resolved.test.nodes };
       watchFaults(run);
       watchNodes(run, cores);
       stallKvtest(run);
@@ -111,7 +111,7 @@ export async function observeRun(scenario: Scenario): Promise<Truth> {
   });
 
   const requests = listRequests(events);
-  return { ...seen, scenario, test: planned.test, events, requests, trials: listTrials(events) };
+  return { ...seen, scenario, test: resolved.test, events, requests, trials: listTrials(events) };
 }
 
 interface Run {

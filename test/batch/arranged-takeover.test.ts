@@ -11,15 +11,15 @@ import { recordStory } from "../checker/run/story.js";
 import { planReference } from "../config/plan-test.js";
 
 test("the arranged trial replaces the leader, also when it is read from a saved rate", async () => {
-  const planned = planReference({ simulate: true, mode: "raft", nodes: 3 });
+  const resolved = planReference({ simulate: true, mode: "raft", nodes: 3 });
   const failed = { history: recordStory("leader n1, leader n2"), failing: 0 };
   const calm = { name: "no fault", actions: [wait(300)] };
-  const { prelude } = arrangeCircumstances([calm], failed, planned);
+  const { prelude } = arrangeCircumstances([calm], failed, resolved);
 
   const text = JSON.stringify({ trials: [...prelude!, calm] });
-  const saved = parseTrials(JSON.parse(text), planned.test.nodes);
+  const saved = parseTrials(JSON.parse(text), resolved.test.nodes);
   if (!saved.ok) throw new Error(saved.problems.join("; "));
-  const { history, verdict } = await runTest({ ...planned, written: saved.value }, { out: null });
+  const { history, verdict } = await runTest({ ...resolved, written: saved.value }, { out: null });
 
   expect(verdict.status).toBe("valid");
   expect(listSituationsByTrial(history)).toEqual([expect.arrayContaining(["failover"]), []]);

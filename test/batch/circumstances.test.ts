@@ -6,7 +6,7 @@ import { listFaults, type Load, type Trial } from "../../src/core/trial.js";
 import { type Line, note, toHistory } from "../checker/run/complete-run.js";
 import { recordStory } from "../checker/run/story.js";
 import { planReference } from "../config/plan-test.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 const RAFT = planReference({ simulate: true, mode: "raft", nodes: 3 });
 
@@ -14,8 +14,8 @@ interface Run {
   readonly load?: Load;
   readonly failing?: number;
   readonly baseline?: Line;
-  readonly expectedChecks?: PlannedTest["test"]["expectedChecks"];
-  readonly database?: Partial<PlannedTest["database"]>;
+  readonly expectedChecks?: ResolvedTest["test"]["expectedChecks"];
+  readonly database?: Partial<ResolvedTest["database"]>;
 }
 
 /** The run has the trials a, b and c, of which c fails. The story begins in b, led by n1. */

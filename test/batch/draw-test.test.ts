@@ -2,7 +2,7 @@ import { omit } from "es-toolkit";
 import { expect, test } from "vitest";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import { listUnpromised } from "../../src/config/possible-faults.js";
 import { runTest } from "../../src/harness/run-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
@@ -10,24 +10,24 @@ import { drawTest } from "../../src/batch/campaign/draw-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { listKnownFaults } from "../config/plan-test.js";
-import type { PlannedTest, LoadedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest, TestSource } from "../../src/core/resolved-test.js";
 
-type DrawnTest = PlannedTest & { readonly setting: Setting };
+type DrawnTest = ResolvedTest & { readonly setting: Setting };
 
 const REFERENCE_SOURCE = await requireDatabase();
-const resolveTest = (source: LoadedTest, options: LoadedTest["options"]) =>
-  requirePlan(withOptions(source, options));
+const resolveWith = (source: TestSource, options: TestSource["options"]) =>
+  requireResolved(withOptions(source, options));
 
-function drawMany(source: LoadedTest, given: Setting, count: number): readonly DrawnTest[] {
+function drawMany(source: TestSource, given: Setting, count: number): readonly DrawnTest[] {
   return Array.from({ length: count }, (_, i) => {
     const drawn = drawTest(source, given, { seed: i + 1 });
     if (!drawn.ok) throw new Error(`seed ${i + 1}: ${drawn.problems.join("; ")}`);
-    return { ...drawn.value.planned, setting: drawn.value.setting };
+    return { ...drawn.value.resolved, setting: drawn.value.setting };
   });
 }
 
 /** A store that is never started. */
-async function defineStore(fields: Partial<DatabaseDefinition>): Promise<LoadedTest> {
+async function defineStore(fields: Partial<DatabaseDefinition>): Promise<TestSource> {
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   const source = await loadDatabase(
     { name: "store", start: { command: "store", args: ["{port}"] }, http, ...fields },
@@ -60,7 +60,7 @@ test("forty seeds of a real database vary everything, and their options repeat t
   for (const { setting, test: drawn, written } of tests) {
     expect(drawn.expectedChecks.filter((checkName) => checkName !== "converges")).not.toEqual([]);
     expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
-    expect(resolveTest(source, { ...toOptions(setting), seed: String(drawn.seed) })).toMatchObject({
+    expect(resolveWith(source, { ...toOptions(setting), seed: String(drawn.seed) })).toMatchObject({
       test: { ...drawn, nemesis: omit({ ...drawn.nemesis }, ["optional"]) },
       written,
     });
@@ -71,7 +71,7 @@ test("a fault that is not promised is drawn on request, and known as such", asyn
   const source = await defineStore({ survives: ["power-failure"] });
   const listFor = (nemesis: string, settings = {}) => {
     const drawn = drawTest(source, { nemesis, ...settings }, { seed: 1 });
-    return drawn.ok ? listUnpromised(drawn.value.planned) : drawn.problems;
+    return drawn.ok ? listUnpromised(drawn.value.resolved) : drawn.problems;
   };
   expect([
     listFor("kill"),
@@ -154,24 +154,24 @@ test.each([
 });
 
 test("--nemesis all has every fault that the cluster supports and that keeps the promises", async () => {
-  const planned = resolveTest(await defineStore({ survives: ["wipe"] }), {
+  const resolved = resolveWith(await defineStore({ survives: ["wipe"] }), {
     nemesis: "all",
   });
-  const { test: all } = planned;
+  const { test: all } = resolved;
   expect(all.nemesis.faults).toEqual(
     expect.arrayContaining(["partition", "kill", "pause", "rolling", "wipe"]),
   );
   expect(all.nemesis.faults).not.toContain("damage");
-  expect(new Set(listKnownFaults(planned).map(({ fault }) => fault.f))).toEqual(
+  expect(new Set(listKnownFaults(resolved).map(({ fault }) => fault.f))).toEqual(
     new Set(all.nemesis.faults),
   );
   // Also where the network has only some ways to cut a link.
-  const simulated = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "raft", simulate: true });
+  const simulated = resolveWith(REFERENCE_SOURCE, { nemesis: "all", mode: "raft", simulate: true });
   expect(simulated.test.nemesis.faults).toContain("partition");
-  const single = resolveTest(REFERENCE_SOURCE, { nemesis: "all", nodes: "1", simulate: true });
+  const single = resolveWith(REFERENCE_SOURCE, { nemesis: "all", nodes: "1", simulate: true });
   expect(single.test.nemesis.faults).not.toContain("partition");
   // Without anti-entropy, replicas converge only if no message is lost.
-  const gossip = resolveTest(REFERENCE_SOURCE, { nemesis: "all", mode: "gossip", simulate: true });
+  const gossip = resolveWith(REFERENCE_SOURCE, { nemesis: "all", mode: "gossip", simulate: true });
   expect(gossip.test.nemesis.faults).toEqual(["pause", "delay"]);
 });
 
@@ -186,7 +186,7 @@ test("a run counts its faults, restarts and changes of the leader", async () => 
     seed: "1",
     faults,
   };
-  const judged = await runTest(resolveTest(REFERENCE_SOURCE, flags), { out: null });
+  const judged = await runTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
   expect(summarizeOutcome(judged).exercised).toMatchObject({
     workloads: { register: 1 },
     nodes: { 3: 1 },
@@ -197,7 +197,7 @@ test("a run counts its faults, restarts and changes of the leader", async () => 
 
 test("replicas that nothing repairs are not expected to converge after lost messages", () => {
   const listExpectedChecks = (repair: string, nemesis: string) =>
-    resolveTest(REFERENCE_SOURCE, { mode: "quorum", set: { "read-repair": repair }, nemesis }).test
+    resolveWith(REFERENCE_SOURCE, { mode: "quorum", set: { "read-repair": repair }, nemesis }).test
       .expectedChecks;
   expect(listExpectedChecks("off", "partition")).toEqual(["consistency"]);
   expect(listExpectedChecks("off", "pause")).toContain("converges");
@@ -208,7 +208,7 @@ test("only kinds of faults that were drawn may stay without an effect", () => {
   const allows = (given: Setting): readonly boolean[] =>
     Array.from({ length: 20 }, (_, seed) => {
       const drawn = drawTest(REFERENCE_SOURCE, { simulate: "", mode: "raft", ...given }, { seed });
-      return drawn.ok && drawn.value.planned.test.nemesis.optional !== undefined;
+      return drawn.ok && drawn.value.resolved.test.nemesis.optional !== undefined;
     });
   expect(allows({})).toContain(true);
   expect(allows({ nemesis: "kill,delay" })).not.toContain(true);
@@ -223,10 +223,10 @@ test.each([
     // Followers send nothing to each other.
     const flags = { simulate: true, nodes: "3", rate: "50", timeLimit: "2", seed: "1", faults };
     const judge = async (more: object): Promise<string> => {
-      const planned = resolveTest(REFERENCE_SOURCE, flags);
-      const nemesis = { ...planned.test.nemesis, ...more };
+      const resolved = resolveWith(REFERENCE_SOURCE, flags);
+      const nemesis = { ...resolved.test.nemesis, ...more };
       const { verdict } = await runTest(
-        { ...planned, test: { ...planned.test, nemesis } },
+        { ...resolved, test: { ...resolved.test, nemesis } },
         { out: null },
       );
       return `${verdict.status}: ${verdict.because}`;
@@ -241,7 +241,7 @@ test.each([
 test("a run in which faults left no time for operations is unknown, but the database has recovered", async () => {
   const faults = "at 10ms kill n1 for 3s";
   const flags = { simulate: true, nodes: "1", rate: "200", timeLimit: "3.01", seed: "1", faults };
-  const judged = await runTest(resolveTest(REFERENCE_SOURCE, flags), { out: null });
+  const judged = await runTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
   const because = expect.stringContaining("during the trials");
   expect(summarizeOutcome(judged)).toMatchObject({ status: "unknown", because, stall: null });
 });

@@ -36,7 +36,7 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
   expect(new Set(proof)).toEqual(new Set(finding.violation.operations));
 
   const { shortest } = await makeReruns({
-    planned: broken,
+    resolved: broken,
     trials: trials.slice(0, violation.trial + 1),
     lastFaults: violation.lastFaults,
     before: null,

@@ -49,7 +49,7 @@ export function play(letters: string, { rerun, seen, clusters = 1, ...input }: S
     }
   };
   return makeReruns({
-    planned: PLANNED,
+    resolved: PLANNED,
     trials: TRIALS,
     before: null,
     failFast: false,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
 import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
@@ -15,7 +15,7 @@ import {
 } from "../../src/batch/sweep/sweep-text.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
 import { linesWith } from "../wording.js";
-import type { LoadedTest } from "../../src/core/resolved-test.js";
+import type { TestSource } from "../../src/core/resolved-test.js";
 import { withOptions } from "../../src/config/options.js";
 
 interface Row {
@@ -59,8 +59,8 @@ const expectThat = (name: string, holds: boolean, detail = ""): Score => ({
 
 const REFERENCE_SOURCE = await requireDatabase();
 
-function plan(source: LoadedTest, setting: Setting) {
-  const { test: config, database } = requirePlan(withOptions(source, toOptions(setting)), 1);
+function plan(source: TestSource, setting: Setting) {
+  const { test: config, database } = requireResolved(withOptions(source, toOptions(setting)), 1);
   return { config, database: "store", guarantees: database.guarantees(config.nemesis.faults) };
 }
 
@@ -256,7 +256,7 @@ test("what the user expects replaces the default", () => {
   );
 });
 
-async function defineStore(promises?: object): Promise<LoadedTest> {
+async function defineStore(promises?: object): Promise<TestSource> {
   const start = { command: "./store", env: { WRITE_QUORUM: "1" } };
   const client = () => ({ read: async () => null, write: async () => undefined });
   const source = await loadDatabase(
@@ -295,7 +295,7 @@ test("lost writes are those of the verdict, and are never 0 if they were not mea
   expect(text).toMatch(/^No recommendation\./);
 });
 
-test.each<[string, LoadedTest | string, Setting, readonly (keyof Guarantees)[]]>([
+test.each<[string, TestSource | string, Setting, readonly (keyof Guarantees)[]]>([
   [
     "a stated promise",
     await defineStore({ registers: "linearizable" }),

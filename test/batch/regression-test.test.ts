@@ -7,25 +7,25 @@ import { drawTest } from "../../src/batch/campaign/draw-test.js";
 import { writeRegressionTest } from "../../src/batch/shrink/regression-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { freshDir } from "../cli/kvtest.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { oneIn } from "../long-tests.js";
 import type { GivenOptions } from "../../src/option.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import { withOptions } from "../../src/config/options.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */
 const file = join(dir, "ci.yaml");
 
-async function write(planned: PlannedTest) {
-  const trials = createPlan(planned).known.slice(-1);
+async function write(resolved: ResolvedTest) {
+  const trials = createPlan(resolved).known.slice(-1);
   const rate = { trials, hits: 5, reruns: 10, missed: 0 };
   const rateFile = join(dir, "rate.json");
   writeFileSync(rateFile, JSON.stringify(rate));
-  const written = await writeRegressionTest({ planned, title: "data was lost", rate, rateFile });
+  const written = await writeRegressionTest({ resolved, title: "data was lost", rate, rateFile });
   if (written?.trialsFile) copyFileSync(rateFile, join(dir, written.trialsFile));
   return written;
 }
@@ -38,12 +38,12 @@ async function load(text: string) {
 /** Plans a test as `kvtest run --db suite.yaml` does. */
 async function planWithSuite(text: string, options: GivenOptions) {
   writeFileSync(file, text);
-  return requirePlan(withOptions(await requireDatabase(file), options));
+  return requireResolved(withOptions(await requireDatabase(file), options));
 }
 
-const describeTest = (planned: PlannedTest) => {
-  const { nemesis: _nemesis, timeLimitMs: _limit, seed: _seed, ...rest } = planned.test;
-  return { ...rest, last: createPlan(planned).known.at(-1)!.name };
+const describeTest = (resolved: ResolvedTest) => {
+  const { nemesis: _nemesis, timeLimitMs: _limit, seed: _seed, ...rest } = resolved.test;
+  return { ...rest, last: createPlan(resolved).known.at(-1)!.name };
 };
 
 oneIn(3).each(["etcd", "postgres", "reference"])(
@@ -54,26 +54,26 @@ oneIn(3).each(["etcd", "postgres", "reference"])(
       const drawn = drawTest(source, { trials: "no fault" }, { seed });
       if (!drawn.ok) throw new Error(drawn.problems.join("; "));
 
-      const [kept] = await load((await write(drawn.value.planned))!.lines.join("\n"));
-      expect(describeTest(kept!.planned)).toEqual(describeTest(drawn.value.planned));
+      const [kept] = await load((await write(drawn.value.resolved))!.lines.join("\n"));
+      expect(describeTest(kept!.resolved)).toEqual(describeTest(drawn.value.resolved));
     }
   },
 );
 
 test("the trials come from a file, and what the user expected is kept", async () => {
   const options = { faults: "at 1s kill n1 for 1s", expect: "causal,converges" };
-  const planned = requirePlan(withOptions(await requireDatabase("etcd"), options));
-  const { lines, trialsFile } = (await write(planned))!;
+  const resolved = requireResolved(withOptions(await requireDatabase("etcd"), options));
+  const { lines, trialsFile } = (await write(resolved))!;
   const [kept] = await load(lines.join("\n"));
 
   expect(trialsFile).toBe("scheduled-faults-data-was-lost.json");
-  expect(describeTest(kept!.planned)).toEqual(describeTest(planned));
-  expect(kept!.planned.written).toEqual(planned.written);
+  expect(describeTest(kept!.resolved)).toEqual(describeTest(resolved));
+  expect(kept!.resolved.written).toEqual(resolved.written);
 });
 
 test("a suite without tests keeps all its trials, and the new test runs often, with other seeds", async () => {
-  const planned = await planWithSuite("database: etcd", { trials: "leader down" });
-  const tests = await load(["database: etcd", ...(await write(planned))!.lines].join("\n"));
+  const resolved = await planWithSuite("database: etcd", { trials: "leader down" });
+  const tests = await load(["database: etcd", ...(await write(resolved))!.lines].join("\n"));
 
   expect(tests.at(-1)!.isSeeded).toBe(false);
   expect(tests.map(({ name, runs }) => [name, runs])).toEqual([
@@ -85,10 +85,10 @@ test("a suite without tests keeps all its trials, and the new test runs often, w
 
 test("a suite that selects its trials is not widened to all of them", async () => {
   const head = ["database: etcd", "run: { trials: leader down }"];
-  const planned = await planWithSuite(head.join("\n"), { trials: "leader down" });
-  const [first] = await load([...head, ...(await write(planned))!.lines].join("\n"));
+  const resolved = await planWithSuite(head.join("\n"), { trials: "leader down" });
+  const [first] = await load([...head, ...(await write(resolved))!.lines].join("\n"));
 
-  expect(first!.planned.test.nemesis.trials).toEqual(["leader down"]);
+  expect(first!.resolved.test.nemesis.trials).toEqual(["leader down"]);
 });
 
 test("the lines have all that differs from the suite, and nothing else", async () => {
@@ -102,7 +102,7 @@ tests:
   const mine = { name: "mine", start: { command: "mine", args: ["{port}"] }, http };
   writeFileSync(join(dir, "mine.yaml"), JSON.stringify(mine));
   const [failed] = await load(suite);
-  const { lines, suiteFile } = (await write(failed!.planned))!;
+  const { lines, suiteFile } = (await write(failed!.resolved))!;
   const [, kept] = await load([suite, ...lines].join("\n"));
 
   expect(suiteFile).toBe(file);
@@ -117,13 +117,17 @@ tests:
     "      recovery-timeout: 7000ms",
     "      network: direct",
   ]);
-  expect(describeTest(kept!.planned)).toEqual(describeTest(failed!.planned));
+  expect(describeTest(kept!.resolved)).toEqual(describeTest(failed!.resolved));
 });
 
 test("a walk keeps its actions, which another seed would draw differently", async () => {
-  const planned = await planWithSuite("database: etcd", { trials: "walk" });
-  const kept = (await load(["database: etcd", ...(await write(planned))!.lines].join("\n"))).at(-1);
+  const resolved = await planWithSuite("database: etcd", { trials: "walk" });
+  const kept = (await load(["database: etcd", ...(await write(resolved))!.lines].join("\n"))).at(
+    -1,
+  );
 
-  expect(kept!.planned.written).toEqual(createPlan(planned).known.slice(-1).map(createNumbering()));
-  expect(kept!.planned.test.nemesis.script).toMatch(/^walk with waits of/);
+  expect(kept!.resolved.written).toEqual(
+    createPlan(resolved).known.slice(-1).map(createNumbering()),
+  );
+  expect(kept!.resolved.test.nemesis.script).toMatch(/^walk with waits of/);
 });

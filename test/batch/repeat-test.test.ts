@@ -12,7 +12,7 @@ import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
 async function simulate(flags: object): Promise<RunOutcome> {
-  const planned = planReference({
+  const resolved = planReference({
     simulate: true,
     nodes: "3",
     timeLimit: "2",
@@ -20,7 +20,7 @@ async function simulate(flags: object): Promise<RunOutcome> {
     seed: "1",
     ...flags,
   });
-  return summarizeOutcome(await runTest(planned, { out: null }));
+  return summarizeOutcome(await runTest(resolved, { out: null }));
 }
 
 const judge = (rerun: RunOutcome, original: RunOutcome) =>
@@ -74,16 +74,16 @@ test("a rerun passes only with a verdict, and if its faults had an effect", asyn
 
 test("each rerun has the next seed, also when it continues earlier reruns", async () => {
   const options = { simulate: true, nodes: 3, timeLimit: "1", rate: 100, ...LATE_FOLLOWERS };
-  const planned = planReference(options, 7);
+  const resolved = planReference(options, 7);
   const violation = (await simulate(options)).violations[0]!;
   const kept = { out: freshDir() };
-  const series = createPlan(planned).known;
+  const series = createPlan(resolved).known;
   const reruns: Rerun[] = [];
 
   await withRunner({ label: "reruns", signal: new AbortController().signal }, async (runner) => {
     // The first rerun is no hit, so that the second one keeps its folder.
     const listFindings = ({ violations }: RunOutcome) => (reruns.length === 0 ? [] : violations);
-    const repeat = createRerunLoop(planned, { runner, violation, kept, jobs: 1, listFindings });
+    const repeat = createRerunLoop(resolved, { runner, violation, kept, jobs: 1, listFindings });
     for (const count of [1, 3]) {
       await repeat({
         take: () => (reruns.length < count ? series : undefined),

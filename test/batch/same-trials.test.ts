@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { equalizeTrials } from "../../src/batch/sweep/same-trials.js";
-import { loadDatabases, planSetting, type Setting } from "../../src/batch/sweep/settings.js";
+import { loadDatabases, resolveSetting, type Setting } from "../../src/batch/sweep/settings.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 
 const databases = await loadDatabases([{}]);
@@ -13,11 +13,11 @@ const equalize = (settings: readonly Setting[], fixed: Setting = SHORT) =>
   }));
 
 function listFamilies(setting: Setting): readonly string[] {
-  const planned = planSetting(databases, { ...SHORT, ...setting }, 1);
-  if (!planned.ok) throw new Error(planned.problems.join());
+  const resolved = resolveSetting(databases, { ...SHORT, ...setting }, 1);
+  if (!resolved.ok) throw new Error(resolved.problems.join());
   return [
     ...new Set(
-      createPlan(planned.value)
+      createPlan(resolved.value)
         .known.filter((trial) => !trial.measuresFailover)
         .map(({ name, family = name }) => family),
     ),

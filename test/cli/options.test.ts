@@ -122,7 +122,10 @@ test("run takes the options of a suite, and names those that it ignores", async 
 test("the tests of a suite expect what its options do, unless they say otherwise", async () => {
   writeSuite("run: { expect: fresh }\ntests: [{ name: a }, { name: b, expect: durable }]");
   const { tests } = await loadSuite(dir, 1);
-  expect(tests.map(({ planned }) => planned.test.expectedChecks)).toEqual([["fresh"], ["durable"]]);
+  expect(tests.map(({ resolved }) => resolved.test.expectedChecks)).toEqual([
+    ["fresh"],
+    ["durable"],
+  ]);
 
   writeSuite("tests: [{ name: a, run: { expect: fresh }, expect: durable }]");
   await expect(loadSuite(dir, 1)).rejects.toThrow("tests[0].run.expect: is set twice");

@@ -14,7 +14,7 @@ import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definit
 import { expandVariables } from "../../src/cluster/container/variables.js";
 import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
 import { normalizeOptions } from "../../src/config/options.js";
-import { planTest } from "../../src/config/resolve-test.js";
+import { resolveTest } from "../../src/config/resolve-test.js";
 import { restoreRecorded } from "../../src/config/recorded.js";
 import { freshDir } from "../cli/kvtest.js";
 import { hideFolders } from "../wording.js";
@@ -40,11 +40,11 @@ function plan(written: object, flags: object = {}, cwd = createFolder({})) {
   const definition = { name: "db", http: HTTP, ...written } as DatabaseDefinition;
   const database = createDatabase({ definition, isBuiltIn: false, cwd }, "db");
   const options = normalizeOptions(flags, (problem) => expect.fail(problem));
-  const planned = planTest({ database, checkers: [], options, origin: null }, 1);
-  if (!planned.ok) return { problems: planned.problems };
+  const resolved = resolveTest({ database, checkers: [], options, origin: null }, 1);
+  if (!resolved.ok) return { problems: resolved.problems };
   return {
-    ...(planned.value.database as DefinedDatabase).chosen,
-    test: planned.value.test,
+    ...(resolved.value.database as DefinedDatabase).chosen,
+    test: resolved.value.test,
     problems: [],
   };
 }

@@ -3,7 +3,7 @@
 import type { Failover } from "../../checker/run/run-record.js";
 import type { TimedFault } from "../../nemesis/fault.js";
 import { normalizeOptions } from "../../src/config/options.js";
-import { planTest } from "../../src/config/resolve-test.js";
+import { resolveTest } from "../../src/config/resolve-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { wrapSchedule } from "../../src/plan/written-plan.js";
 import {
@@ -19,35 +19,38 @@ import type { ParseResult } from "../../src/core/test-spec.js";
 import { REFERENCE, createReference } from "../../src/reference/reference.js";
 import { findStatedFailover } from "../../src/core/database.js";
 import type { GivenOptions } from "../../src/option.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
-function plan(given: object, seed: number): ParseResult<PlannedTest> {
+function plan(given: object, seed: number): ParseResult<ResolvedTest> {
   const problems: string[] = [];
   const options: GivenOptions = normalizeOptions(given, (problem) => problems.push(problem));
   if (problems.length > 0) return { ok: false, problems };
   const origin = { database: REFERENCE, cwd: "." };
-  return planTest({ database: createReference(), checkers: [], options, origin }, seed);
+  return resolveTest({ database: createReference(), checkers: [], options, origin }, seed);
 }
 
 /** `seed`: unless the options have one. */
-export function planReference(options: object = {}, seed = 1): PlannedTest {
-  const planned = plan(options, seed);
-  if (planned.ok) return planned.value;
-  throw new Error(planned.problems.join("; "));
+export function planReference(options: object = {}, seed = 1): ResolvedTest {
+  const resolved = plan(options, seed);
+  if (resolved.ok) return resolved.value;
+  throw new Error(resolved.problems.join("; "));
 }
 
 export function listProblems(options: object): readonly string[] {
-  const planned = plan(options, 1);
-  return planned.ok ? [] : planned.problems;
+  const resolved = plan(options, 1);
+  return resolved.ok ? [] : resolved.problems;
 }
 
 /** The faults of the trials that can be named before the run. */
-export const listKnownFaults = (planned: PlannedTest) => listFaults(createPlan(planned).known);
+export const listKnownFaults = (resolved: ResolvedTest) => listFaults(createPlan(resolved).known);
 
 /** The same test with this schedule. */
-export const withFaults = (planned: PlannedTest, faults: readonly TimedFault[]): PlannedTest => ({
-  ...planned,
-  written: [wrapSchedule(faults, planned.test.timeLimitMs)],
+export const withFaults = (
+  resolved: ResolvedTest,
+  faults: readonly TimedFault[],
+): ResolvedTest => ({
+  ...resolved,
+  written: [wrapSchedule(faults, resolved.test.timeLimitMs)],
 });
 
 /**
@@ -55,7 +58,7 @@ export const withFaults = (planned: PlannedTest, faults: readonly TimedFault[]):
  * Each trial takes its usual time, and the `idle` kinds of faults have no effect.
  */
 export async function unfoldPlan(
-  planned: PlannedTest,
+  resolved: ResolvedTest,
   cluster: Partial<PlanFeedback> & { readonly idle?: readonly string[] } = {},
 ) {
   const {
@@ -63,8 +66,8 @@ export async function unfoldPlan(
     failover: measured = { state: "known", ms: 1000, nodes: [] },
     idle = [],
   } = cluster;
-  let failover = findStatedFailover(planned.database);
-  const plan = createPlan(planned).trials({ ...cluster, leader, failover });
+  let failover = findStatedFailover(resolved.database);
+  const plan = createPlan(resolved).trials({ ...cluster, leader, failover });
 
   const trials: Trial[] = [];
   let next = await plan.next();
@@ -79,7 +82,7 @@ export async function unfoldPlan(
       elapsedMs: estimateDuration(trials),
     });
   }
-  return { trials, untested: [...next.value, ...(planned.test.nemesis.omitted ?? [])] };
+  return { trials, untested: [...next.value, ...(resolved.test.nemesis.omitted ?? [])] };
 }
 
 /** A failover that takes this long, or null for none. */

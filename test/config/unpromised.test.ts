@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { loadDatabase } from "../../src/config/load.js";
-import { planTest } from "../../src/config/resolve-test.js";
+import { resolveTest } from "../../src/config/resolve-test.js";
 import { isPromised } from "../../src/config/expected-checks.js";
 import { withOptions } from "../../src/config/options.js";
 
@@ -12,11 +12,11 @@ async function listUnpromised(
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   const database = { name: "store", start: { command: "store" }, http, ...fields };
   const source = await loadDatabase(database, ".");
-  const planned = source.ok
-    ? planTest(withOptions(source.value, { nemesis: "damage,wipe", ...flags }))
+  const resolved = source.ok
+    ? resolveTest(withOptions(source.value, { nemesis: "damage,wipe", ...flags }))
     : source;
-  if (!planned.ok) throw new Error(planned.problems.join("; "));
-  return planned.value.test.unpromised;
+  if (!resolved.ok) throw new Error(resolved.problems.join("; "));
+  return resolved.value.test.unpromised;
 }
 
 test("a database must survive damage if its definition says so and a majority is left, or if the user expects it", async () => {
@@ -37,10 +37,10 @@ async function listExpectedChecks(workload: string, promises: object, nodes = "3
     { name: "store", start: { command: "store" }, client, promises },
     ".",
   );
-  const planned = source.ok ? planTest(withOptions(source.value, { workload, nodes })) : source;
-  if (!planned.ok) throw new Error(planned.problems.join("; "));
-  const { test, database } = planned.value;
-  return isPromised(planned.value.workload, database.promises) ? test.expectedChecks : [];
+  const resolved = source.ok ? resolveTest(withOptions(source.value, { workload, nodes })) : source;
+  if (!resolved.ok) throw new Error(resolved.problems.join("; "));
+  const { test, database } = resolved.value;
+  return isPromised(resolved.value.workload, database.promises) ? test.expectedChecks : [];
 }
 
 test.each(["monotonic", "counter", "pn-counter", "set-full", "queue"])(

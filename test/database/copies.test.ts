@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { loadDatabase } from "../../src/config/load.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
@@ -76,15 +76,15 @@ async function runStore(delay: Delay, fields: Partial<DatabaseDefinition> = {}) 
   const loaded = await loadDatabase({ name: "ring", attach, http, ...fields }, out);
   if (!loaded.ok) throw new Error(loaded.problems.join("\n"));
 
-  const planned = requirePlan(
+  const resolved = requireResolved(
     withOptions(loaded.value, { timeLimit: "1", recoveryTimeout: "5", rate: "100", seed: "1" }),
   );
-  const database = planned.database as DefinedDatabase;
+  const database = resolved.database as DefinedDatabase;
   const cluster = startStore(delay);
   const start = (context: StartContext) =>
     cluster.drive(connectClients(cluster, database.chosen, context));
   return run(
-    { ...planned, plan: createPlan(planned), database: { ...database, start } },
+    { ...resolved, plan: createPlan(resolved), database: { ...database, start } },
     { out, allowUntested: false, command: "kvtest run", signal, observer: SILENT_OBSERVER },
   );
 }

@@ -15,7 +15,7 @@ import {
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { withOptions } from "../../src/config/options.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import { UsageError } from "../../src/core/usage-error.js";
@@ -113,7 +113,7 @@ async function runStore(store: Store, flags: GivenOptions = {}) {
     store.client &&
     (await loadDatabase({ name: "notes", attach, client: store.client, ...store.more }, dir));
   const loaded = coded?.ok === true ? coded.value : await requireDatabase(join(dir, "db.yaml"));
-  const planned = requirePlan(
+  const resolved = requireResolved(
     withOptions(loaded, {
       timeLimit: "1",
       rate: "100",
@@ -122,12 +122,12 @@ async function runStore(store: Store, flags: GivenOptions = {}) {
       ...flags,
     }),
   );
-  const database = planned.database as DefinedDatabase;
+  const database = resolved.database as DefinedDatabase;
   const start = (context: StartContext) =>
     time.advanceUntil(connectClients(cluster, database.chosen, context));
   const warnings: string[] = [];
   const result = await run(
-    { ...planned, plan: createPlan(planned), database: { ...database, start } },
+    { ...resolved, plan: createPlan(resolved), database: { ...database, start } },
     {
       out: dir,
       allowUntested: flags["allowUntested"] === true,

@@ -177,6 +177,6 @@ test("the report has every public type, and none of those that run a cluster", a
 
   await expect(`${report}\n`).toMatchFileSnapshot("__snapshots__/public-types.txt");
   expect(
-    report.match(/\b(ClusterKeeper|PickTrial|PlannedTest|ConfiguredDatabase|TestCluster)\b/g),
+    report.match(/\b(ClusterKeeper|PickTrial|ResolvedTest|ConfiguredDatabase|TestCluster)\b/g),
   ).toBeNull();
 });

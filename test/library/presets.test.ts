@@ -4,13 +4,13 @@ import { expect, test } from "vitest";
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import { FAULT_SETTINGS } from "../../src/config/faults.js";
 import { loadTest } from "../../src/config/load.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import { defineTest, etcd, faults, type Test, workloads } from "../../src/index.js";
 
 async function plan(given: Test) {
   const loaded = await loadTest(given, ".");
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
-  const { test: spec, written } = requirePlan(loaded.value, 1);
+  const { test: spec, written } = requireResolved(loaded.value, 1);
   return { spec, written, origin: loaded.value.origin };
 }
 import { runTest } from "../../src/harness/run-test.js";

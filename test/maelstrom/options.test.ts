@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { createTopology } from "../../src/maelstrom/topology.js";
-import { planTest } from "../../src/config/resolve-test.js";
+import { resolveTest } from "../../src/config/resolve-test.js";
 import { createMaelstromDatabase } from "../../src/maelstrom/create-database.js";
 import { translateMaelstromOptions } from "../../src/maelstrom/options.js";
 import type { Given } from "../../src/option.js";
@@ -10,10 +10,10 @@ function plan(flags: Given) {
   const problems: string[] = [];
   const { options } = translateMaelstromOptions(flags, problems);
   const database = createMaelstromDatabase({ file: "./node", args: [] });
-  const planned = planTest({ database, checkers: [], options, origin: null }, 7);
-  return planned.ok
-    ? { problems, test: planned.value.test }
-    : { problems: [...problems, ...planned.problems] };
+  const resolved = resolveTest({ database, checkers: [], options, origin: null }, 7);
+  return resolved.ok
+    ? { problems, test: resolved.value.test }
+    : { problems: [...problems, ...resolved.problems] };
 }
 
 function parse(flags: Given) {

@@ -7,7 +7,7 @@ test.each([
   ["abd", "valid"],
   ["raft", "valid"],
 ])("with half-done writes, the majorities of %s are %s", async (mode, status) => {
-  const planned = planReference({
+  const resolved = planReference({
     simulate: true,
     mode,
     nodes: 3,
@@ -17,6 +17,6 @@ test.each([
     trials: "half-done writes",
     expect: "linearizable",
   });
-  const { verdict } = await runTest(planned, { out: null });
+  const { verdict } = await runTest(resolved, { out: null });
   expect(verdict.status, verdict.because).toBe(status);
 });

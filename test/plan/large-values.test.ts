@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import { withOptions } from "../../src/config/options.js";
 
 const etcd = await requireDatabase("etcd");
 const plan = (trials: string) =>
-  requirePlan(withOptions(etcd, { trials, nemesis: "partition,kill" }), 1);
+  requireResolved(withOptions(etcd, { trials, nemesis: "partition,kill" }), 1);
 
 test("large values precede only the trial that fills the database", () => {
   const names = createPlan(plan("all")).known.map(({ name }) => name);

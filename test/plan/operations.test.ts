@@ -23,16 +23,16 @@ async function load(fields: object, run = {}) {
 }
 
 async function drawWalks(fields: object) {
-  const { planned } = (await load(fields)).at(-1)!;
-  const { drawWalk } = createPlan(planned).arrange!({ leader: null });
-  return { planned, walks: Array.from({ length: 30 }, (_, number) => drawWalk(number)) };
+  const { resolved } = (await load(fields)).at(-1)!;
+  const { drawWalk } = createPlan(resolved).arrange!({ leader: null });
+  return { resolved, walks: Array.from({ length: 30 }, (_, number) => drawWalk(number)) };
 }
 
 test("a gate has a trial for each action, and a test for upgrades and each further kind of request", async () => {
   const client = { command: "node", operations: ["read", "write", "transact", "watch"] };
   const tests = await load({ client, actions: ACTIONS, previous: { start: { command: "sh" } } });
   expect(
-    tests.map(({ planned: { test } }) => [
+    tests.map(({ resolved: { test } }) => [
       test.workload.name,
       test.nemesis.faults.includes("upgrade"),
     ]),
@@ -42,7 +42,7 @@ test("a gate has a trial for each action, and a test for upgrades and each furth
     ["list-append", false],
     ["watch", false],
   ]);
-  expect(createPlan(tests[0]!.planned).known.map(({ family }) => family)).toEqual(
+  expect(createPlan(tests[0]!.resolved).known.map(({ family }) => family)).toEqual(
     expect.arrayContaining(["compact", "replace"]),
   );
 
@@ -51,21 +51,21 @@ test("a gate has a trial for each action, and a test for upgrades and each furth
 });
 
 test("walks have each action before, during and after outages, and their lines give the same walk", async () => {
-  const { planned, walks } = await drawWalks({
+  const { resolved, walks } = await drawWalks({
     actions: ACTIONS,
     previous: { image: "old", allowsDowngrade: true },
   });
-  const steps = walks.flatMap((walk) => readWalk(walk, planned)!.steps);
+  const steps = walks.flatMap((walk) => readWalk(walk, resolved)!.steps);
   expect(
     new Set(steps.flatMap(({ action }) => (action ? action.name + action.when : []))).size,
   ).toBe(6);
-  for (const walk of walks) expect(buildWalk(planned, readWalk(walk, planned)!)).toEqual(walk);
+  for (const walk of walks) expect(buildWalk(resolved, readWalk(walk, resolved)!)).toEqual(walk);
 });
 
 test("a member is removed only while it is away, and is back before the next step", async () => {
-  const { planned, walks } = await drawWalks({ actions: { replace: ACTIONS.replace } });
+  const { resolved, walks } = await drawWalks({ actions: { replace: ACTIONS.replace } });
   for (const walk of walks) {
-    for (const { action, away } of readWalk(walk, planned)!.steps) {
+    for (const { action, away } of readWalk(walk, resolved)!.steps) {
       if (action) expect(away).toEqual([action.node]);
     }
 
@@ -142,6 +142,6 @@ test("a further test that does not fit the options of the gate is listed as not 
   const remark = { what: "watch", why: expect.stringContaining("workload.cas=off") };
 
   expect(further).toEqual([]);
-  expect(first!.planned.test.nemesis.omitted).toContainEqual(remark);
-  expect(withSeed(first!.planned, 99).test.nemesis.omitted).toContainEqual(remark);
+  expect(first!.resolved.test.nemesis.omitted).toContainEqual(remark);
+  expect(withSeed(first!.resolved, 99).test.nemesis.omitted).toContainEqual(remark);
 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { play } from "../batch/play-reruns.js";
 import { loadDatabase } from "../../src/config/load.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import { runTest } from "../../src/harness/run-test.js";
 import type { Trial } from "../../src/core/trial.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
@@ -13,7 +13,7 @@ import { listWaits, toFailover, planReference, unfoldPlan } from "../config/plan
 import { wait } from "../../src/plan/cast.js";
 import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 import { withOptions } from "../../src/config/options.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 const RAFT = {
   mode: "raft",
@@ -24,8 +24,8 @@ const RAFT = {
 };
 
 /** The trials on a cluster with this failover time, where these kinds have no effect. */
-async function drawAll(planned: PlannedTest, ms: number | null, idle: readonly string[] = []) {
-  const { trials } = await unfoldPlan(planned, { failover: toFailover(ms), idle });
+async function drawAll(resolved: ResolvedTest, ms: number | null, idle: readonly string[] = []) {
+  const { trials } = await unfoldPlan(resolved, { failover: toFailover(ms), idle });
   return trials.map((trial) => ({
     ...trial,
     faults: trial.actions.flatMap((action, i) => {
@@ -36,7 +36,7 @@ async function drawAll(planned: PlannedTest, ms: number | null, idle: readonly s
   }));
 }
 
-async function planStore(definition: object, options: object, seed = 1): Promise<PlannedTest> {
+async function planStore(definition: object, options: object, seed = 1): Promise<ResolvedTest> {
   const method = () => Promise.resolve(null);
   const client = () => ({
     read: method,
@@ -50,7 +50,7 @@ async function planStore(definition: object, options: object, seed = 1): Promise
     ".",
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("; "));
-  return requirePlan(
+  return requireResolved(
     withOptions(loaded.value, { network: "proxies", trials: "random", ...options }),
     seed,
   );
@@ -58,8 +58,8 @@ async function planStore(definition: object, options: object, seed = 1): Promise
 
 test("faults last in relation to the failover time that was measured", async () => {
   for (const failoverMs of [1000, 20_000]) {
-    const planned = await planStore({}, { nemesis: "pause", timeLimit: failoverMs / 2 });
-    const pauses = (await drawAll(planned, failoverMs)).filter(({ name }) => name === "pause");
+    const resolved = await planStore({}, { nemesis: "pause", timeLimit: failoverMs / 2 });
+    const pauses = (await drawAll(resolved, failoverMs)).filter(({ name }) => name === "pause");
     const longestMs = Math.max(...pauses.map(({ faults }) => faults[0]!.forMs));
 
     expect(longestMs).toBeGreaterThan(2 * failoverMs);
@@ -68,8 +68,8 @@ test("faults last in relation to the failover time that was measured", async () 
 });
 
 test("a leader that is not replaced is waited for once, and a fixed one never", async () => {
-  const countWaits = async (planned: PlannedTest) =>
-    (await drawAll(planned, null))
+  const countWaits = async (resolved: ResolvedTest) =>
+    (await drawAll(resolved, null))
       .flatMap(listWaits)
       .filter(({ kind, limitMs }) => kind === "await-takeover" && limitMs! > 1000).length;
   expect(

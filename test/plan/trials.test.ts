@@ -15,19 +15,19 @@ import {
 } from "../config/plan-test.js";
 import { drawIntervals } from "../../src/maelstrom/schedule.js";
 import { shortenLists } from "../wording.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 /** The trials of a run whose baseline has this leader, besides the measurement. */
-function unfold(planned: PlannedTest, leader: string | null = null, ms: number | null = 1000) {
-  const failover = { ...(findStatedFailover(planned.database) ?? toFailover(ms)), nodes: [] };
-  const { trials, untested } = createPlan(planned).arrange!({ leader, failover });
-  return { trials, untested: [...untested, ...(planned.test.nemesis.omitted ?? [])] };
+function unfold(resolved: ResolvedTest, leader: string | null = null, ms: number | null = 1000) {
+  const failover = { ...(findStatedFailover(resolved.database) ?? toFailover(ms)), nodes: [] };
+  const { trials, untested } = createPlan(resolved).arrange!({ leader, failover });
+  return { trials, untested: [...untested, ...(resolved.test.nemesis.omitted ?? [])] };
 }
 
-const listNames = (planned: PlannedTest, leader?: string): readonly string[] =>
-  unfold(planned, leader).trials.map(({ name }) => name);
-const listUntested = (planned: PlannedTest): readonly string[] =>
-  unfold(planned).untested.map(({ what, why }) => `${what}: ${why}`);
+const listNames = (resolved: ResolvedTest, leader?: string): readonly string[] =>
+  unfold(resolved, leader).trials.map(({ name }) => name);
+const listUntested = (resolved: ResolvedTest): readonly string[] =>
+  unfold(resolved).untested.map(({ what, why }) => `${what}: ${why}`);
 
 test("the seed varies the order and the timing of the trials, but not which there are", () => {
   for (const options of [
@@ -51,15 +51,15 @@ test("the seed varies the order and the timing of the trials, but not which ther
 test.each(["0.5s", "3s", "15s", "5m"])(
   "a run of %s with partitions and kills isolates and kills the leader",
   async (timeLimit) => {
-    const planned = planReference({ nemesis: "partition,kill", timeLimit });
-    const { trials } = await unfoldPlan(planned);
+    const resolved = planReference({ nemesis: "partition,kill", timeLimit });
+    const { trials } = await unfoldPlan(resolved);
 
     // The time limit shortens no trial, and only keeps further ones from beginning.
     const ofSuite = unfold(planReference({ nemesis: "partition,kill", timeLimit: "1h" })).trials;
     expect(trials.slice(0, 2).map(({ name }) => name)).toEqual(["leader isolated", "leader down"]);
     expect(trials.slice(0, 2).map(listWaits)).toEqual(ofSuite.slice(0, 2).map(listWaits));
-    expect(estimateDuration(trials)).toBeGreaterThanOrEqual(planned.test.timeLimitMs);
-    expect(estimateDuration(trials.slice(1, -1))).toBeLessThan(planned.test.timeLimitMs);
+    expect(estimateDuration(trials)).toBeGreaterThanOrEqual(resolved.test.timeLimitMs);
+    expect(estimateDuration(trials.slice(1, -1))).toBeLessThan(resolved.test.timeLimitMs);
   },
 );
 
@@ -88,8 +88,8 @@ test("more nodes do not mean more trials, which aim at the nodes on which keys d
 });
 
 test("without a leader, the whole plan hits every node, and says which faults the store does not promise to survive", async () => {
-  const planned = await planStore({});
-  const names = listNames(planned);
+  const resolved = await planStore({});
+  const names = listNames(resolved);
   for (const node of ["n1", "n2", "n3"]) {
     for (const what of ["down", "isolated", "paused"]) {
       expect(names).toContain(`${node} ${what}`);
@@ -97,28 +97,28 @@ test("without a leader, the whole plan hits every node, and says which faults th
   }
   expect([names[0], names.at(-1)]).toEqual(["no fault", "restart after many writes"]);
   expect(names.filter((name) => name === "all nodes killed")).toHaveLength(3);
-  expect(listUntested(planned)[0]).toMatchInlineSnapshot(
+  expect(listUntested(resolved)[0]).toMatchInlineSnapshot(
     `"power-failure: list them under \`survives\` in the definition"`,
   );
-  expect(planned.test.workload.name).toBe("unique-register");
+  expect(resolved.test.workload.name).toBe("unique-register");
 });
 
 test("a store that keeps its data in memory never loses more than a minority", async () => {
-  const planned = await planStore({ withoutFaults: ["kill-all"] });
-  for (const trial of unfold(planned).trials) {
+  const resolved = await planStore({ withoutFaults: ["kill-all"] });
+  for (const trial of unfold(resolved).trials) {
     const killed = listFaults([trial]).flatMap(({ fault }) =>
       fault.f === "kill" ? fault.who : [],
     );
     expect(new Set(killed).size).toBeLessThan(2);
   }
   expect(
-    listUntested(planned).find((line) => line.startsWith("all nodes killed")),
+    listUntested(resolved).find((line) => line.startsWith("all nodes killed")),
   ).toMatchInlineSnapshot(`"all nodes killed: the definition lists it under \`withoutFaults\`"`);
 });
 
 test("a single node gets only the trials that need no other", async () => {
-  const planned = await planStore({}, { trials: "all", nodes: 1 });
-  expect(planned.test.nemesis.faults.toSorted()).toEqual(["kill", "pause"]);
+  const resolved = await planStore({}, { trials: "all", nodes: 1 });
+  expect(resolved.test.nemesis.faults.toSorted()).toEqual(["kill", "pause"]);
 });
 
 test("a fault that the database promises to survive is a trial", async () => {
@@ -167,12 +167,12 @@ test("a kind with settings is drawn from them", () => {
 });
 
 test("a leader that only the baseline finds gets the trials of a leader, and without one every node gets them", async () => {
-  const planned = await planStore({}, { trials: "long partition" });
-  expect(listNames(planned, "n2").toSorted()).toEqual([
+  const resolved = await planStore({}, { trials: "long partition" });
+  expect(listNames(resolved, "n2").toSorted()).toEqual([
     "long partition of leader",
     "long partition of one follower",
   ]);
-  expect(listNames(planned).toSorted()).toEqual(
+  expect(listNames(resolved).toSorted()).toEqual(
     ["n1", "n2", "n3"].map((node) => `long partition of ${node}`),
   );
   const byRole = await planStore({}, { trials: "leader paused" });
@@ -189,19 +189,19 @@ test("every trial that a result names can be chosen, although only the baseline 
 });
 
 test("a store without elections gets no trial about them", async () => {
-  const planned = await planStore({});
+  const resolved = await planStore({});
   const countWaits = ({ trials }: ReturnType<typeof unfold>) =>
     trials.filter(({ aims }) => aims?.includes("failover")).length;
 
-  expect(countWaits(unfold(planned, "n1"))).toBeGreaterThan(0);
-  expect([countWaits(unfold(planned, "n1", null)), countWaits(unfold(planned))]).toEqual([0, 0]);
+  expect(countWaits(unfold(resolved, "n1"))).toBeGreaterThan(0);
+  expect([countWaits(unfold(resolved, "n1", null)), countWaits(unfold(resolved))]).toEqual([0, 0]);
 });
 
 test("a cluster that shares the plan runs what it is given, and rests in a long partition", async () => {
-  const planned = await planStore({}, { trials: "long partition of n3" });
-  const given = [...unfold(planned).trials];
+  const resolved = await planStore({}, { trials: "long partition of n3" });
+  const given = [...unfold(resolved).trials];
   const pickTrial = async () => given.shift() ?? null;
-  const { trials } = await unfoldPlan(planned, {
+  const { trials } = await unfoldPlan(resolved, {
     failover: { state: "known", ms: 1000 },
     pickTrial,
   });
@@ -218,8 +218,8 @@ test("a cluster that shares the plan runs what it is given, and rests in a long 
 });
 
 test("a node misses as many writes as its database needs for a snapshot, and the trial has time for them", async () => {
-  const planned = await planStore({ writesUntilSnapshot: 20_000 });
-  const catchingUp = unfold(planned).trials.filter(({ name }) =>
+  const resolved = await planStore({ writesUntilSnapshot: 20_000 });
+  const catchingUp = unfold(resolved).trials.filter(({ name }) =>
     /many writes|catches up/.test(name),
   );
   const waits = catchingUp.flatMap(listWaits).filter(({ count, limitMs }) => count && limitMs);

@@ -10,13 +10,13 @@ import { parseWalk } from "../../src/plan/walk-text.js";
 import { requireValue } from "../../src/core/usage-error.js";
 import { planReference } from "../config/plan-test.js";
 import { planStore } from "./plan-store.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
-const arrange = (planned: PlannedTest, failoverMs = 1000) =>
-  createPlan(planned).arrange!({ leader: "n1", failover: { state: "known", ms: failoverMs } });
+const arrange = (resolved: ResolvedTest, failoverMs = 1000) =>
+  createPlan(resolved).arrange!({ leader: "n1", failover: { state: "known", ms: failoverMs } });
 
-function drawWalks(planned: PlannedTest, failoverMs?: number): readonly Trial[] {
-  const { drawWalk } = arrange(planned, failoverMs);
+function drawWalks(resolved: ResolvedTest, failoverMs?: number): readonly Trial[] {
+  const { drawWalk } = arrange(resolved, failoverMs);
   return Array.from({ length: 20 }, (_, number) => drawWalk(number));
 }
 
@@ -100,10 +100,10 @@ test("where kvtest does not carry the traffic, walks count no messages, and the 
 });
 
 test.each([3, 5])("the lines of a walk on %d nodes give the same walk again", async (nodes) => {
-  const planned = await planStore({}, { nodes, trials: "all" });
-  for (const walk of drawWalks(planned)) {
-    const read = requireValue(parseWalk(walk.lines!, planned.test.nodes), "invalid walk:");
-    expect(buildWalk(planned, read)).toEqual(walk);
+  const resolved = await planStore({}, { nodes, trials: "all" });
+  for (const walk of drawWalks(resolved)) {
+    const read = requireValue(parseWalk(walk.lines!, resolved.test.nodes), "invalid walk:");
+    expect(buildWalk(resolved, read)).toEqual(walk);
   }
 });
 
@@ -155,9 +155,9 @@ test("a walk whose requests mostly go to an absent node still has a verdict", as
     { kind: "inject", fault: { f: "kill", who: ["n3"] }, id: "f1" },
     ...Array.from({ length: 60 }, () => inVain),
   ];
-  const planned = planReference({ simulate: true, mode: "abd", nodes: 3, rate: 20 }, 1);
+  const resolved = planReference({ simulate: true, mode: "abd", nodes: 3, rate: 20 }, 1);
   const judge = async (more: Partial<Trial>) =>
-    (await runTest({ ...planned, written: [{ name: "t", actions, ...more }] }, { out: null }))
+    (await runTest({ ...resolved, written: [{ name: "t", actions, ...more }] }, { out: null }))
       .verdict;
 
   expect((await judge({ isWalk: true })).status).toBe("valid");

@@ -15,7 +15,7 @@ import {
 } from "../../src/reference/simulated-cluster.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { runTrials } from "../../src/run/run-trials.js";
-import type { PlannedTest } from "../../src/core/resolved-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */
@@ -46,7 +46,7 @@ const skipBaseline = async () => ({
 
 /** The history of a simulated run, unchecked. */
 export async function simulateEvents(
-  runnable: Omit<PlannedTest, "loaded">,
+  runnable: Omit<ResolvedTest, "loaded">,
   {
     network,
     prepare,

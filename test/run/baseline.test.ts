@@ -25,7 +25,7 @@ type Serve = (
 
 /** Runs a linearizable store without a dump, whose requests pass through `serve`. */
 async function runStore(serve: Serve, options: object = {}) {
-  const planned = planReference({
+  const resolved = planReference({
     simulate: true,
     mode: "abd",
     nodes: 3,
@@ -34,7 +34,7 @@ async function runStore(serve: Serve, options: object = {}) {
     trials: "n2 down, n3 isolated",
     ...options,
   });
-  const events = await simulateEvents(planned, {
+  const events = await simulateEvents(resolved, {
     wrap: (clients, _, time) => ({
       ...clients,
       serving: "each",
@@ -52,7 +52,7 @@ async function runStore(serve: Serve, options: object = {}) {
   const history = pairEvents(events);
   const { status, because } = judgeHistory(
     history,
-    createJudgeOptions(planned.test, { allowUntested: false }),
+    createJudgeOptions(resolved.test, { allowUntested: false }),
   );
   return { verdict: `${status}: ${because}`, record: readRunRecord(history)!, history };
 }
@@ -209,7 +209,7 @@ test.each([
   ["serializable", false],
   ["strong-session-serializable", true],
 ])("if %s is expected, each client keeps one session: %s", async (level, hasSessions) => {
-  const planned = planReference({
+  const resolved = planReference({
     simulate: true,
     mode: "raft",
     nodes: 3,
@@ -220,7 +220,7 @@ test.each([
     timeLimit: "1s",
     nemesis: "none",
   });
-  const start = (await simulateEvents(planned)).find(({ f }) => f === "start");
+  const start = (await simulateEvents(resolved)).find(({ f }) => f === "start");
 
   expect(start?.value).toMatchObject({ kind: "load", load: { threads: hasSessions ? 3 : 24 } });
 });

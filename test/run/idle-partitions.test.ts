@@ -23,14 +23,14 @@ test("a partition of idle links is moved to links with traffic, so that it takes
       rate: "100",
       simulate: true,
     };
-    const planned = planReference(flags, seed);
+    const resolved = planReference(flags, seed);
     // Drawn as for an external database, whose topology is unknown.
     const database = {
-      ...planned.database,
-      support: { ...planned.database.support, hub: undefined },
+      ...resolved.database,
+      support: { ...resolved.database.support, hub: undefined },
     };
-    const written = createPlan({ ...planned, database }).known;
-    const { verdict, history } = await runTest({ ...planned, written }, { out: null });
+    const written = createPlan({ ...resolved, database }).known;
+    const { verdict, history } = await runTest({ ...resolved, written }, { out: null });
     expect([seed, verdict.status, verdict.because]).toEqual([seed, "valid", expect.any(String)]);
     redrawn += history.faults.filter(({ value }) =>
       JSON.stringify(value).includes('"redrawn"'),

@@ -26,15 +26,15 @@ async function runWith(
   fault: Fault,
   system?: System,
 ): Promise<(allowUntested: boolean) => RunVerdict> {
-  const planned = planReference({
+  const resolved = planReference({
     mode: "leader",
     nodes: "2",
     timeLimit: "2",
     rate: "100",
     simulate: true,
   });
-  const config = { ...planned.test, ...storeOf(planned.test) };
-  const plan = createPlan(withFaults(planned, [{ id: "f1", atMs: 300, forMs: 500, fault }]));
+  const config = { ...resolved.test, ...storeOf(resolved.test) };
+  const plan = createPlan(withFaults(resolved, [{ id: "f1", atMs: 300, forMs: 500, fault }]));
   const cluster = new SimulatedCluster({
     nodes: config.nodes,
     protocol: config.protocol,
@@ -62,7 +62,7 @@ async function runWith(
   };
   await cluster.drive(
     runTrials({
-      ...planned,
+      ...resolved,
       plan,
       cluster: testCluster,
       clients: describeClients(config, cluster),

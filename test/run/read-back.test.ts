@@ -29,9 +29,9 @@ const TRIALS = [{ ...CALM, name: "before" }, KILL, { ...CALM, name: "after" }];
 const LOSSY = { writeQuorum: 0, replicationDelay: "200..300", set: { failover: "naive" } };
 
 async function run(options: object, failFast = false) {
-  const planned = planReference({ simulate: true, nodes: 3, rate: 100, ...options });
+  const resolved = planReference({ simulate: true, nodes: 3, rate: 100, ...options });
   const { table, verdict, dir } = await runTest(
-    { ...planned, written: TRIALS },
+    { ...resolved, written: TRIALS },
     { out: freshDir(), failFast },
   );
   const [heading = [], ...rows] = listTableCells(table!);
@@ -162,14 +162,14 @@ test("the lost additions of a counter are counted, but no trial is said to have 
 
 test("replicas that have diverged are waited for only once, and lost writes are still counted", async () => {
   const store = { mode: "quorum", set: { "read-repair": "off" }, expect: "converges" };
-  const planned = planReference({
+  const resolved = planReference({
     ...store,
     simulate: true,
     nodes: 3,
     rate: 50,
     trials: "one node down",
   });
-  const { history, verdict } = await runTest(planned, { out: null });
+  const { history, verdict } = await runTest(resolved, { out: null });
   const [first, ...later] = readRunRecord(history)!.waits.filter(
     ({ outcome }) => outcome !== "agreed",
   );

@@ -104,18 +104,21 @@ async function runShards(
   }: { rate?: number; nemesis?: string; failoverMs?: number | null } = {},
 ) {
   const options = { simulate: true, mode: "abd", nodes: 3, nemesis, timeLimit: 1 };
-  const planned = planReference({
+  const resolved = planReference({
     ...options,
     rate,
     workload: "unique-register",
     expect: "linearizable",
   });
-  const database = { ...planned.database, tolerance: { failoverMs: 2000, ...stated } };
+  const database = { ...resolved.database, tolerance: { failoverMs: 2000, ...stated } };
   const history = pairEvents(
-    await simulateEvents({ ...planned, database }, { wrap: createShards(shards) }),
+    await simulateEvents({ ...resolved, database }, { wrap: createShards(shards) }),
   );
 
-  const verdict = judgeHistory(history, createJudgeOptions(planned.test, { allowUntested: false }));
+  const verdict = judgeHistory(
+    history,
+    createJudgeOptions(resolved.test, { allowUntested: false }),
+  );
   const titles = diagnose({ history, verdict }).violations.map(({ violation }) => violation.title);
   return { history, titles, verdict: `${verdict.status}: ${verdict.because}` };
 }
@@ -199,7 +202,7 @@ oneIn(3).each([1, 2, 5])(
   "two leaders of the reference store are both asked at a low rate, seed %i",
   async (seed) => {
     const store = { set: "failover=naive", writeQuorum: 0, expect: "linearizable" };
-    const planned = planReference(
+    const resolved = planReference(
       {
         ...store,
         simulate: true,
@@ -210,21 +213,21 @@ oneIn(3).each([1, 2, 5])(
       },
       seed,
     );
-    const history = pairEvents(await simulateEvents(planned));
+    const history = pairEvents(await simulateEvents(resolved));
 
     expect(
-      judgeHistory(history, createJudgeOptions(planned.test, { allowUntested: false })).status,
+      judgeHistory(history, createJudgeOptions(resolved.test, { allowUntested: false })).status,
     ).toBe("invalid");
   },
 );
 
 test("a trial from a file that misses its aim runs once more, and is then no pass", async () => {
-  const planned = planReference({ mode: "raft", nodes: 3, simulate: true, rate: 100 });
+  const resolved = planReference({ mode: "raft", nodes: 3, simulate: true, rate: 100 });
   const pause = { kind: "inject", fault: { f: "pause", who: ["n1"] }, id: "f1" } as const;
   const actions = [{ kind: "await-writes", count: 20 }, pause, { kind: "sleep", ms: 50 }] as const;
   const written = [{ name: "short pause", aims: ["failover"], actions }] as const;
 
-  const { history, verdict } = await runTest({ ...planned, written }, { out: null });
+  const { history, verdict } = await runTest({ ...resolved, written }, { out: null });
 
   expect(listTrials(history).map(({ name }) => name)).toEqual(["short pause", "short pause"]);
   expect(verdict.status).toBe("unknown");

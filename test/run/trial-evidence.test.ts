@@ -31,9 +31,9 @@ const pause = (node: string): readonly Action[] => [
 
 /** Returns a function that gives the value of the first event with some name. */
 async function runTrial(mode: string, trial: Trial, wrap?: SimulationSettings["wrap"]) {
-  const planned = { ...planReference({ ...SMALL, mode }), written: [trial] };
+  const resolved = { ...planReference({ ...SMALL, mode }), written: [trial] };
   // With `prepare` there is no baseline, which would take most of the time.
-  const events = await simulateEvents(planned, { wrap, prepare() {} });
+  const events = await simulateEvents(resolved, { wrap, prepare() {} });
   return (name: string) => events.find(({ f }) => f === name)?.value;
 }
 
@@ -62,8 +62,8 @@ test("the trial of the leader hits the node that leads, whichever that is", asyn
   const leaders = new Set<unknown>();
 
   for (const seed of [1, 2, 3]) {
-    const planned = { ...planReference({ ...SMALL, mode: "raft", seed }), written: [trial] };
-    const events = await simulateEvents(planned, { prepare() {} });
+    const resolved = { ...planReference({ ...SMALL, mode: "raft", seed }), written: [trial] };
+    const events = await simulateEvents(resolved, { prepare() {} });
     const fault = events.find(({ f }) => f === "pause")!;
     const leader = events.slice(0, fault.index).findLast(({ f }) => f === "leader")!.value;
     expect(events.find(({ f }) => f === "trial")!.value).toMatchObject({ cast: { node: leader } });
@@ -204,13 +204,13 @@ test("beside a slow disk, only a write that was quicker than the disk triggers a
 });
 
 test("a trial that ends before its first fault, because no probe key is served, is no pass", async () => {
-  const planned = planReference({
+  const resolved = planReference({
     ...SMALL,
     mode: "raft",
     trials: "leader paused",
     recoveryTimeout: 2,
   });
-  const events = await simulateEvents(planned, {
+  const events = await simulateEvents(resolved, {
     wrap: (clients) => ({
       ...clients,
       openDirect(node, mapping) {
@@ -222,7 +222,7 @@ test("a trial that ends before its first fault, because no probe key is served, 
 
   const verdict = judgeHistory(
     pairEvents(events),
-    createJudgeOptions(planned.test, { allowUntested: false }),
+    createJudgeOptions(resolved.test, { allowUntested: false }),
   );
   expect(`${verdict.status}: ${verdict.because}`).toMatch(
     /^unknown: .*planned fault.* never began/,

@@ -37,11 +37,11 @@ async function runStore(
     ...options
   }: { readonly seed?: number; readonly writeNode?: string; readonly [name: string]: unknown } = {},
 ) {
-  const planned = planReference(
+  const resolved = planReference(
     { ...SMALL, mode: "abd", trials: "n2 down, n3 isolated", recoveryTimeout: "20s", ...options },
     seed,
   );
-  const events = await simulateEvents(planned, {
+  const events = await simulateEvents(resolved, {
     wrap(clients, history) {
       const seen: HistoryEvent[] = [];
       history.listen((event) => {
@@ -75,7 +75,7 @@ async function runStore(
   });
   const { status, because } = judgeHistory(
     pairEvents(events),
-    createJudgeOptions(planned.test, { allowUntested: false }),
+    createJudgeOptions(resolved.test, { allowUntested: false }),
   );
   return `${status}: ${because}`;
 }

@@ -8,7 +8,7 @@ import type { LinkCounters, Network } from "../../nemesis/system.js";
 import type { Time } from "../../nemesis/time.js";
 import { loadDatabase } from "../../src/config/load.js";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { requirePlan } from "../../src/config/resolve-test.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { completeObserver, type Learned, type RunObserver } from "../../src/core/observer.js";
 import { nameNodes } from "../../src/core/test-spec.js";
@@ -135,16 +135,16 @@ export async function runService(
     out,
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("\n"));
-  const planned = requirePlan(
+  const resolved = requireResolved(
     withOptions(loaded.value, { nodes: "1", seed: "1", rate: "max", ...options }),
   );
-  const database = planned.database as DefinedDatabase;
+  const database = resolved.database as DefinedDatabase;
   const start = (context: StartContext) =>
     virtual.advanceUntil(connectClients(cluster, database.chosen, context));
   return run(
     {
-      ...planned,
-      plan: createPlan({ ...planned, ...(trials && { written: trials }) }),
+      ...resolved,
+      plan: createPlan({ ...resolved, ...(trials && { written: trials }) }),
       database: { ...database, start },
     },
     {

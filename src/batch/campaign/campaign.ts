@@ -36,7 +36,7 @@ import { type Runner, type RunRequest, withRunner } from "../runner.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
 import { makeReruns } from "../shrink/reruns.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface CampaignTest {
   readonly name: string;
@@ -55,7 +55,7 @@ export interface CampaignRun
     RunRequest,
     "mayShareCluster" | "usesLearned" | "isOneOfMany" | "onWaiting" | "onLateness"
   > {
-  readonly test: PlannedTest;
+  readonly test: ResolvedTest;
   /** The command with which the user can repeat the run. */
   readonly command: string;
   readonly suite?: SuiteTestReference;
@@ -455,7 +455,7 @@ class PartRun {
       tally,
       shortest: found,
     } = await makeReruns({
-      planned: drawn.test,
+      resolved: drawn.test,
       trials: trials.slice(0, failure.trial + 1),
       lastFaults: failure.lastFaults,
       before: null,
@@ -613,12 +613,12 @@ class PartRun {
     run: CampaignRun,
     isKept = !test.simulated,
   ): Promise<Ended | null> {
-    const { test: planned, command, suite, usesLearned, ...sharing } = run;
-    const like = formatLikeCommand(planned);
+    const { test: resolved, command, suite, usesLearned, ...sharing } = run;
+    const like = formatLikeCommand(resolved);
     const out = this.#runsFolder;
     // After a violation the cluster may be broken, so a run on a new one is more useful.
     const about = test.drawn ? { command: like, failFast: !test.simulated } : { command, suite };
-    const request = { test: planned, usesLearned, kept: isKept ? { ...about, out } : null };
+    const request = { test: resolved, usesLearned, kept: isKept ? { ...about, out } : null };
 
     // A simulation is not worth stopping, but a real run could go on for minutes.
     const stop = test.simulated
@@ -633,7 +633,7 @@ class PartRun {
     return (
       ended && {
         ...ended,
-        seed: planned.test.seed,
+        seed: resolved.test.seed,
         command,
         like: ended.dir && appendDirectory(like, ended.dir),
         endedMs: this.#spentMs,

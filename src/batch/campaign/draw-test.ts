@@ -21,7 +21,11 @@ import {
   withOptions,
 } from "../../config/options.js";
 import { readDatabaseSettings } from "../../config/placement.js";
-import { configureCluster, planOnCluster, type PlanContext } from "../../config/resolve-test.js";
+import {
+  configureCluster,
+  resolveOnCluster,
+  type ClusterContext,
+} from "../../config/resolve-test.js";
 import { PLANNED_KINDS } from "../../plan/scripts.js";
 import {
   expectsSomething,
@@ -37,10 +41,10 @@ import { WORKLOADS } from "../../workload/presets.js";
 import { type Setting, toOptions } from "../sweep/settings.js";
 import { RANDOM_TRIALS } from "../../plan/standard-plan.js";
 import { isPromised } from "../../config/expected-checks.js";
-import type { PlannedTest, LoadedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
 
 export interface DrawnTest {
-  readonly planned: PlannedTest;
+  readonly resolved: ResolvedTest;
   /** The given options and the drawn ones. */
   readonly setting: Setting;
 }
@@ -62,7 +66,7 @@ export interface DrawRequest {
  * same test on machines that support the same faults.
  */
 export function drawTest(
-  source: LoadedTest,
+  source: TestSource,
   given: Setting,
   request: DrawRequest,
 ): ParseResult<DrawnTest> {
@@ -113,11 +117,11 @@ const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials"];
  * A cache for each test, by its options. Trying every workload and fault takes as long as a short
  * simulation, and many seeds have the same cluster.
  */
-type Remembered<T> = WeakMap<LoadedTest, Map<string, T>>;
+type Remembered<T> = WeakMap<TestSource, Map<string, T>>;
 const WORKLOADS_OF: Remembered<readonly TestSpec[]> = new WeakMap();
 const FAULTS_OF: Remembered<readonly PossibleFault[]> = new WeakMap();
 
-function remember<T>(all: Remembered<T>, source: LoadedTest, options: Setting, find: () => T): T {
+function remember<T>(all: Remembered<T>, source: TestSource, options: Setting, find: () => T): T {
   const known = all.get(source) ?? new Map<string, T>();
   const key = JSON.stringify(options);
   const found = known.get(key) ?? find();
@@ -131,7 +135,7 @@ const toField = (name: string): string =>
 
 /** The options of one attempt to draw a test. Each step adds to the options of the steps before. */
 class Draft {
-  readonly #source: LoadedTest;
+  readonly #source: TestSource;
   readonly #seed: number;
   readonly #request: DrawRequest;
   readonly #pick: LabelledDraw;
@@ -148,7 +152,7 @@ class Draft {
   #optional: readonly string[] = [];
 
   constructor(
-    source: LoadedTest,
+    source: TestSource,
     given: Setting,
     request: DrawRequest,
     draws: { pick: LabelledDraw; spread: Spread },
@@ -162,7 +166,7 @@ class Draft {
     this.#inherited = source.options;
   }
 
-  /** Draws the cluster, the workload, the load and the faults, and plans the test. */
+  /** Draws the cluster, the workload, the load and the faults, and resolves the test. */
   complete(): ParseResult<DrawnTest> {
     const problems: string[] = [];
     const cluster = this.#drawCluster(problems);
@@ -172,22 +176,25 @@ class Draft {
     this.#drawLoad(faultless.value);
     this.#drawFaults(faultless.value);
 
-    const planned = planOnCluster(this.#load(), cluster);
-    if (!planned.ok) return planned;
-    if (!expectsSomething(planned.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
+    const resolved = resolveOnCluster(this.#load(), cluster);
+    if (!resolved.ok) return resolved;
+    if (!expectsSomething(resolved.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
 
-    const { test } = planned.value;
+    const { test } = resolved.value;
     const nemesis = {
       ...test.nemesis,
       ...(this.#optional.length > 0 && { optional: this.#optional }),
     };
     return {
       ok: true,
-      value: { planned: { ...planned.value, test: { ...test, nemesis } }, setting: this.#options },
+      value: {
+        resolved: { ...resolved.value, test: { ...test, nemesis } },
+        setting: this.#options,
+      },
     };
   }
 
-  #load(more: Setting = {}): LoadedTest {
+  #load(more: Setting = {}): TestSource {
     return withOptions(this.#source, {
       ...toOptions({ ...this.#options, ...more }),
       seed: this.#seed,
@@ -222,7 +229,7 @@ class Draft {
   }
 
   /** Returns null if the cluster cannot be configured, and adds the reasons to `problems`. */
-  #drawCluster(problems: string[]): PlanContext | null {
+  #drawCluster(problems: string[]): ClusterContext | null {
     const { database } = this.#source;
     const clusters =
       database.listChoices?.(readDatabaseSettings(database, this.#load().options, problems)) ?? [];
@@ -247,16 +254,16 @@ class Draft {
     return cluster;
   }
 
-  /** Plans the test as far as it is drawn, with `more` options. */
-  #planWithoutFaults(cluster: PlanContext, more?: Setting): ParseResult<PlannedTest> {
-    return planOnCluster(
+  /** Resolves the test as far as it is drawn, with `more` options. */
+  #resolveWithoutFaults(cluster: ClusterContext, more?: Setting): ParseResult<ResolvedTest> {
+    return resolveOnCluster(
       { ...this.#source, options: withoutFaults(this.#load(more).options) },
       cluster,
     );
   }
 
   /** Whether the workload is the user's or the database's own, so that none can be drawn. */
-  #bringsWorkload({ database }: PlanContext): boolean {
+  #bringsWorkload({ database }: ClusterContext): boolean {
     return this.#source.workload !== undefined || database.workloads !== undefined;
   }
 
@@ -264,17 +271,17 @@ class Draft {
    * A test without faults for each workload that the cluster supports, and of which something is
    * expected.
    */
-  #listWorkloads(cluster: PlanContext): readonly TestSpec[] {
+  #listWorkloads(cluster: ClusterContext): readonly TestSpec[] {
     const tests = remember(WORKLOADS_OF, this.#source, this.#options, () =>
       [...WORKLOADS.keys()].flatMap((workload) => {
-        const planned = this.#planWithoutFaults(cluster, { workload });
-        if (!planned.ok) return [];
+        const resolved = this.#resolveWithoutFaults(cluster, { workload });
+        if (!resolved.ok) return [];
 
         // Nobody has chosen this workload, so it must not ask for more than is promised.
-        const { test, loaded, database } = planned.value;
+        const { test, loaded, database } = resolved.value;
         const isWanted =
           loaded.options["expect"] !== undefined ||
-          isPromised(planned.value.workload, database.promises);
+          isPromised(resolved.value.workload, database.promises);
         return isWanted && expectsSomething(test) ? test : [];
       }),
     );
@@ -290,10 +297,10 @@ class Draft {
   }
 
   /** Draws the workload and its options. Returns the test so far, without faults. */
-  #drawWorkload(cluster: PlanContext): ParseResult<PlannedTest> {
+  #drawWorkload(cluster: ClusterContext): ParseResult<ResolvedTest> {
     const { database } = cluster;
     this.#subject = this.#options;
-    if (this.#bringsWorkload(cluster)) return this.#planWithoutFaults(cluster);
+    if (this.#bringsWorkload(cluster)) return this.#resolveWithoutFaults(cluster);
 
     const tests = this.#has("workload") ? [] : this.#listWorkloads(cluster);
     if (tests.length > 0) this.#add({ workload: chooseWorkload(tests, this.#spread("workload")) });
@@ -309,10 +316,10 @@ class Draft {
       readMeta(schema).drawn ? [[option, readMeta(schema).drawn]] : [],
     );
     this.#choose(Object.fromEntries(drawn), this.#pick, WORKLOAD_PREFIX);
-    return this.#planWithoutFaults(cluster);
+    return this.#resolveWithoutFaults(cluster);
   }
 
-  #drawLoad({ test, database }: PlannedTest): void {
+  #drawLoad({ test, database }: ResolvedTest): void {
     // This draws uniformly on a logarithmic scale.
     const between = (low: number, high: number, label: string): number =>
       low * (high / low) ** this.#pick(label);
@@ -352,14 +359,14 @@ class Draft {
   }
 
   /** Chooses the kinds of faults and their parameters. */
-  #drawFaults(planned: PlannedTest): void {
+  #drawFaults(resolved: ResolvedTest): void {
     const given = this.#givenKinds;
     const { trials = RANDOM_TRIALS } = this.#options;
     const areFaultsFixed =
       this.#has("faults") || given === "none" || (given === undefined && "trials" in this.#options);
     if (areFaultsFixed) return;
 
-    const faults = this.#chooseFaults(planned, given);
+    const faults = this.#chooseFaults(resolved, given);
     const kinds = faults.map(({ kind }) => kind);
     if (kinds.length === 0) return;
 
@@ -372,9 +379,9 @@ class Draft {
    * Returns the faults that `given` names, or else draws some under which the expectations must
    * hold.
    */
-  #chooseFaults(planned: PlannedTest, given: string | undefined): readonly ChosenFault[] {
+  #chooseFaults(resolved: ResolvedTest, given: string | undefined): readonly ChosenFault[] {
     const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
-      listPossibleFaults(planned),
+      listPossibleFaults(resolved),
     );
     if (given !== undefined && given !== "all") {
       return given
@@ -384,7 +391,7 @@ class Draft {
 
     // Half of the tests have every kind, and the others have about half of the kinds.
     const promised = possible.filter(
-      ({ keepsExpectations }) => keepsExpectations || planned.test.checkers !== undefined,
+      ({ keepsExpectations }) => keepsExpectations || resolved.test.checkers !== undefined,
     );
     const hasEveryKind = given === "all" || this.#spread("kinds") > 0.5;
     return drawSome(promised, hasEveryKind ? 1 : 0.5, this.#pick, "kinds");

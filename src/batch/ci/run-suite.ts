@@ -73,7 +73,7 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
 
   const { note } = completeObserver(controls.runObserver);
   await requireResourcesOfAll(
-    tests.map(({ test }) => test.planned),
+    tests.map(({ test }) => test.resolved),
     note,
   );
   const dir = join(out, createDirectory(out, formatRunId(startedAt, ["suite"])));

@@ -43,7 +43,7 @@ import type { RerunProgress } from "../shrink/reruns.js";
 import { type Sharing, shareTrials } from "./share-trials.js";
 import { describeRunError } from "../../harness/worker.js";
 import { withSeed } from "../../config/resolve-test.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface TestResult {
   readonly name: string;
@@ -138,7 +138,7 @@ async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<read
     const attempts: Attempt[] = [];
     let leftMs = 0;
     const mayShrink =
-      test.expected === "valid" && !options.failFast && !test.planned.test.database.isAttached;
+      test.expected === "valid" && !options.failFast && !test.resolved.test.database.isAttached;
     const onFailedWalk = mayShrink ? (ms: number) => (leftMs = ms) : undefined;
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
@@ -182,7 +182,7 @@ async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<read
 
 /** Returns null if no walk has failed again in time. Whatever happens here, the test stays failed. */
 async function shrinkWalk(
-  { planned }: SuiteTest,
+  { resolved }: SuiteTest,
   { dir, command, leftMs }: Attempt & { readonly leftMs: number },
   options: RunTestsOptions,
 ): Promise<NonNullable<Attempt["shrunk"]> | null> {
@@ -193,7 +193,7 @@ async function shrinkWalk(
     const { written, test } = requireValue(readRecordedTest(dir!), "cannot read the run:");
     const { story, shortest } = await repeatViolation({
       dir: dir!,
-      planned: { ...planned, test: { ...planned.test, seed: test.seed }, written },
+      resolved: { ...resolved, test: { ...resolved.test, seed: test.seed }, written },
       out: join(dirname(options.clustersDir), "reruns"),
       command,
       failFast: false,
@@ -237,7 +237,7 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
   const command = hideInCommand(options.command(test, seed));
 
   try {
-    const planned = withSeed(test.planned, seed);
+    const resolved = withSeed(test.resolved, seed);
     const {
       file,
       out,
@@ -259,25 +259,25 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
     // What the nodes have logged counts even if the trials of their cluster are repeated later.
     const logged = new Set<string>();
-    const run = async (variant: PlannedTest, own?: RunControls): Promise<FinishedRun> => {
+    const run = async (variant: ResolvedTest, own?: RunControls): Promise<FinishedRun> => {
       const result = await runner.run(variant, { ...common, ...own });
       const sentence = describeLogged(result.verdict);
       if (sentence) logged.add(sentence);
       return result;
     };
-    if (canShareTrials(planned)) mkdirSync(clustersDir, { recursive: true });
-    const runs = canShareTrials(planned)
-      ? await shareTrials((own) => run(planned, { ...own, out: clustersDir }), {
+    if (canShareTrials(resolved)) mkdirSync(clustersDir, { recursive: true });
+    const runs = canShareTrials(resolved)
+      ? await shareTrials((own) => run(resolved, { ...own, out: clustersDir }), {
           ...common,
-          arrange: createPlan(planned).arrange!,
+          arrange: createPlan(resolved).arrange!,
           forMs,
-          jobs: await limitJobs(planned, jobs),
-          canRestart: planned.test.database.isAttached !== true,
+          jobs: await limitJobs(resolved, jobs),
+          canRestart: resolved.test.database.isAttached !== true,
           isWanted,
           onProgress,
           onFailedWalk,
         })
-      : await runUndivided(planned, run, input);
+      : await runUndivided(resolved, run, input);
 
     const joined = joinRuns(input, runs);
     updateLatestLink(out, relative(out, joined.dir));
@@ -306,16 +306,16 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
  * @throws Error if such a walk passes, and no failover can be measured
  */
 async function runUndivided(
-  planned: PlannedTest,
-  run: (variant: PlannedTest) => Promise<FinishedRun>,
+  resolved: ResolvedTest,
+  run: (variant: ResolvedTest) => Promise<FinishedRun>,
   { index, failoversMs }: AttemptInput,
 ): Promise<readonly FinishedRun[]> {
-  const trials = planned.written ?? [];
-  const measurement = planMeasurement(trials, planned);
-  if (measurement === null) return [await run(planned)];
+  const trials = resolved.written ?? [];
+  const measurement = planMeasurement(trials, resolved);
+  if (measurement === null) return [await run(resolved)];
 
-  const stretch = () => stretchWalks(trials, planned, failoversMs.get(index) ?? 0);
-  const walked = await run({ ...planned, written: stretch() });
+  const stretch = () => stretchWalks(trials, resolved, failoversMs.get(index) ?? 0);
+  const walked = await run({ ...resolved, written: stretch() });
   if (walked.verdict.status !== "valid" || failoversMs.has(index)) return [walked];
 
   const measured = await run(measurement);
@@ -328,7 +328,7 @@ async function runUndivided(
   }
   failoversMs.set(index, failoverMs);
   const written = stretch();
-  return [written === trials ? walked : await run({ ...planned, written }), measured];
+  return [written === trials ? walked : await run({ ...resolved, written }), measured];
 }
 
 /** The worst verdict decides. A defect that several clusters have found is described once. */
@@ -348,15 +348,15 @@ function joinRuns({ test, isWanted }: SelectedTest, runs: readonly FinishedRun[]
 
   // If a planned situation was never reached, a pass would claim more than was tested.
   const reached = findReached(runs.map((run) => run.verdict));
-  const { planned } = test;
+  const { resolved } = test;
   const needsEffects =
-    canShareTrials(planned) &&
+    canShareTrials(resolved) &&
     verdict.expectedChecks.includes("tested") &&
-    !planned.database.writeSchedule;
+    !resolved.database.writeSchedule;
   const unreached = describeMissed(listMissed(reached));
   const idle = needsEffects ? describeIdleKinds(runs, { test, isWanted }) : "";
   const missed =
-    verdict.status === "valid" ? unreached || idle || describeUntestedPromises(planned) : "";
+    verdict.status === "valid" ? unreached || idle || describeUntestedPromises(resolved) : "";
   const status = missed === "" ? verdict.status : "unknown";
 
   return {
@@ -390,11 +390,11 @@ function joinRuns({ test, isWanted }: SelectedTest, runs: readonly FinishedRun[]
 /** Of clusters that share a plan, one must show an effect of each kind of fault that needs one. */
 function describeIdleKinds(
   runs: readonly FinishedRun[],
-  { test: { planned }, isWanted }: Pick<SelectedTest, "test" | "isWanted">,
+  { test: { resolved }, isWanted }: Pick<SelectedTest, "test" | "isWanted">,
 ): string {
   // In walks an action may always meet an outage. It must succeed in the part that has its script.
-  const { actions = [] } = planned.database.support.faults;
-  const scripts = createPlan(planned).known.filter((trial) => !trial.isWalk && isWanted(trial));
+  const { actions = [] } = resolved.database.support.faults;
+  const scripts = createPlan(resolved).known.filter((trial) => !trial.isWalk && isWanted(trial));
   const optional = actions.filter((name) => !listFaultNames(scripts).includes(name));
   const faults = runs.flatMap(
     ({ verdict }) => findDetails(verdict.verdicts, "tested")?.faults ?? [],
@@ -407,7 +407,7 @@ function describeIdleKinds(
 }
 
 /** A test of all trials must have each fault that the user's definition says the database survives. */
-function describeUntestedPromises({ test, database }: PlannedTest): string {
+function describeUntestedPromises({ test, database }: ResolvedTest): string {
   const { omitted = [], trials = [] } = test.nemesis;
   const untested = omitted.find(({ what }) =>
     database.tolerance.survives?.some((one) => one === what),
@@ -430,5 +430,5 @@ function keepFailedTrials(table: TrialTable | null): TrialTable | null {
  * Whether several clusters may divide the trials of a test. A simulation must repeat itself exactly
  * and is quick anyway, and a limit is a statement about the whole run.
  */
-export const canShareTrials = ({ test }: PlannedTest): boolean =>
+export const canShareTrials = ({ test }: ResolvedTest): boolean =>
   test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;

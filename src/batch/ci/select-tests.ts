@@ -2,7 +2,7 @@
 
 import type { Part } from "../campaign/campaign-file.js";
 import { duration, integer, parseValue } from "../../option.js";
-import { requirePlan } from "../../config/resolve-test.js";
+import { requireResolved } from "../../config/resolve-test.js";
 import { type SuiteTest, loadSuite } from "../../config/suite.js";
 import { dropRepeated, type Trial } from "../../core/trial.js";
 import { readPart } from "../campaign/campaign-part.js";
@@ -39,7 +39,7 @@ export async function selectSuite(path: string | undefined, flags: SelectionOpti
   const allTests = suite.tests.map((test, index) => ({
     index,
     test,
-    seed: test.planned.test.seed,
+    seed: test.resolved.test.seed,
   }));
   const named = withFlags(selectTests(allTests, flags.only), flags);
   if (named.length === 0) {
@@ -79,7 +79,7 @@ type Indexed = Omit<SelectedTest, "isWanted">;
 function selectPart(tests: readonly Indexed[], part: Part): readonly SelectedTest[] {
   return tests.flatMap(({ index, test, seed }) => {
     const parts = Array.from({ length: part.count }, (_, i) => (index + i) % part.count);
-    const arrange = canShareTrials(test.planned) ? createPlan(test.planned).arrange : undefined;
+    const arrange = canShareTrials(test.resolved) ? createPlan(test.resolved).arrange : undefined;
     const { partOf, hasWork } = divideScripts(arrange, parts);
     if (!hasWork(part.index)) return [];
 
@@ -105,25 +105,25 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
     const known = listTrials(test);
     const mayNeedLeader = known.length > 0 && !known.some((name) => name.includes(only));
     const names = mayNeedLeader
-      ? createPlan(test.planned).arrange!({ leader: "leader" }).trials.map(({ name }) => name)
+      ? createPlan(test.resolved).arrange!({ leader: "leader" }).trials.map(({ name }) => name)
       : known;
     const trials = names.includes(only) ? [only] : names.filter((name) => name.includes(only));
     if (trials.length === 0) return [];
 
-    const { loaded } = test.planned;
-    const planned = requirePlan({ ...loaded, options: { ...loaded.options, trials } }, seed);
-    return { index, seed, test: { ...test, name: only, planned } };
+    const { loaded } = test.resolved;
+    const resolved = requireResolved({ ...loaded, options: { ...loaded.options, trials } }, seed);
+    return { index, seed, test: { ...test, name: only, resolved } };
   });
 }
 
 /** Lists the names of the trials of a test. A test without `trials` has none to list. */
 const listTrials = (
-  { planned }: SuiteTest,
+  { resolved }: SuiteTest,
   select = (trials: readonly Trial[]) => trials,
 ): readonly string[] =>
-  planned.test.nemesis.trials === undefined
+  resolved.test.nemesis.trials === undefined
     ? []
-    : [...new Set(select(createPlan(planned).known).map(({ name }) => name))].sort();
+    : [...new Set(select(createPlan(resolved).known).map(({ name }) => name))].sort();
 
 export const listWantedTrials = ({ test, isWanted }: SelectedTest): readonly string[] =>
   listTrials(test, (trials) => dropRepeated(trials).filter(isWanted));

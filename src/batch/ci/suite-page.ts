@@ -66,7 +66,7 @@ function describeSuite(suite: FinishedSuite, dir: string): Search {
     { count: unfinished.length, label: "not finished" },
   ];
   const worst = STATUSES[sorted[0]?.outcome ?? "unknown"];
-  const specs = tests.map(({ test }) => test.planned.test);
+  const specs = tests.map(({ test }) => test.resolved.test);
 
   return {
     kind: "suite",

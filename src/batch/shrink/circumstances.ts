@@ -10,7 +10,7 @@ import { createCast } from "../../plan/cast.js";
 import { measureFailover } from "../../plan/scripts.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import type { RerunsInput } from "./reruns.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 
 /** A fix may rightly refuse the requests of these situations, which then do not come about. */
 const REFUSABLE: readonly SituationId[] = ["early-read", "open-write"];
@@ -25,11 +25,11 @@ const CONFLICTS: readonly SituationId[] = ["conflict", "delete-conflict"];
 export function arrangeCircumstances(
   trials: readonly Trial[],
   { history, failing }: { readonly history: History; readonly failing: number },
-  planned: Pick<PlannedTest, "test" | "database">,
+  resolved: Pick<ResolvedTest, "test" | "database">,
 ): Pick<RerunsInput, "trials" | "prelude" | "situations"> {
   const optional = [
     ...REFUSABLE,
-    ...(planned.test.expectedChecks.includes("linearizable") ? CONFLICTS : []),
+    ...(resolved.test.expectedChecks.includes("linearizable") ? CONFLICTS : []),
   ];
 
   // The search may keep earlier trials, so their situations count too.
@@ -37,7 +37,7 @@ export function arrangeCircumstances(
   const situations = [...new Set(seen.flat())].filter((id) => !optional.includes(id));
 
   const record = readRunRecord(history)!;
-  const takeover = createTakeover(trials.at(-1)!, record, planned);
+  const takeover = createTakeover(trials.at(-1)!, record, resolved);
   // A walk has takeovers of its own.
   if (takeover === null || trials.at(-1)!.isWalk || seen.at(-1)!.includes("failover")) {
     return { trials, situations };
@@ -68,12 +68,12 @@ export function arrangeCircumstances(
 function createTakeover(
   failing: Trial,
   { baseline, failover }: RunRecord,
-  planned: Pick<PlannedTest, "test" | "database">,
+  resolved: Pick<ResolvedTest, "test" | "database">,
 ): Trial | null {
-  const { support, promises, tolerance } = planned.database;
+  const { support, promises, tolerance } = resolved.database;
   if (!baseline?.leader || !mayFailOver(failover) || !promises.underFaults) return null;
 
-  const cast = createCast(planned, { leader: baseline.leader, failover });
+  const cast = createCast(resolved, { leader: baseline.leader, failover });
   const kinds = support.faults.kinds.filter((kind) => !tolerance.withoutFaults?.includes(kind));
   const trial = measureFailover(cast, kinds);
   if (trial === null) return null;

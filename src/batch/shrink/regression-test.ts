@@ -15,7 +15,7 @@ import {
   WORKLOAD_PREFIX,
   withOptions,
 } from "../../config/options.js";
-import { planTest } from "../../config/resolve-test.js";
+import { resolveTest } from "../../config/resolve-test.js";
 import { findSuiteFile, readConfigFile } from "../../config/read-file.js";
 import { implyTest } from "../../config/suite.js";
 import { splitTest } from "../../config/test.js";
@@ -25,7 +25,7 @@ import type { MeasuredRate } from "../../directory/run-directory.js";
 import type { Trial } from "../../core/trial.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
-import type { LoadedTest, PlannedTest } from "../../core/resolved-test.js";
+import type { TestSource, ResolvedTest } from "../../core/resolved-test.js";
 
 export interface RegressionTest {
   /** The suite that gets the lines. */
@@ -36,7 +36,7 @@ export interface RegressionTest {
 }
 
 export interface RegressionInput {
-  readonly planned: PlannedTest;
+  readonly resolved: ResolvedTest;
   readonly title: string;
   readonly rate: MeasuredRate;
   /** Where the rate is saved, with its trials. */
@@ -48,11 +48,11 @@ const MISS_SHARE = 0.05;
 
 /** Returns null if the test has something that a suite cannot express. */
 export async function writeRegressionTest(input: RegressionInput): Promise<RegressionTest | null> {
-  const { planned, title, rate, rateFile } = input;
-  const target = await findTarget(planned);
+  const { resolved, title, rate, rateFile } = input;
+  const target = await findTarget(resolved);
   if (target === null) return null;
 
-  const options = findOptions(planned.test, target.base, resolve(rateFile));
+  const options = findOptions(resolved.test, target.base, resolve(rateFile));
   if (options === null) return null;
 
   const name = `${rate.trials.at(-1)!.name}: ${title}`;
@@ -80,14 +80,14 @@ export async function writeRegressionTest(input: RegressionInput): Promise<Regre
 }
 
 /** Returns the text that gives this test exactly the trials of the rate, if they are one walk. */
-function writeWalk({ trials }: MeasuredRate, loaded: LoadedTest): string | null {
+function writeWalk({ trials }: MeasuredRate, loaded: TestSource): string | null {
   const faults = trials[0]!.lines?.join("\n");
   if (faults === undefined) return null;
 
   // A saved action lacks the fields that are undefined.
   const listActions = (series: readonly Trial[]): unknown =>
     JSON.parse(JSON.stringify(series.map(createNumbering()).map(({ actions }) => actions)));
-  const again = planTest(withOptions(loaded, { faults }));
+  const again = resolveTest(withOptions(loaded, { faults }));
   return again.ok && isDeepStrictEqual(listActions(again.value.written!), listActions(trials))
     ? faults
     : null;
@@ -98,7 +98,7 @@ function writeWalk({ trials }: MeasuredRate, loaded: LoadedTest): string | null 
  * new test must name there, and `base` is such a test without any options. Returns null if YAML
  * cannot name the database.
  */
-async function findTarget({ loaded: { origin } }: PlannedTest) {
+async function findTarget({ loaded: { origin } }: ResolvedTest) {
   const file = typeof origin?.database === "string" ? findSuiteFile(origin.database) : null;
   const read = file === null ? null : await readConfigFile(file);
   const suite = read !== null && "data" in read ? readSuiteOutline(read.data) : null;
@@ -121,10 +121,10 @@ async function findTarget({ loaded: { origin } }: PlannedTest) {
  * left out in turn, and stays out if the test is planned the same without it. Returns null if no
  * options give this test.
  */
-function findOptions(test: TestSpec, base: LoadedTest, faults: string) {
+function findOptions(test: TestSpec, base: TestSource, faults: string) {
   const givesTest = (choices: readonly Choice[]): boolean => {
     const options = normalizeOptions({ faults, ...toOptions(choices) }, () => undefined);
-    const again = planTest(withOptions(base, options), test.seed);
+    const again = resolveTest(withOptions(base, options), test.seed);
     return again.ok && isDeepStrictEqual(describe(again.value.test), describe(test));
   };
 

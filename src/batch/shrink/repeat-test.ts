@@ -14,7 +14,7 @@ import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { followMachine } from "../machine.js";
 import { Scheduler } from "../scheduler.js";
 import type { Series } from "./fewer-trials.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface Rerun {
   /**
@@ -81,8 +81,8 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
 }
 
 /** The first rerun of a series has the seed of the test, and each further one has the next seed. */
-export function createRerunLoop(planned: PlannedTest, options: RepeatOptions): RerunLoop {
-  const repeater = new Repeater(planned, options);
+export function createRerunLoop(resolved: ResolvedTest, options: RepeatOptions): RerunLoop {
+  const repeater = new Repeater(resolved, options);
   return (queue) => repeater.run(queue);
 }
 
@@ -96,7 +96,7 @@ interface Place {
 }
 
 class Repeater {
-  readonly #planned: PlannedTest;
+  readonly #resolved: ResolvedTest;
   readonly #options: RepeatOptions;
   /** How many reruns of each series have begun. */
   readonly #begun = new Map<Series, number>();
@@ -107,8 +107,8 @@ class Repeater {
   #places = 1;
   #learned: Learned = {};
 
-  constructor(planned: PlannedTest, options: RepeatOptions) {
-    this.#planned = planned;
+  constructor(resolved: ResolvedTest, options: RepeatOptions) {
+    this.#resolved = resolved;
     this.#options = options;
     this.#jobs = options.jobs;
   }
@@ -154,9 +154,9 @@ class Repeater {
   /** Returns null if the rerun was stopped, or is to be made again. */
   async #runOnce(series: Series, { scheduler, stepAside, obsolete }: Place): Promise<Rerun | null> {
     const { runner, usesLearned, violation, trialsPerCluster = 1 } = this.#options;
-    const isSimulated = this.#planned.test.simulated === true;
+    const isSimulated = this.#resolved.test.simulated === true;
     const number = this.#begun.get(series) ?? 0;
-    const seed = (this.#planned.test.seed + number) % 2 ** 32;
+    const seed = (this.#resolved.test.seed + number) % 2 ** 32;
     this.#begun.set(series, number + 1);
 
     const id = Symbol("rerun");
@@ -171,7 +171,7 @@ class Repeater {
       learned: isAboutData ? {} : this.#learned,
     };
     const request: RunRequest = {
-      test: planRerun({ ...this.#planned, written: series }, seed),
+      test: planRerun({ ...this.#resolved, written: series }, seed),
       usesLearned,
       kept: isSimulated ? null : kept,
       isOneOfMany: this.#options.jobs !== 1,
@@ -253,11 +253,11 @@ export function removeFolders(runs: readonly Pick<Rerun, "dir">[]): void {
 }
 
 /** Makes all faults and aims optional, because `judgeRerun` handles those that are missed. */
-export function planRerun(planned: PlannedTest, seed: number): PlannedTest {
-  const { test } = planned;
-  const faults = listFaultNames(createPlan(planned).known);
+export function planRerun(resolved: ResolvedTest, seed: number): ResolvedTest {
+  const { test } = resolved;
+  const faults = listFaultNames(createPlan(resolved).known);
   const nemesis = { ...test.nemesis, faults, optional: faults, mayMissAims: true } as const;
-  return { ...planned, test: { ...test, seed, nemesis } };
+  return { ...resolved, test: { ...test, seed, nemesis } };
 }
 
 /** Decides the result of a rerun from the outcome of its run. See `Rerun.result`. */

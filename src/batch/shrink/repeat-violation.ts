@@ -34,7 +34,7 @@ import { measureSeries } from "./fewer-trials.js";
 import { readWalk } from "../../plan/walk.js";
 import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 import { arrangeCircumstances } from "./circumstances.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import { withOptions } from "../../config/options.js";
 import type { CheckerName } from "../../../checker/checker-names.js";
 
@@ -42,7 +42,7 @@ export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
   /** The folder of the invalid run. The measured rate is saved there. */
   readonly dir: string;
   /** The test of that run, with its trials. */
-  readonly planned: PlannedTest;
+  readonly resolved: ResolvedTest;
   /** The folder for the reruns that are kept. */
   readonly out: string;
   /** The command line that starts this repetition again. */
@@ -60,7 +60,7 @@ export interface Repetition extends RerunsResult {
   /** The title of the violation of the run. */
   readonly title: string;
   /** The test of that run, without the expectations that its definition can no longer decide. */
-  readonly planned: PlannedTest;
+  readonly resolved: ResolvedTest;
   readonly before: MeasuredRate | null;
   /** The first rerun with each kind of result, except for reruns that passed. */
   readonly kept: readonly Rerun[];
@@ -73,37 +73,37 @@ export interface Repetition extends RerunsResult {
 /** Repeats the violation of a run. If it has several, the most harmful violation is chosen. */
 export async function repeatViolation(options: RepetitionOptions): Promise<Repetition> {
   const { dir, out, command, failFast, signal, observer } = options;
-  const run = await readFailedRun(dir, options.planned);
+  const run = await readFailedRun(dir, options.resolved);
   const [violation] = summarizeOutcome(run).violations;
   if (violation === undefined) {
     throw new UsageError("cannot repeat this run:", ["its history shows no violation any more"]);
   }
 
-  const planned = dropUnreadableChecks(options.planned, run, violation);
-  if (planned !== options.planned) {
+  const resolved = dropUnreadableChecks(options.resolved, run, violation);
+  if (resolved !== options.resolved) {
     observer.warning(
       "the definition no longer sends clients to every node, so the reruns do not compare the replicas",
     );
   }
 
-  const before = readRate(dir, planned.test);
-  const trials = planned
+  const before = readRate(dir, resolved.test);
+  const trials = resolved
     .written!.slice(0, violation.trial + 1)
-    .map((trial) => addWaitingClients(trial, planned.test));
+    .map((trial) => addWaitingClients(trial, resolved.test));
   const failed = { history: run.history, failing: violation.trial };
-  const circumstances = arrangeCircumstances(trials, failed, planned);
-  const shrunk = readTrials(dir, planned.test, "shrunk");
+  const circumstances = arrangeCircumstances(trials, failed, resolved);
+  const shrunk = readTrials(dir, resolved.test, "shrunk");
 
   // Limits are about the whole run, so a rerun, which is only a part of the run, has no limits.
   // A store that serves nobody has no violation either, so a rerun must not pass without
   // evidence, whatever the test allows.
-  const test = { ...planned.test, limits: undefined };
-  const loaded = withOptions(planned.loaded, { allowUntested: false });
-  const rerunnable = { ...planned, test, loaded };
+  const test = { ...resolved.test, limits: undefined };
+  const loaded = withOptions(resolved.loaded, { allowUntested: false });
+  const rerunnable = { ...resolved, test, loaded };
   // Beside other clusters, clients at full speed would be too late to see a race.
   const failing = trials.at(-1)!;
   const isBusy = hasLoad(failing, "max") || hasLoad(failing, "fill");
-  const jobs = isBusy ? 1 : await limitJobs(planned, options.jobs ?? null);
+  const jobs = isBusy ? 1 : await limitJobs(resolved, options.jobs ?? null);
 
   const kept: Rerun[] = [];
   const result = await withRunner({ label: dir, signal, observer }, async (runner) => {
@@ -127,7 +127,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
 
     const made = await makeReruns({
       ...circumstances,
-      planned,
+      resolved,
       shrunk: shrunk.ok && shrunk.value.length > 0 ? shrunk.value : undefined,
       lastFaults: violation.lastFaults,
       before: adapted?.rate ?? before,
@@ -158,22 +158,25 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   } catch (error) {
     observer.warning(`cannot save the rate, so no fix can be confirmed: ${errorMessage(error)}`);
   }
-  const story = shortest === null ? [] : formatShortest(shortest, { ...planned, written: trials });
-  return { ...result, title: violation.title, planned, before, kept, story };
+  const story = shortest === null ? [] : formatShortest(shortest, { ...resolved, written: trials });
+  return { ...result, title: violation.title, resolved, before, kept, story };
 }
 
-function formatShortest({ series, tally, hit }: Shortest, planned: PlannedTest): readonly string[] {
+function formatShortest(
+  { series, tally, hit }: Shortest,
+  resolved: ResolvedTest,
+): readonly string[] {
   const describe = (trials: readonly Trial[]): string => {
-    const { steps, requests } = measureSeries(trials, planned);
+    const { steps, requests } = measureSeries(trials, resolved);
     return `${formatCount(steps, "outage")} and ${formatCount(requests, "planned request")}`;
   };
-  const turns = readWalk(series[0]!, planned)?.isForEachNode
+  const turns = readWalk(series[0]!, resolved)?.isForEachNode
     ? ["Each rerun tried it once for each node, so the names of the nodes vary."]
     : [];
   return [
     `With ${describe(series)}, it showed in ${tally.same} of ${formatCount(tally.counted, "rerun")}.`,
     ...turns,
-    `The whole walk that failed first had ${describe(planned.written!.slice(-1))}.`,
+    `The whole walk that failed first had ${describe(resolved.written!.slice(-1))}.`,
     "",
     ...formatFound(hit.finding!),
   ];
@@ -185,14 +188,14 @@ function formatShortest({ series, tally, hit }: Shortest, planned: PlannedTest):
  */
 async function adaptWalks(
   rate: MeasuredRate,
-  planned: PlannedTest,
+  resolved: ResolvedTest,
   {
     runner,
     observer,
     ...kept
   }: Pick<RepetitionOptions, "out" | "command" | "observer"> & { readonly runner: Runner },
 ): Promise<{ readonly rate: MeasuredRate | null; readonly violated?: Rerun }> {
-  const test = planMeasurement(rate.trials, planned);
+  const test = planMeasurement(rate.trials, resolved);
   if (test === null) return { rate };
 
   let failover = undefined as Failover | undefined;
@@ -217,7 +220,7 @@ async function adaptWalks(
   }
   if (ended !== null && violated === undefined) removeFolders([ended]);
 
-  const trials = stretchWalks(rate.trials, planned, failover.ms);
+  const trials = stretchWalks(rate.trials, resolved, failover.ms);
   if (trials !== rate.trials) {
     observer.note?.(
       `A failover now takes ${formatDuration(failover.ms)}, so the walk gets longer steps.`,
@@ -230,7 +233,7 @@ async function adaptWalks(
  * Reads and judges the history of the run that is to be repeated.
  * @throws UsageError if the run cannot be read
  */
-async function readFailedRun(dir: string, { loaded }: PlannedTest): Promise<JudgedHistory> {
+async function readFailedRun(dir: string, { loaded }: ResolvedTest): Promise<JudgedHistory> {
   const { config, history } = await readRun(dir).catch((error: unknown) => {
     throw new UsageError("cannot repeat this run:", [errorMessage(error)]);
   });
@@ -248,22 +251,22 @@ const REPLICA_CHECKS: readonly CheckerName[] = ["converges", "durable"];
  * because hiding a replica does not repair it.
  */
 function dropUnreadableChecks(
-  planned: PlannedTest,
+  resolved: ResolvedTest,
   { history }: JudgedHistory,
   { checker }: FoundViolation,
-): PlannedTest {
-  const { test, database } = planned;
+): ResolvedTest {
+  const { test, database } = resolved;
   const { clientNodes, operations } = database.support;
   const wasReadable = readRunRecord(history)?.serving.length === test.nodes.length;
   const isReadable = clientNodes === "all" || operations.includes("dump");
-  if (!wasReadable || isReadable || REPLICA_CHECKS.includes(checker)) return planned;
+  if (!wasReadable || isReadable || REPLICA_CHECKS.includes(checker)) return resolved;
 
   const expectedChecks = test.expectedChecks.filter(
     (checkName) => !REPLICA_CHECKS.includes(checkName),
   );
   return expectedChecks.length < test.expectedChecks.length
-    ? { ...planned, test: { ...test, expectedChecks } }
-    : planned;
+    ? { ...resolved, test: { ...test, expectedChecks } }
+    : resolved;
 }
 
 /**

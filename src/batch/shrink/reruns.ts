@@ -50,7 +50,7 @@ const MEASUREMENTS_MAX = Math.floor(CONFIRMATIONS_MAX / (RISK ** (-1 / ENOUGH_HI
 const WALK_TRIES = 2;
 
 export interface RerunsInput {
-  readonly planned: PlanInput;
+  readonly resolved: PlanInput;
   /** As in `FoundViolation`. */
   readonly lastFaults?: readonly string[];
   /** The trials of the run, up to the trial in which the violation showed. */
@@ -158,7 +158,7 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
   let series = smallest;
   let sample: readonly Rerun[] = reruns.of(smallest).slice(searched);
   if (isRare(countResults(sample))) {
-    series = giveEachNodeTurn(trials.slice(-smallest.length), input.planned);
+    series = giveEachNodeTurn(trials.slice(-smallest.length), input.resolved);
     await count(series, 0);
     sample = reruns.of(series);
   }
@@ -273,8 +273,8 @@ class Reruns {
  * reruns, so all proposals are tried side by side, and the first that fails replaces them by its own.
  */
 async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promise<Series | null> {
-  const { planned, prelude = [], rerunsMax = Infinity } = input;
-  const measure = memoize((series: Series) => measureSeries(series, planned));
+  const { resolved, prelude = [], rerunsMax = Infinity } = input;
+  const measure = memoize((series: Series) => measureSeries(series, resolved));
   const isSmaller = (one: Series, other: Series): boolean => {
     const a = measure(one);
     const b = measure(other);
@@ -284,7 +284,7 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
   // Equal proposals become one object, so that they share their reruns.
   const known = new Map<string, Series>();
   const complete = (proposal: Series): Series => {
-    const series = giveEachNodeTurn(proposal, planned);
+    const series = giveEachNodeTurn(proposal, resolved);
     const text = JSON.stringify(series);
     if (!known.has(text)) known.set(text, [...prelude, ...series]);
     return known.get(text)!;
@@ -300,7 +300,7 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
     if (hasWalks(own)) return series === whole ? 2 * RERUNS_MIN : RERUNS_MIN;
 
     const budget = series === whole ? MEASUREMENTS_MAX : RERUNS_MIN;
-    return Math.max(2, budget / listEpisodes(own, planned).length);
+    return Math.max(2, budget / listEpisodes(own, resolved).length);
   };
   const isOpen = (series: Series): boolean => {
     const { counted, all } = reruns.expect(series);
@@ -312,8 +312,8 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
   // A group is tried only when those before it are used up.
   const propose = (series: Series, lastFaults?: readonly string[]): (readonly Series[])[] => {
     const own = series.slice(prelude.length);
-    return [proposeLikely(own, planned, lastFaults), ...proposeSmaller(own, planned)].map((group) =>
-      group.map(complete).filter((one) => isSmaller(one, series)),
+    return [proposeLikely(own, resolved, lastFaults), ...proposeSmaller(own, resolved)].map(
+      (group) => group.map(complete).filter((one) => isSmaller(one, series)),
     );
   };
 

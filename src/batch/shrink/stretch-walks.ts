@@ -14,18 +14,18 @@ import { createNumbering } from "../../plan/written-plan.js";
 import { changeWalks, type Series } from "./fewer-trials.js";
 import { planRerun } from "./repeat-test.js";
 import { mayFailOver } from "../../../checker/run/run-record.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 
 const FEW: Action = { kind: "load", load: { requests: "few" } };
 
-const listHolds = (series: Series, planned: PlannedTest): readonly number[] =>
-  series.flatMap((trial) => readWalk(trial, planned)?.holdMs ?? []);
+const listHolds = (series: Series, resolved: ResolvedTest): readonly number[] =>
+  series.flatMap((trial) => readWalk(trial, resolved)?.holdMs ?? []);
 
 /** The test that measures the failover. Null if the series has no walk, or the store no failover. */
-export function planMeasurement(series: Series, planned: PlannedTest): PlannedTest | null {
-  const { recoveryTimeoutMs, seed } = planned.test;
-  const cast = createCast(planned, { leader: null });
-  if (listHolds(series, planned).length === 0 || !mayFailOver(cast.failover)) return null;
+export function planMeasurement(series: Series, resolved: ResolvedTest): ResolvedTest | null {
+  const { recoveryTimeoutMs, seed } = resolved.test;
+  const cast = createCast(resolved, { leader: null });
+  if (listHolds(series, resolved).length === 0 || !mayFailOver(cast.failover)) return null;
 
   const kinds = listFaultNames(series);
   const trial = measureFailover({ ...cast, failover: undefined }, kinds, recoveryTimeoutMs);
@@ -36,25 +36,25 @@ export function planMeasurement(series: Series, planned: PlannedTest): PlannedTe
   const write: Action = {
     kind: "repeat",
     request: "write",
-    to: planned.test.nodes,
+    to: resolved.test.nodes,
     limitMs: cast.limitMs,
   };
   const outages = trial.actions.flatMap((action) => {
     if (!isWait(action) || action.kind === "await-recovery") return [action];
     return action.kind === "await-takeover" ? [action, write] : [];
   });
-  const { actions: opening } = buildWalk(planned, { holdMs: cast.holdMs, steps: [] });
+  const { actions: opening } = buildWalk(resolved, { holdMs: cast.holdMs, steps: [] });
   const quiet = { ...trial, actions: [...opening, ...outages, FEW, awaitWrites(1)] };
-  return planRerun({ ...planned, written: [createNumbering()(quiet)] }, seed);
+  return planRerun({ ...resolved, written: [createNumbering()(quiet)] }, seed);
 }
 
 /** Returns the series itself if its steps outlast the failover, and else one with longer steps. */
-export function stretchWalks(series: Series, planned: PlannedTest, failoverMs: number): Series {
-  if (failoverMs <= Math.min(...listHolds(series, planned))) return series;
+export function stretchWalks(series: Series, resolved: ResolvedTest, failoverMs: number): Series {
+  if (failoverMs <= Math.min(...listHolds(series, resolved))) return series;
 
-  const { holdMs } = createCast(planned, {
+  const { holdMs } = createCast(resolved, {
     leader: null,
     failover: { state: "known", ms: failoverMs },
   });
-  return changeWalks(series, planned, () => ({ holdMs }));
+  return changeWalks(series, resolved, () => ({ holdMs }));
 }

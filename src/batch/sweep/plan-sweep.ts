@@ -15,7 +15,7 @@ import {
   type Databases,
   loadDatabases,
   readAxes,
-  planSetting,
+  resolveSetting,
   formatArguments,
   toOptions,
   isAboutFaults,
@@ -27,7 +27,7 @@ import { REFERENCE } from "../../reference/reference.js";
 import { findMode, MODE_NAMES, MODES } from "../../reference/modes/modes.js";
 import { DEFAULT_STORE_NODES } from "../../reference/settings.js";
 import { WORKLOADS } from "../../workload/presets.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import { randomInt } from "node:crypto";
 import { UsageError } from "../../core/usage-error.js";
 
@@ -52,8 +52,8 @@ export const JOBS_MAX = 64;
 export const PROBLEMS_MAX = 20;
 
 /** A setting of the plan, with the test that it stands for. */
-export interface PlannedSetting extends Described {
-  readonly planned: PlannedTest;
+export interface ResolvedSetting extends Described {
+  readonly resolved: ResolvedTest;
   readonly config: TestSpec;
 }
 
@@ -61,7 +61,7 @@ export interface PreparedSweep {
   readonly databases: Databases;
   /** A plan without an id has no folder yet. */
   readonly plan: SweepPlan | Omit<SweepPlan, "format" | "id" | "startedAt">;
-  readonly tests: readonly PlannedSetting[];
+  readonly tests: readonly ResolvedSetting[];
   readonly mayRepeat: boolean;
 }
 
@@ -208,7 +208,9 @@ function chooseDefaultFaults(
   if (isNamed) return {};
 
   const possible = DEFAULT_FAULTS.filter((nemesis) =>
-    settings.every((setting) => planSetting(databases, { ...fixed, ...setting, nemesis }, seed).ok),
+    settings.every(
+      (setting) => resolveSetting(databases, { ...fixed, ...setting, nemesis }, seed).ok,
+    ),
   );
   return possible.length === 0 ? {} : { nemesis: possible.join() };
 }
@@ -256,19 +258,19 @@ export function requireInteger(flag: string, text: string, max: number, min = 1)
   return value;
 }
 
-/** Plans the test of each setting. Appends each problem once, for the first setting that has it. */
+/** Resolves the test of each setting. Appends each problem once, for the first setting that has it. */
 export function resolveSettings(
   databases: Databases,
   plan: Pick<SweepPlan, "fixed" | "settings" | "trials" | "seed">,
   problems: string[],
-): readonly PlannedSetting[] {
+): readonly ResolvedSetting[] {
   const known = new Set<string>();
   return plan.settings.flatMap((setting, i) => {
-    const parsed = planSetting(databases, joinOptions(plan, i), plan.seed);
+    const parsed = resolveSetting(databases, joinOptions(plan, i), plan.seed);
     if (parsed.ok) {
       const { test, database } = parsed.value;
       return {
-        planned: parsed.value,
+        resolved: parsed.value,
         config: test,
         database: test.database.title ?? test.database.name,
         guarantees: database.guarantees(test.nemesis.faults),

@@ -27,7 +27,7 @@ import { renderSvgFile } from "../../report/chart/svg-chart.js";
 import { writeFileAtomically, writeJson } from "../../directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../../directory/update-index.js";
 import { requireLinux } from "../../harness/requirements.js";
-import { JOBS_MAX, type PreparedSweep, type PlannedSetting } from "./plan-sweep.js";
+import { JOBS_MAX, type PreparedSweep, type ResolvedSetting } from "./plan-sweep.js";
 
 /** Without `--runs`, a simulated setting runs at most this often for the sake of its median. */
 const REPEAT_MAX = 5;
@@ -71,7 +71,7 @@ interface SweepControls {
 /** @throws UsageError if this machine cannot run the tests, or one turns out to have a mistake */
 export async function runPreparedSweep(prepared: PreparedSweep, controls: SweepControls) {
   const { out, resume, signal, log, warn } = controls;
-  requireLinux(prepared.tests.map(({ planned }) => planned));
+  requireLinux(prepared.tests.map(({ resolved }) => resolved));
   const { dir, plan } =
     "id" in prepared.plan ? { dir: resume!, plan: prepared.plan } : createSweep(out, prepared.plan);
 
@@ -114,7 +114,7 @@ interface SweepContext extends SweepControls {
  */
 async function runAll(
   initialPlan: SweepPlan,
-  tests: readonly PlannedSetting[],
+  tests: readonly ResolvedSetting[],
   control: SweepContext,
 ): Promise<SweepReport> {
   const { dir, mayRepeat, signal, log, follow } = control;

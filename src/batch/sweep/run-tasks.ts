@@ -16,7 +16,7 @@ import type { EvaluationResult } from "../evaluations.js";
 import { followMachine, watchRoom } from "../machine.js";
 import { runFigures } from "./figures.js";
 import { missesGoal } from "./properties.js";
-import { type Databases, planSetting } from "./settings.js";
+import { type Databases, resolveSetting } from "./settings.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
 import {
   type FinishedTask,
@@ -32,7 +32,7 @@ import {
 import { openResults } from "../results-file.js";
 import { limitJobs, type Runner, type RunRequest } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface RunTasksOptions {
   readonly runner: Runner;
@@ -146,8 +146,9 @@ class RunningSweep {
     const { dir, plan, jobs, signal } = this.#options;
     let mayOverlap = jobs === null;
     for (const task of tasks) {
-      const planned = mayOverlap && this.#plan(task);
-      mayOverlap = planned && !planned.test.simulated && (await limitJobs(planned, null)) === null;
+      const resolved = mayOverlap && this.#plan(task);
+      mayOverlap =
+        resolved && !resolved.test.simulated && (await limitJobs(resolved, null)) === null;
     }
     const measures = tasks.every(({ setting }) => isMeasuring(plan, setting));
 
@@ -242,15 +243,15 @@ class RunningSweep {
     this.#options.onRunning?.({ running, waiting: [...this.#waiting], ended: this.#ended });
   }
 
-  #plan(task: SweepTask): PlannedTest {
+  #plan(task: SweepTask): ResolvedTest {
     const { plan, databases } = this.#options;
-    const planned = planSetting(
+    const resolved = resolveSetting(
       databases,
       joinOptions(plan, task.setting),
       findTaskSeed(plan, task),
     );
-    if (!planned.ok) throw new UsageError("invalid faults:", planned.problems);
-    return planned.value;
+    if (!resolved.ok) throw new UsageError("invalid faults:", resolved.problems);
+    return resolved.value;
   }
 
   /** What the measuring runs have shown about the setting that this task tries to refute. */

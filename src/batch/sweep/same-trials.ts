@@ -4,7 +4,7 @@ import { WALK } from "../../../checker/run/run-record.js";
 import { PLAN_OPTIONS } from "../../config/options.js";
 import { createPlan } from "../../config/choose-plan.js";
 import { HALF_DONE_WRITES, MAJORITY_LOST } from "../../plan/scripts.js";
-import { type Databases, isAboutFaults, planSetting, type Setting } from "./settings.js";
+import { type Databases, isAboutFaults, resolveSetting, type Setting } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
 
@@ -65,17 +65,19 @@ export function addRefutations(
   const { fixed, settings, trials, seed } = plan;
 
   const chooseOptions = (setting: Setting): Setting | undefined => {
-    const planned = planSetting(databases, { ...fixed, ...setting }, seed);
-    if (!planned.ok) return undefined;
+    const resolved = resolveSetting(databases, { ...fixed, ...setting }, seed);
+    if (!resolved.ok) return undefined;
 
-    const { test, database } = planned.value;
+    const { test, database } = resolved.value;
     const delay = database.tolerance.withoutFaults?.includes("delay") ? [] : ["delay"];
     const nemesis = [...new Set([...test.nemesis.faults, ...delay])].join();
     const choices: Setting[] = [
       { nemesis, trials: `${WALK},${HALF_DONE_WRITES}` },
       { trials: WALK },
     ];
-    return choices.find((one) => planSetting(databases, { ...fixed, ...setting, ...one }, seed).ok);
+    return choices.find(
+      (one) => resolveSetting(databases, { ...fixed, ...setting, ...one }, seed).ok,
+    );
   };
 
   const added = settings.flatMap((setting, index) => {
@@ -91,8 +93,8 @@ export function addRefutations(
 
 /** Lists the families of the standard trials that a setting would have. */
 function planFamilies(databases: Databases, setting: Setting, seed: number): readonly string[] {
-  const planned = planSetting(databases, setting, seed);
-  const plan = planned.ok ? createPlan(planned.value) : null;
+  const resolved = resolveSetting(databases, setting, seed);
+  const plan = resolved.ok ? createPlan(resolved.value) : null;
   const trials = plan?.arrange ? plan.known.filter((trial) => !trial.measuresFailover) : [];
   return trials.map(({ name, family = name }) => family);
 }

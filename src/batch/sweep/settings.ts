@@ -11,7 +11,7 @@ import {
   normalizeOptions,
   withOptions,
 } from "../../config/options.js";
-import { planTest } from "../../config/resolve-test.js";
+import { resolveTest } from "../../config/resolve-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import type { ParseResult } from "../../core/test-spec.js";
 import {
@@ -23,7 +23,7 @@ import {
 } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { findStoreSetting } from "../../reference/settings.js";
-import type { LoadedTest, PlannedTest } from "../../core/resolved-test.js";
+import type { TestSource, ResolvedTest } from "../../core/resolved-test.js";
 
 export interface SweepAxis {
   /** A field of a `Setting`. */
@@ -112,34 +112,34 @@ export function readAxes(
 }
 
 /** The databases that settings name, by the value of `db`. */
-export type Databases = ReadonlyMap<string, LoadedTest>;
+export type Databases = ReadonlyMap<string, TestSource>;
 
 /**
  * Loads the databases that the settings name, which executes the code of their files.
  * @throws UsageError if one cannot be loaded
  */
 export async function loadDatabases(settings: readonly Setting[]): Promise<Databases> {
-  const databases = new Map<string, LoadedTest>();
+  const databases = new Map<string, TestSource>();
   for (const name of new Set(settings.map(({ db = REFERENCE }) => db))) {
     databases.set(name, await requireDatabase(name));
   }
   return databases;
 }
 
-/** Plans the test that `kvtest run` makes of a setting. Its database must be in `databases`. */
-export function planSetting(
+/** Resolves the test that `kvtest run` makes of a setting. Its database must be in `databases`. */
+export function resolveSetting(
   databases: Databases,
   setting: Setting,
   seed: number,
-): ParseResult<PlannedTest> {
+): ParseResult<ResolvedTest> {
   const loaded = databases.get(setting["db"] ?? REFERENCE)!;
-  const planned = planTest(withOptions(loaded, { ...toOptions(setting), seed }));
-  if (!planned.ok) return planned;
+  const resolved = resolveTest(withOptions(loaded, { ...toOptions(setting), seed }));
+  if (!resolved.ok) return resolved;
 
   // That a setting leaves keys blocked is one of the things that a sweep is to show.
-  const { test } = planned.value;
+  const { test } = resolved.value;
   const nemesis = { ...test.nemesis, mayMissAims: true } as const;
-  return { ok: true, value: { ...planned.value, test: { ...test, nemesis } } };
+  return { ok: true, value: { ...resolved.value, test: { ...test, nemesis } } };
 }
 
 const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;

@@ -21,7 +21,7 @@ import { UsageError } from "../../core/usage-error.js";
 import type { DefinedDatabase } from "../../database/create-database.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import { hideSecretsInLogs } from "../../directory/node-logs.js";
-import type { PlannedTest } from "../../core/resolved-test.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface TriedCluster {
   readonly cluster: ReachableCluster;
@@ -38,7 +38,7 @@ export interface TriedCluster {
  * @throws UsageError if the cluster does not start, or the signal is aborted
  */
 export async function tryDatabase<T>(
-  { test, database }: Pick<PlannedTest, "test" | "database">,
+  { test, database }: Pick<ResolvedTest, "test" | "database">,
   { signal, observer }: { readonly signal: AbortSignal; readonly observer?: WaitObserver },
   work: (started: TriedCluster) => Promise<T>,
 ): Promise<T> {

@@ -3,11 +3,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { requirePlan } from "../../config/resolve-test.js";
+import { requireResolved } from "../../config/resolve-test.js";
 import { runTest } from "../../harness/run-test.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import { MEASUREMENT } from "../../plan/scripts.js";
-import type { LoadedTest } from "../../core/resolved-test.js";
+import type { TestSource } from "../../core/resolved-test.js";
 import { withOptions } from "../../config/options.js";
 
 /** The failover time is rounded up to a multiple of this, because elections vary in length. */
@@ -20,11 +20,11 @@ const PRECISION_MS = 100;
  * @throws what `runTest` throws
  */
 export async function measureFailoverOf(
-  loaded: LoadedTest,
+  loaded: TestSource,
   signal: AbortSignal,
   observer?: Partial<RunObserver>,
 ): Promise<number | null | undefined> {
-  const planned = requirePlan(withOptions(loaded, { trials: [MEASUREMENT] }));
+  const resolved = requireResolved(withOptions(loaded, { trials: [MEASUREMENT] }));
   const out = mkdtempSync(join(tmpdir(), "kvtest-failover-"));
   const measured = new AbortController();
   let ms: number | null | undefined;
@@ -42,7 +42,7 @@ export async function measureFailoverOf(
   const removeFiles = (): void => rmSync(out, { recursive: true, force: true });
   process.once("exit", removeFiles);
   try {
-    await runTest(planned, {
+    await runTest(resolved, {
       out,
       signal: AbortSignal.any([signal, measured.signal]),
       observer: { ...observer, learned },

@@ -26,7 +26,7 @@ const problemsOf = (name: string, text: string): Promise<readonly string[]> =>
         .map((line) => line.trim());
     },
   );
-const chosenOf = ({ tests }: Suite) => (tests[0]!.planned.database as DefinedDatabase).chosen;
+const chosenOf = ({ tests }: Suite) => (tests[0]!.resolved.database as DefinedDatabase).chosen;
 
 const YAML = `# a suite
 run: { nodes: 3, time-limit: 2s }
@@ -83,7 +83,7 @@ test.each([...DATABASES])(
   "the suite that kvtest init --db %s writes is valid",
   async (name, database) => {
     const suite = await load("kvtest.config.yaml", formatBuiltInSuite(name, database));
-    expect(new Set(suite.tests.map(({ planned }) => planned.test.database.name))).toEqual(
+    expect(new Set(suite.tests.map(({ resolved }) => resolved.test.database.name))).toEqual(
       new Set([name]),
     );
   },

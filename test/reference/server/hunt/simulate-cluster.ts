@@ -92,7 +92,7 @@ export async function simulateCluster(
 ): Promise<ClusterSimulationResult> {
   const { protocol, seed, bug, faults = {}, workload: given = {} } = options;
   const workload = isWorkload(given) ? given : createRegisters(given, protocol);
-  const planned = planReference(
+  const resolved = planReference(
     { mode: protocol.mode, nodes: options.nodes ?? 3, simulate: true },
     seed,
   );
@@ -101,8 +101,8 @@ export async function simulateCluster(
   const rate = faults === "none" ? 0 : MESSAGE_FAULT_RATE;
   const durationMs = options.durationMs ?? 1500;
   const test: TestSpec = {
-    ...planned.test,
-    workload: { ...planned.test.workload, name: workload.name, check: workload.check ?? null },
+    ...resolved.test,
+    workload: { ...resolved.test.workload, name: workload.name, check: workload.check ?? null },
     concurrency: options.clients ?? 4,
     timeLimitMs: durationMs,
     rate: options.rate ?? 400,
@@ -127,7 +127,7 @@ export async function simulateCluster(
   } as const;
   const events = await simulateEvents(
     // The slow oracles can cope only with one open operation for each client.
-    { ...planned, test, workload: { ...workload, isSessionless: undefined } },
+    { ...resolved, test, workload: { ...workload, isSessionless: undefined } },
     { network, prepare, store: { nodes: test.nodes, protocol } },
   );
   for (const event of events) {

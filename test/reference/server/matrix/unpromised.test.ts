@@ -20,8 +20,11 @@ async function findViolations(
   seed: number,
 ): Promise<readonly MatrixProperty[]> {
   const flags = { ...COMMON_FLAGS, timeLimit: "2", ...toSetting(row, fault) };
-  const planned = planReference({ ...toOptions(flags), simulate: true, allowUntested: true }, seed);
-  const { history, verdict } = await runTest(planned, { out: null });
+  const resolved = planReference(
+    { ...toOptions(flags), simulate: true, allowUntested: true },
+    seed,
+  );
+  const { history, verdict } = await runTest(resolved, { out: null });
   const findings = evaluateProperties(history, verdict);
   return PROPERTIES.filter((property) => findings[property].status === "invalid");
 }
