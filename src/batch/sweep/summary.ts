@@ -92,6 +92,8 @@ export interface SettingSummary extends ByKind<KindSummary> {
 export interface Dimension {
   /** The field of `SettingSummary.setting` that has its value. */
   readonly key: string;
+  /** Its name on the command line. */
+  readonly name: string;
   /** Its name, followed by its meaning if that is known. */
   readonly title: string;
 }
@@ -224,18 +226,18 @@ export function summarizeSweep(
     planned,
     finished: runs.length,
     faults: [...new Set(injected)],
-    dimensions: keys.map((key) => ({ key, title: nameDimension(key, described) })),
+    dimensions: keys.map((key) => describeDimension(key, described)),
     settings,
   };
 }
 
 /** Names an option, with the unit of its values if all settings agree on one. */
-function nameDimension(key: string, described: readonly Described[]): string {
+function describeDimension(key: string, described: readonly Described[]): Dimension {
   const name = key.startsWith("set ") ? key.slice(4) : toKebabCase(key);
   const units = new Set(described.map(({ guarantees }) => guarantees.meanings?.[key]?.unit));
   const [unit] = units.size === 1 ? units : [];
-  if (unit === undefined) return name;
-  return unit.includes("(") ? `${name}: ${unit}` : `${name} (${unit})`;
+  if (unit === undefined) return { key, name, title: name };
+  return { key, name, title: unit.includes("(") ? `${name}: ${unit}` : `${name} (${unit})` };
 }
 
 function summarizeKind(runs: readonly MeasuredRun[], kind: OperationKind): KindSummary {

@@ -176,7 +176,7 @@ function drawGrid(
       field: "y",
       type: "ordinal",
       sort: "descending",
-      axis: { ...axis, title: down.title.replace(/(:| \().*/, "") },
+      axis: { ...axis, title: down.name },
     },
   } as const;
   return {
